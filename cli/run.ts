@@ -9,6 +9,7 @@ import { firstCommands } from './commands/examples.ts';
 import { Context } from './context.ts';
 import { exitCodeOf, exitCodes } from './base/exit-codes.ts';
 import { isTerminal, note, noteUnwrapped, wrapFor, type Io } from './base/io.ts';
+import { endingOf, printEnding, type Ending } from './converge/rollout-error.ts';
 import { installRoot } from './distribution/location.ts';
 import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
@@ -23,6 +24,7 @@ const introduction = [
 /** Runs a command line and returns its exit code. Never throws. */
 export async function run(args: readonly string[], io: Io, context = new Context(io)): Promise<number> {
   let running: Command | undefined;
+  let failure: { readonly message: string; readonly ending: Ending } | undefined;
   try {
     if (args[0] === 'complete') {
       const { complete } = await import('./complete.ts');
@@ -45,7 +47,9 @@ export async function run(args: readonly string[], io: Io, context = new Context
       if (known.code === 'cancelled' && known.cause === undefined) note(io, `tsctl: ${known.message}`);
       return exitCodes.interrupted;
     }
-    note(io, `tsctl: ${known.message}`);
+    const ending = endingOf(error);
+    if (ending === undefined) note(io, `tsctl: ${known.message}`);
+    else failure = { message: known.message, ending };
     if (known.code === 'notFound' && running)
       await (await import('./commands/shared/wrong-object-hint.ts')).explainSlip(context, running);
     if (io.env['TALLSHIP_DEBUG'] !== undefined && error instanceof Error) noteUnwrapped(io, error.stack ?? '');
@@ -53,6 +57,11 @@ export async function run(args: readonly string[], io: Io, context = new Context
     return context.exitCode === 0 ? exitCodeOf(known) : context.exitCode;
   } finally {
     await context.warnOfShortfalls();
+    // Report a failed rollout after all warnings, so that its cause is the last thing on the screen.
+    if (failure !== undefined) {
+      note(io, `tsctl: ${failure.message}`);
+      printEnding(io, failure.ending);
+    }
     context.close();
   }
 }

@@ -16,6 +16,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
+import { fetchTaskLog, withEnding, type TaskLog } from './rollout-error.ts';
 
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */
@@ -34,7 +35,7 @@ export interface WaitOptions {
 
 export const defaultWait: WaitOptions = { settleMs: 2000, timeoutMs: 600_000 };
 
-/** Waits for the services to converge, showing progress on standard error. Throws with the failed task's reason. */
+/** Waits for the services to converge, showing progress on standard error. Throws with the failed task's reason and log. */
 export async function waitForServices(
   io: Io,
   control: Control,
@@ -58,8 +59,7 @@ export async function waitForServices(
       if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
       outcome.consider(services, progress, options.settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));
     }
-    if (outcome.failedTask !== undefined) await showLastLogLines(io, control, outcome.failedTask);
-    outcome.throwIfFailed();
+    outcome.throwIfFailed(outcome.failedTask && (await fetchTaskLog(io, control, outcome.failedTask)));
   } finally {
     outcome.end();
   }
@@ -116,27 +116,6 @@ function lineOf({ spec }: Service, progress: Progress | undefined, withDetail: b
   return `${progressLine(spec, progress)}${withDetail && state === 'working' && detail !== '' ? ` (${detail})` : ''}`;
 }
 
-const lastLinesMax = 10;
-const logsMsMax = 3000;
-
-/** Prints a failed task's last log lines, which usually explain the failure. */
-export async function showLastLogLines(
-  io: Io,
-  control: Control,
-  { id, serviceName }: Pick<Task, 'id' | 'serviceName'>,
-): Promise<void> {
-  const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
-  try {
-    let title = `last log lines of ${serviceName}:\n`;
-    for await (const { line } of control.api.logs({ taskIds: [id], tail: lastLinesMax }, { signal })) {
-      note(io, `${title}  ${line.toString()}`);
-      title = '';
-    }
-  } catch {
-    // Ignore errors in fetching the logs. The caller reports the task's failure either way.
-  }
-}
-
 /** Ends the wait when the services have settled, one has failed, progress has stalled or the timeout expires. */
 class Outcome {
   readonly #finished = new AbortController();
@@ -147,7 +126,7 @@ class Outcome {
   #monitoredUntilMs = 0;
   #isConverged = false;
   #failure: AppError | undefined;
-  /** The task whose failure ended the wait, if any. */
+  /** The task whose failure ended the wait, or was holding it up when it ended. */
   failedTask: Task | undefined;
 
   constructor(interrupted: AbortSignal, timeoutMs: number) {
@@ -177,8 +156,8 @@ class Outcome {
       return own === undefined || own.state === 'done' ? [] : [{ ...own, text: progressProblem(spec, own) }];
     });
     const failed = open.find(({ state }) => state === 'failed');
+    this.failedTask = (failed ?? open.find(({ failedTask }) => failedTask !== undefined))?.failedTask;
     if (failed !== undefined) {
-      this.failedTask = progress.find(({ state }) => state === 'failed')?.failedTask;
       this.#fail('failedPrecondition', failed.text);
       return;
     }
@@ -206,8 +185,8 @@ class Outcome {
     this.#finished.abort();
   }
 
-  throwIfFailed(): void {
-    if (this.#failure !== undefined) throw this.#failure;
+  throwIfFailed(log: TaskLog | undefined): void {
+    if (this.#failure !== undefined) throw withEnding(this.#failure, { log });
     if (this.#interrupted.aborted) {
       throw new AppError('cancelled', 'interrupted; the operation continues in the background, see `tsctl service ls`');
     }

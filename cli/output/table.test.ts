@@ -36,6 +36,14 @@ test('a narrow terminal gets the whole error below its row, and cells that wrap 
   ]);
 });
 
+test('a command in an error stays whole on a terminal', async () => {
+  const row = { name: 'web', ports: '', error: 'see `tsctl service logs --tail 10 shop_web`' };
+  assert.deepEqual((await listLines(listing, [row], {}, 36)).slice(2), [
+    '    see',
+    '    `tsctl service logs --tail 10 shop_web`',
+  ]);
+});
+
 test('a wide terminal and a pipe get one line per row, with all columns', async () => {
   const start = '0123456789ab  shop_web  *:80->80/tcp, *:443->443/tcp  the conta';
   assert.equal((await listLines(listing, rows, {}, 200))[1], `${start}iner ran out of memory; raise its limit`);

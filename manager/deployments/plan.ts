@@ -256,7 +256,8 @@ function giveUp(
   }
   const blamesUnchanged = required.every((one) => isUnchangedDependency(deployment, one));
   const error = errorOf(blamesUnchanged ? 'timeout' : code, prefix + required.map(({ problem }) => problem).join('; '));
-  const task = required.find(({ state }) => state === 'failed')?.failedTask;
+  const task = (required.find(({ state }) => state === 'failed') ?? required.find(({ failedTask }) => failedTask))
+    ?.failedTask;
   return {
     type: 'fail',
     progress,

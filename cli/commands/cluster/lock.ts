@@ -27,7 +27,8 @@ export function unlockKeyCommand(context: Context): Command {
       const key = await fetchUnlockKey(engine);
       if (key === '')
         throw new AppError('failedPrecondition', 'no unlock key is set; run `tsctl cluster update --autolock`');
-      printMessage(context.io, quiet ? key : unlockInstructions(key));
+      if (quiet) print(context.io, key);
+      else printMessage(context.io, unlockInstructions(key));
       if (rotate)
         note(context.io, 'Keep the previous key until every manager is reachable: one that is down still needs it.');
     });

@@ -4,6 +4,7 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import { actorOf } from '../../client/target.ts';
 import type { Context } from '../../context.ts';
+import { endingOf, printEnding } from '../../converge/rollout-error.ts';
 import type { Actions } from '../../dashboard/routes.ts';
 import type { Outcome } from '../../dashboard/tables-api.ts';
 import { requireAdmin } from '../shared/require-admin.ts';
@@ -33,7 +34,9 @@ export async function openActions(context: Context, runCommand: RunCommand): Pro
       await runCommand(own, args);
       return { isDone: own.exitCode === 0, output: output.trim() };
     } catch (error) {
-      return { isDone: false, output: `${output}${toAppError(error).message}` };
+      note(own.io, toAppError(error).message);
+      printEnding(own.io, endingOf(error) ?? {});
+      return { isDone: false, output: output.trimEnd() };
     } finally {
       own.close();
     }

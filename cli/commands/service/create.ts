@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, optionsOf, serviceModes, type Service } from '../../../proto/model/index.ts';
 import { relocateLabels } from '../../../proto/model/labels/check.ts';
@@ -7,6 +8,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
 import { withDefaults } from '../../client/defaults.ts';
+import { endingOf, withEnding } from '../../converge/rollout-error.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait, waitForServices, type WaitOptions } from '../../converge/wait.ts';
@@ -70,8 +72,10 @@ export async function follow(
   } catch (error) {
     if (!(error instanceof AppError) || !['failedPrecondition', 'timeout'].includes(error.code)) throw error;
     const commands = await rollbackCommands(control, services).catch(() => []);
-    if (commands.length === 0) throw error;
-    throw new AppError(error.code, `${error.message}\nto roll back, run: ${commands.join('; ')}`, error);
+    if (commands.length > 0) throw withEnding(error, { next: `to roll back, run: ${commands.join('; ')}` });
+    const failed = endingOf(error)?.log?.serviceName;
+    if (failed === undefined) throw error;
+    throw withEnding(error, { next: `for the state of each task, run: ${tsctl('service', 'ps', failed)}` });
   }
 }
 
@@ -85,7 +89,7 @@ async function rollbackCommands(control: Control, services: readonly Service[]):
   return current
     .filter((service) => !isUpgradedDatabase(service, tasks, service.previousSpec?.task.container.image))
     .filter(({ previousSpec, update }) => previousSpec && ['UPDATING', 'UPDATE_PAUSED'].includes(update.state))
-    .map(({ spec }) => `tsctl service rollback ${spec.name}`);
+    .map(({ spec }) => tsctl('service', 'rollback', spec.name));
 }
 
 interface CreateFlags extends WaitFlags, AuthFlags, PinFlags {

@@ -95,6 +95,26 @@ describe('tsctl service', () => {
     assert.match(err, /update paused\n.*to roll back, run: tsctl service rollback web\n$/);
   });
 
+  it('ends a failed create with the cause, the log of the crash and the next command', async (t) => {
+    manager.behaviour.onChange = (_, [{ service } = {}]) => {
+      if (service === undefined || !manager.objects.has(service.id)) return;
+      const task = { serviceId: service.id, serviceName: 'sad', slot: 1, spec: service.spec.task };
+      const status = { state: 'FAILED', error: 'exited with code 1' } as const;
+      for (let attempt = 0; attempt < 3; attempt += 1)
+        manager.put('TASK', { ...task, status, desiredState: 'SHUTDOWN' });
+    };
+    t.after(async () => {
+      manager.behaviour.onChange = runTasks;
+      await tsctl('service rm sad');
+    });
+    const { code, err } = await tsctl('service create --name sad --no-resolve-image busybox');
+    assert.equal(code, 1);
+    assert.match(
+      err,
+      /\ntsctl: sad has .* code 1\nlast log lines of sad:\n {2}hello\n.*, run: tsctl service ps sad\n$/,
+    );
+  });
+
   it('says what is wrong, with an exit code for it', async () => {
     const missing = await tsctl('service scale nothing=1');
     assert.deepEqual([missing.code, missing.err], [3, 'tsctl: service nothing not found\n']);

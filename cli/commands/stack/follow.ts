@@ -1,4 +1,5 @@
 import { newId } from '../../../proto/base/id.ts';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
@@ -9,7 +10,7 @@ import { exitCodes } from '../../base/exit-codes.ts';
 import { note, printMessage, type Io } from '../../base/io.ts';
 import { reopening } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
-import { showLastLogLines } from '../../converge/wait.ts';
+import { fetchTaskLog, RolloutError, type Ending, type TaskLog } from '../../converge/rollout-error.ts';
 import { LiveLines } from '../../output/live-lines.ts';
 import type { Report } from './report.ts';
 
@@ -67,12 +68,14 @@ export async function followDeployment(
   } catch (error) {
     const { code, message } = toAppError(error);
     if (status.rollback !== undefined) context.exitCode = exitCodes.rollbackFailed;
-    throw new AppError(code, `${message}; the ${what} may still be running, see ${attach}`, error);
+    const lost = `${message}; the ${what} may still be running, see ${attach}`;
+    const { deploy } = display;
+    throw deploy === undefined ? new AppError(code, lost, error) : new RolloutError(code, lost, { deploy }, error);
   }
   if (!isOver()) throw new AppError('cancelled', `interrupted; the ${what} continues, follow it with ${attach}`);
   if (status.state === 'DEPLOYMENT_RUNNING' && !flags.quiet)
     note(context.io, `the remaining steps continue in the cluster; follow them with ${attach}`);
-  conclude(context, status, flags, report);
+  conclude(context, status, flags, report, display);
 }
 
 /** Copies a deployment's status into the report, with the outcome that applies if the command ends at this point. */
@@ -91,11 +94,19 @@ function fillReport(report: Report, { revision, error, rollback, changes }: Depl
   );
 }
 
-function conclude(context: Context, status: DeploymentStatus, { detach = false }: FollowFlags, report: Report): void {
+function conclude(
+  context: Context,
+  status: DeploymentStatus,
+  { detach = false }: FollowFlags,
+  report: Report,
+  { deploy, rollbackLog }: Display,
+): void {
   const { stack, error, rollback, workingRevision } = status;
+  const next = statusAdvice(stack);
   if (rollback?.error !== undefined) {
     context.exitCode = exitCodes.rollbackFailed;
-    throw errorOf(rollback.error, error ? `the rollback to revision ${rollback.revision} failed too: ` : '');
+    const prefix = error ? `the rollback to revision ${rollback.revision} failed too: ` : '';
+    throw errorOf(rollback.error, prefix, { log: rollbackLog, deploy, next });
   }
   if (error === undefined) {
     const deployed = status.changes.length > 0 ? 'deployed' : 'unchanged';
@@ -103,24 +114,29 @@ function conclude(context: Context, status: DeploymentStatus, { detach = false }
     return;
   }
   if (rollback === undefined) {
-    if (workingRevision !== 0) note(context.io, `to roll back, run: tsctl stack rollback ${stack} ${workingRevision}`);
-    else if (error.taskId !== '')
-      note(context.io, `for the state of each service and the next step, run: tsctl stack status ${stack}`);
-    throw errorOf(error, '');
+    const undo = `to roll back, run: ${tsctl('stack', 'rollback', stack, String(workingRevision))}`;
+    const advice = workingRevision !== 0 ? undo : error.taskId === '' ? undefined : next;
+    throw errorOf(error, '', { log: deploy?.log, next: advice });
   }
   report.outcome = 'rolled-back';
   context.exitCode = exitCodes.rolledBack;
-  throw new AppError(
+  throw new RolloutError(
     'failedPrecondition',
     `the deploy failed; stack ${stack} was rolled back to revision ${rollback.revision}`,
+    { deploy, next },
   );
 }
 
-function errorOf({ code, message }: DeploymentError, prefix: string): AppError {
-  return new AppError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : 'internal', prefix + message);
+/** The next step after a failure that no single command undoes. */
+export function statusAdvice(stack: string): string {
+  return `for the state of each service and the next step, run: ${tsctl('stack', 'status', stack)}`;
 }
 
-/** Prints what is new in each status. */
+function errorOf({ code, message }: DeploymentError, prefix: string, ending: Ending): AppError {
+  return new RolloutError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : 'internal', prefix + message, ending);
+}
+
+/** Prints what is new in each status, and keeps the logs of failed tasks for the end. */
 class Display {
   readonly #context: Context;
   readonly #io: Io;
@@ -130,6 +146,9 @@ class Display {
   readonly #logged = new Map<string, string>();
   #lines: LiveLines;
   #names = '';
+  /** The failure of the deploy, once it has failed. */
+  deploy: Ending['deploy'];
+  rollbackLog: TaskLog | undefined;
 
   constructor(context: Context, { quiet = false, detach = false }: FollowFlags) {
     this.#context = context;
@@ -143,7 +162,7 @@ class Display {
     for (const line of results) if (this.#isNew(`result ${line}`)) printMessage(this.#io, line);
     if (rollback === undefined) this.#showProgress(status);
     if (error !== undefined && this.#isNew('error')) {
-      await this.#showLog(error);
+      this.deploy = { message: error.message, log: await this.#fetchLog(error) };
       if (rollback !== undefined) note(this.#io, `the deploy failed: ${error.message}`);
     }
     if (rollback?.restored && this.#isNew('restored')) {
@@ -155,7 +174,7 @@ class Display {
       if (warning !== '' && this.#isNew(`warning ${warning}`)) note(this.#io, `warning: ${warning}`);
     }
     if (rollback !== undefined) this.#showProgress(status);
-    if (rollback?.error !== undefined) await this.#showLog(rollback.error);
+    if (rollback?.error !== undefined) this.rollbackLog = await this.#fetchLog(rollback.error);
   }
 
   #showProgress({ progress }: DeploymentStatus): void {
@@ -178,8 +197,9 @@ class Display {
     }
   }
 
-  async #showLog({ taskId, serviceName }: DeploymentError): Promise<void> {
-    if (taskId !== '') await showLastLogLines(this.#io, await this.#context.control(), { id: taskId, serviceName });
+  async #fetchLog({ taskId, serviceName }: DeploymentError): Promise<TaskLog | undefined> {
+    if (taskId === '') return undefined;
+    return fetchTaskLog(this.#io, await this.#context.control(), { id: taskId, serviceName });
   }
 
   #isNew(key: string): boolean {

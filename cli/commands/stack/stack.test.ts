@@ -106,7 +106,7 @@ describe('tsctl stack', () => {
     await writeFile(join(manager.directory, 'fails.yaml'), 'services: {job: {image: busybox}}');
     const { code, err } = await tsctl('stack deploy -c fails.yaml sad');
     assert.equal(code, 1);
-    assert.match(err, /last log lines of sad_job:\n {2}hello\n/);
+    assert.match(err, /code 1\nlast log lines of sad_job:\n {2}hello\n$/);
     assert.match(err, /tsctl: sad_job has 0 of 1 tasks running; task sad_job\.1 \(\w+\) failed: exited with code 1\n/);
     manager.behaviour.onChange = runTasks;
   });

@@ -55,6 +55,17 @@ test('it has failed when one slot fails again and again, not when it did so befo
   assert.equal(judge(service(), [...tries(12), task(1), task(2)], service()).state, 'done');
 });
 
+test('the task that caused a rollback is named, although it is not up to date', () => {
+  const back = service({ version: 20, specVersion: 20, update: { state: 'ROLLBACK_COMPLETED', specVersion: 20 } });
+  const crashed = task(1, { ...failed, id: 'crashed', desiredState: 'SHUTDOWN', spec: { container: { image: 'b' } } });
+  const { state, failedTask } = judge(
+    back,
+    [crashed, task(1, { specVersion: 20 }), task(2, { specVersion: 5 })],
+    service(),
+  );
+  assert.deepEqual([state, failedTask?.id], ['failed', 'crashed']);
+});
+
 test('it has failed when the update stopped or was taken back', () => {
   const before = service();
   const paused = service({ update: { state: 'UPDATE_PAUSED', specVersion: 10, message: 'update paused: no image' } });

@@ -38,7 +38,7 @@ export interface Progress {
   readonly isBack?: boolean;
   /** True if some tasks are running but not healthy. `running` does not count them. */
   readonly hasUnhealthy?: boolean;
-  /** The task that failed last. */
+  /** The task whose log explains `detail`: the one that failed last, or the crashed task whose replacement is awaited. */
   readonly failedTask?: Task;
   /** True if the task that `detail` describes is waiting for an address or a node. */
   readonly isUnplaced?: boolean;
@@ -94,7 +94,11 @@ export function judge(
   const hopeless = unhealthy.find(
     ({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN' || (isAllUp && !awaitsSlowStart),
   );
-  const failedTask = latestOf(failures) ?? hopeless;
+  // After a rollback, the tasks that caused it are not up to date, so find them by the version of the spec that failed.
+  const undone = isRolledBack(service, before.specVersion)
+    ? own.filter((task) => hasFailed(task) && task.specVersion === before.specVersion)
+    : [];
+  const failedTask = latestOf(failures) ?? latestOf(undone) ?? hopeless;
   // During an update of a service that has worked before, leave the verdict on an unhealthy task to the orchestrator. It is about to fail
   // the update and may stop the task, and its message says what happens next.
   const awaitsVerdict = service.update.state === 'UPDATING' && own.some(({ status }) => status.goodSinceMs !== 0);
@@ -141,7 +145,9 @@ export function judge(
   const waiting = unhealthy[0] ?? due.find((task) => !isGood(task, goal) && !hasOldPort(task, service));
   const working = { state: 'working', ...shown, ...(held[0] && { waitsFor: held[0].waitsFor }) } as const;
   if (waiting === undefined) return { ...working, detail: '' };
-  return { ...working, detail: waitingFor(waiting, own), isUnplaced: isUnplaced(waiting) };
+  const crashed = crashBefore(waiting, own);
+  const detail = crashed === undefined ? waitingFor(waiting) : `restarting after ${reasonOf(crashed)}`;
+  return { ...working, detail, isUnplaced: isUnplaced(waiting), ...(crashed && { failedTask: crashed }) };
 }
 
 /**
@@ -244,13 +250,16 @@ function reasonOf({ id, serviceName, slot, status }: Task): string {
   return `task ${name} (${id.slice(0, 12)}) ${state}: ${why === '' ? 'no reason given' : why}${exit}`;
 }
 
-function waitingFor(waiting: Task, own: readonly Task[]): string {
-  const { state, message, error } = waiting.status;
-  // For a replacement that has not started yet, report the failure of the previous task, because the replacement's own state says nothing
-  // about the cause.
+/** The failed task that a replacement follows, while the replacement has not started and its own state says nothing about the cause. */
+function crashBefore(waiting: Task, own: readonly Task[]): Task | undefined {
+  const { state, error } = waiting.status;
   const isRestart = waiting.crashes !== undefined && error === '' && compareTaskStates(state, 'STARTING') < 0;
-  const crashed = isRestart && latestOf(own.filter((task) => hasFailed(task) && slotOf(task) === slotOf(waiting)));
-  if (crashed && !isUnplaced(waiting)) return `restarting after ${reasonOf(crashed)}`;
+  if (!isRestart || isUnplaced(waiting)) return undefined;
+  return latestOf(own.filter((task) => hasFailed(task) && slotOf(task) === slotOf(waiting)));
+}
+
+function waitingFor(waiting: Task): string {
+  const { state, message, error } = waiting.status;
   if (state === 'TASK_READY' && error === '') return 'waiting to start';
   if (state === 'RUNNING' && isReloading(waiting)) return 'reloading';
   const label = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');

@@ -137,7 +137,7 @@ describe('a canary', { concurrency: true }, () => {
     const site = await Site.start(t);
     const services = { web: { image: 'v2:100', ...site.web }, worker: { image: 'worker' } };
     const { err } = await site.cli.tsctl('stack deploy --no-resolve-image -c - shop', { services });
-    assert.match(err, /to roll back, run: tsctl stack rollback shop 1\n.*was rolled back \(canary failed/);
+    assert.match(err, /was rolled back \(canary failed.*\nto roll back, run: tsctl stack rollback shop 1\n$/s);
   });
 
   it('passes if the old version fails as often', async (t) => {

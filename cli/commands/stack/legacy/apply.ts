@@ -4,6 +4,7 @@ import { startOrder } from '../../../compose/convert/project.ts';
 import { planStack, type StackPlan, type StackSpecs } from '../../../../proto/model/stacks/stack-plan.ts';
 import type { Project, ProjectService } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
+import { endingOf, printEnding } from '../../../converge/rollout-error.ts';
 import { waitForServices, type WaitOptions } from '../../../converge/wait.ts';
 import { note } from '../../../base/io.ts';
 import { waitOptionsOf } from '../revision-flags.ts';
@@ -99,6 +100,7 @@ export class StackApplier {
       if (code !== 'failedPrecondition' && code !== 'timeout') throw error;
       this.#failedOptional.add(name);
       note(this.#context.io, `warning: optional dependency failed: ${message}`);
+      printEnding(this.#context.io, endingOf(error) ?? {});
     }
   }
 

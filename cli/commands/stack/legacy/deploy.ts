@@ -3,7 +3,9 @@ import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { exitCodes } from '../../../base/exit-codes.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
+import { endingOf, RolloutError, withEnding } from '../../../converge/rollout-error.ts';
 import { loadWithTasks } from '../deploy/changes.ts';
+import { statusAdvice } from '../follow.ts';
 import type { RevisionFlags } from '../revision-flags.ts';
 import type { PlanFlags, PreparedStack } from '../deploy/prepare.ts';
 import type { Report } from '../report.ts';
@@ -45,7 +47,7 @@ export async function deployFromClient(
     if (context.io.signal.aborted) throw error;
     report.error = toAppError(error).message;
     const revisions = (await record('failed', report.error)) ?? before ?? [];
-    if (rollbackOnFailure) await recover(context, { stack, revisions }, flags, report);
+    if (rollbackOnFailure) await recover(context, { stack, revisions, failure: error }, flags, report);
     throw error;
   }
   try {
@@ -66,24 +68,30 @@ function successOutcome({ changes }: Report, detach: boolean): Report['outcome']
 /** Rolls back a failed deploy and throws the result. Returns only when there is no revision to restore. */
 async function recover(
   context: Context,
-  { stack, revisions }: { readonly stack: string; readonly revisions: Revisions },
+  { stack, revisions, failure }: { readonly stack: string; readonly revisions: Revisions; readonly failure: unknown },
   flags: DeployFlags,
   report: Report,
 ): Promise<void> {
   const target = lastWorking(revisions);
   if (target === undefined)
     return note(context.io, `warning: stack ${stack} has no earlier revision that worked; it is left as it is`);
-  note(context.io, `the deploy failed: ${report.error}`);
+  const deploy = { message: toAppError(failure).message, log: endingOf(failure)?.log };
+  const ending = { deploy, next: statusAdvice(stack) };
+  note(context.io, `the deploy failed: ${deploy.message}`);
   try {
     await rollBack(context, { stack, target }, { ...flags, message: '' }, report);
   } catch (error) {
     const { code, message } = toAppError(error);
     report.rollbackError = message;
-    throw new AppError(code, `the rollback to revision ${target.revision} failed too: ${message}`, error);
+    throw withEnding(
+      new AppError(code, `the rollback to revision ${target.revision} failed too: ${message}`, error),
+      ending,
+    );
   }
   context.exitCode = exitCodes.rolledBack;
-  throw new AppError(
+  throw new RolloutError(
     'failedPrecondition',
     `the deploy failed; stack ${stack} was rolled back to revision ${target.revision}`,
+    ending,
   );
 }

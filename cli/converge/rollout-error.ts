@@ -1,0 +1,75 @@
+import type { Task } from '../../proto/model/index.ts';
+import { AppError, toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
+import { note, noteUnwrapped, type Io } from '../base/io.ts';
+import type { Control } from '../client/control.ts';
+
+/** The last log lines of a failed task, which usually explain the failure. */
+export interface TaskLog {
+  readonly serviceName: string;
+  readonly lines: readonly string[];
+}
+
+/** What a command prints below the error message of a failed deploy or update. */
+export interface Ending {
+  /** The log of the task whose failure the message describes. */
+  readonly log?: TaskLog | undefined;
+  /** Why the deploy failed, if the message describes the rollback that followed. */
+  readonly deploy?: { readonly message: string; readonly log: TaskLog | undefined } | undefined;
+  /** A sentence that ends with the command to run next. */
+  readonly next?: string | undefined;
+}
+
+/** The failure of a deploy, an update or a rollback. Its ending is kept apart from the message, because JSON reports and revisions store that. */
+export class RolloutError extends AppError {
+  readonly ending: Ending;
+
+  constructor(code: ErrorCode, message: string, ending: Ending, cause?: unknown) {
+    super(code, message, cause);
+    this.ending = ending;
+  }
+}
+
+/** The ending of an error or of its nearest cause that has one. */
+export function endingOf(error: unknown): Ending | undefined {
+  if (error instanceof RolloutError) return error.ending;
+  return error instanceof Error ? endingOf(error.cause) : undefined;
+}
+
+/** A copy of an error with additions to its ending. */
+export function withEnding(error: unknown, ending: Ending): RolloutError {
+  const { code, message } = toAppError(error);
+  return new RolloutError(code, message, { ...endingOf(error), ...ending }, error);
+}
+
+export function printEnding(io: Io, { log, deploy, next }: Ending): void {
+  printLog(io, log);
+  if (deploy !== undefined) note(io, `cause of the failed deploy: ${deploy.message}`);
+  printLog(io, deploy?.log);
+  if (next !== undefined) note(io, next);
+}
+
+function printLog(io: Io, log: TaskLog | undefined): void {
+  if (log === undefined || log.lines.length === 0) return;
+  note(io, `last log lines of ${log.serviceName}:`);
+  for (const line of log.lines) noteUnwrapped(io, `  ${line}`);
+}
+
+const lastLinesMax = 10;
+const logsMsMax = 3000;
+
+/** Fetches a task's last log lines. Call it as soon as the task has failed, because a rollback may remove the task. Never throws. */
+export async function fetchTaskLog(
+  io: Io,
+  control: Control,
+  { id, serviceName }: Pick<Task, 'id' | 'serviceName'>,
+): Promise<TaskLog> {
+  const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
+  const lines: string[] = [];
+  try {
+    for await (const { line } of control.api.logs({ taskIds: [id], tail: lastLinesMax }, { signal }))
+      lines.push(line.toString());
+  } catch {
+    // Ignore errors in fetching the logs. The caller reports the task's failure either way.
+  }
+  return { serviceName, lines };
+}
