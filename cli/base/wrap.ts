@@ -29,7 +29,8 @@ export function wrap(text: string, width: number, indent = ''): string[] {
 
 /** Wraps a line, and indents its continuation lines further than the line itself. */
 export function hang(text: string, width: number): string[] {
-  return wrap(text, width, ' '.repeat(Math.max(4, text.search(/[^ ]/) + 2)));
+  const ownIndent = text.length - text.trimStart().length;
+  return wrap(text, width, ' '.repeat(Math.max(4, ownIndent + 2)));
 }
 
 /** Puts as many words on each line as fit. Each word includes the spaces that follow it. */
