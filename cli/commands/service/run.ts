@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { isFinal, isGlobal, type Service, type Task } from '../../../proto/model/index.ts';
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../proto/rpc/error.ts';

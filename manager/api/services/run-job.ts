@@ -1,5 +1,5 @@
 import type { RunJobRequest } from '../../../proto/gen/tallship/v1/RunJobRequest.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { isGlobal, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { isActive, isOnNode } from '../../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
