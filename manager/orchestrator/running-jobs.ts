@@ -8,7 +8,7 @@ import type { Service, Task } from '../../proto/model/index.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { isOnNode, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
-import { dependenciesOf, type View } from '../store/index.ts';
+import { dependenciesOf, namesService, type View } from '../store/index.ts';
 
 /** Whether a task is meant to run to completion, unlike a server, which runs until it is stopped. */
 export function isJobTask(view: View, service: Service, task: Task): boolean {
@@ -84,12 +84,6 @@ export function mayUse(view: View, job: Task, service: Service): boolean {
   if (namesService(job.spec, service)) return true;
   // A one-off job mounts the data of the service that it was made from, so it does not need that service's tasks to reach the data.
   return name !== origin && storesData(view, service);
-}
-
-/** Whether a task's command or environment has the name of the service, or one of its aliases. */
-export function namesService({ container: { env, command, args } }: Task['spec'], { spec }: Service): boolean {
-  const words = new Set([...env, ...command, ...args].flatMap((text) => text.split(/[^\w-]+/)));
-  return [spec.name, ...spec.task.networks.flatMap(({ aliases }) => aliases)].some((one) => words.has(one));
 }
 
 function storesData(view: View, { spec: { name, task } }: Service): boolean {

@@ -3,8 +3,7 @@ import { isGlobal, isJob, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { namesService } from '../../orchestrator/index.ts';
-import { dependenciesOf, type ChangeEvent, type View } from '../../store/index.ts';
+import { dependenciesOf, namesService, type ChangeEvent, type View } from '../../store/index.ts';
 import { tsctl, type Check, type Description } from '../check.ts';
 import { logsCommand } from './services.ts';
 

@@ -1,4 +1,4 @@
-/** The next step after a failed deploy or update. A rollback is suggested only while it can neither meet changed data nor undo later work. */
+/** The next step after a failed deploy or update. A rollback is suggested only if it cannot meet changed data or undo later work. */
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isJob, optionsOf, ownerOfSlot, type Deployment, type Service } from '../../../proto/model/index.ts';
 import {

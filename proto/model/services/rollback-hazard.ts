@@ -35,7 +35,7 @@ export function describeRollbackHazard(name: string): string {
 }
 
 /**
- * The database that may have replaced a stopped one, as in a major upgrade: it has the same engine and another image, and was created later.
+ * The database that may have replaced a stopped one, as in a major upgrade: it is newer, with the same engine and another image.
  * Starting the stopped database would let a forgotten client write to outdated data.
  */
 export function successorOf(stopped: Service, services: readonly Service[]): Service | undefined {

@@ -141,7 +141,8 @@ test('exits with code 0 count only if they are new, and the problem ends after a
 
 test('a service that fails without its database points to the database', async (t) => {
   const { stack, cluster, notified, serviceOf, tasksOf, type, entry, exit } = await start(t);
-  await stack.mustDeploy(chain(service('db', 'postgres:17', { volume: 'data' }), service('web', 'v1')));
+  const desired = chain(service('db', 'postgres:17', { volume: 'data' }), service('web', 'v1'));
+  await stack.mustDeploy({ ...desired, dependencies: [{ service: 'web', on: { name: 'db' } }] });
   cluster.fate = ({ serviceName, status }) =>
     serviceName === 'web' && status.state === 'RUNNING' && !tasksOf('db').some(isServing) ? 'FAILED' : 'RUNNING';
   await type('stack stop -p s db');
