@@ -36,7 +36,7 @@ export function useRequest<Path extends keyof Responses>(
     const stopped = new AbortController();
     let timer = 0;
     const schedule = (delayMs: number): void => {
-      timer = setTimeout(() => (document.hidden ? schedule(250) : void load()), delayMs);
+      timer = window.setTimeout(() => (document.hidden ? schedule(250) : void load()), delayMs);
     };
     const load = async (): Promise<void> => {
       const outcome = await request<Responses[Path]>(path, query, stopped.signal);
