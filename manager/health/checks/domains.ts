@@ -22,8 +22,7 @@ import type { ChangeEvent, View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, tsctl, type Check, type Verdict } from '../check.ts';
 import type { Denials } from './denials.ts';
 import { memberOf } from './nodes.ts';
-import { isCrashing, routesText, traceCommand } from './services.ts';
-import { faultOf } from './tasks.ts';
+import { faultOf, isCrashing, routesText, traceCommand } from './services.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
 const anyNode = 'any';

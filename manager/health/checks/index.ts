@@ -6,7 +6,7 @@ import { withCauses } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
-import { jobFailing, jobLate } from './jobs.ts';
+import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
@@ -38,7 +38,7 @@ export function createChecks({ proxyReports, pastStats }: CheckSources): Check[]
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
     volumeUnavailable,
-    ...[crashLoop, restarting, tasksFailing, jobFailing, jobLate].map(withCauses),
+    ...[crashLoop, restarting, tasksFailing, jobLate].map(withCauses),
     withCauses({
       ...ofDomains,
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),

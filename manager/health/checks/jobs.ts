@@ -5,8 +5,7 @@ import { isGlobal, isWanted, optionsOf, type Service, type Task } from '../../..
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { covered, durationText, flapMs, timeText, tsctl, type Check, type Verdict } from '../check.ts';
-import { failureCommand, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
-import { faultOf } from './tasks.ts';
+import { failureCommand, faultOf, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
 /** A run that is shorter than this is never late, because starting a container can take that long. */
 const lateMsMin = 60_000;
@@ -37,26 +36,29 @@ interface Run {
   readonly endMs: number;
 }
 
-function jobCheck(kind: string, judge: (job: Job, view: View) => Verdict): Check {
-  return {
-    ...ofServiceTasks,
-    kind,
-    delayMs: () => flapMs,
-    judge(view, id, context) {
-      const service = serviceOf(view, id);
-      if (service === undefined) return serviceRemoved;
-      const { schedule } = optionsOf(service);
-      if (schedule === undefined) return { state: 'removed', cause: 'the service has no schedule' };
-      if (service.stopped === true || (!isGlobal(service.spec.mode) && service.spec.replicas === 0))
-        return { state: 'removed', cause: 'the job was stopped' };
-      const tasks = view.tasksOfService(id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
-      return judge({ service, schedule, tasks, ...context }, view);
-    },
+/** Wraps a judgement that applies only to a scheduled job that is meant to run. */
+function ofScheduledJob(judge: (job: Job, view: View) => Verdict): Check['judge'] {
+  return (view, id, context) => {
+    const service = serviceOf(view, id);
+    if (service === undefined) return serviceRemoved;
+    const { schedule } = optionsOf(service);
+    if (schedule === undefined) return { state: 'removed', cause: 'the service has no schedule' };
+    if (service.stopped === true || (!isGlobal(service.spec.mode) && service.spec.replicas === 0))
+      return { state: 'removed', cause: 'the job was stopped' };
+    const tasks = view.tasksOfService(id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+    return judge({ service, schedule, tasks, ...context }, view);
   };
 }
 
 /** Detects a run that hangs, and a job whose runs keep taking longer than its schedule allows. */
-export const jobLate = jobCheck('job-late', (job, view) => {
+export const jobLate: Check = {
+  ...ofServiceTasks,
+  kind: 'job-late',
+  delayMs: () => flapMs,
+  judge: ofScheduledJob(judgeLateness),
+};
+
+function judgeLateness(job: Job, view: View): Verdict {
   const fault = faultOf(view, job.service, job.nowMs);
   if (fault?.kind === 'unplaced' || fault?.kind === 'node-down') return covered;
   const runs = runsOf(job.tasks);
@@ -67,7 +69,7 @@ export const jobLate = jobCheck('job-late', (job, view) => {
   const hungAtMs = hungTime(job.schedule, current.startMs, usualMs);
   if (job.nowMs < hungAtMs) return { ...judgePace(job, completed), expiresAtMs: hungAtMs };
   return describeHang(job, current, usualMs, runs[runs.indexOf(current) - 1]);
-});
+}
 
 function runsOf(tasks: readonly Task[]): Run[] {
   return [...Map.groupBy(tasks, ({ specVersion }) => specVersion).values()].map((own) => {
@@ -149,8 +151,8 @@ function judgePace({ service, schedule, isOpen }: Job, completed: readonly Run[]
   return { state: 'failing', description };
 }
 
-/** Detects failed runs. The problem lasts through later attempts, until one of them has succeeded. */
-export const jobFailing = jobCheck('job-failing', (job) => {
+/** The verdict of `tasks-failing` on a scheduled job's failed runs. The problem lasts through later attempts, until one of them has succeeded. */
+export const judgeFailedRuns = ofScheduledJob((job) => {
   const slots = [...Map.groupBy(job.tasks, slotOf).values()];
   const failures = slots.flatMap((tasks) => failureOf(tasks, job) ?? []);
   const failure = failures.find(({ untilMs }) => untilMs === undefined) ?? failures[0];

@@ -1,4 +1,5 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
+import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isGlobal, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
@@ -14,14 +15,15 @@ import { covered, flapMs, tsctl, unknown, type Check, type Verdict } from '../ch
 
 export const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
 
-export const leftToJobChecks: Verdict = {
-  state: 'removed',
-  cause: 'the runs of a scheduled job are reported as job-failing',
-};
-
 export function serviceOf(view: View, id: string): Service | undefined {
   const service = view.get('SERVICE', id);
   return service === undefined || service.removing || optionsOf(service).oneOff ? undefined : service;
+}
+
+export function faultOf(view: View, { id }: Service, nowMs: number): SlotFault | undefined {
+  const faults = slotFaults(view.tasksOfService(id), { nodeOf: (nodeId) => view.get('NODE', nodeId), nowMs });
+  // An unplaced task with `stopFirst` is not a fault, because it only waits for its predecessor to stop.
+  return faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst);
 }
 
 export const allServices = (view: View): string[] => view.list('SERVICE').map(({ id }) => id);
@@ -89,7 +91,6 @@ export const crashLoop: Check = {
     const { name, mode, replicas } = service.spec;
     if (service.stopped === true || (!isGlobal(mode) && replicas === 0))
       return { state: 'removed', cause: 'the service was stopped' };
-    if (optionsOf(service).schedule !== undefined) return leftToJobChecks;
     if (!isCrashing(view, service)) {
       const { running, completed } = view.taskCounts(service);
       const works = isOpen && running + completed > 0 && !hasCrashes(view.tasksOfService(id), 0);

@@ -2,15 +2,16 @@ import { isJob, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
+import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
+import { judgeFailedRuns } from './jobs.ts';
 import {
   allServices,
   failureCommand,
+  faultOf,
   isCrashing,
-  leftToJobChecks,
   outageText,
   serviceOf,
   serviceRemoved,
@@ -36,14 +37,14 @@ export const tasksFailing: Check = {
       return view.tasksOfNode(object.id).map(({ serviceId }) => serviceId);
     return kind === 'SERVICE' ? [object.id] : [];
   },
-  judge(view, id, { nowMs }) {
+  judge(view, id, context) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
     if (service.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
-    const isScheduled = optionsOf(service).schedule !== undefined;
-    if (!isScheduled && isCrashing(view, service)) return covered;
-    const fault = faultOf(view, service, nowMs);
-    if (isScheduled && fault?.kind === 'failed') return leftToJobChecks;
+    if (isCrashing(view, service)) return covered;
+    const fault = faultOf(view, service, context.nowMs);
+    if (optionsOf(service).schedule !== undefined && (fault === undefined || fault.kind === 'failed'))
+      return judgeFailedRuns(view, id, context);
     if (fault === undefined) return { state: 'ok', cause: 'its tasks no longer fail' };
     const { name, mode } = service.spec;
     const { readyTasks, desiredTasks } = countTasks(view, service);
@@ -61,12 +62,6 @@ export const tasksFailing: Check = {
     return { state: 'failing', description, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
   },
 };
-
-export function faultOf(view: View, { id }: Service, nowMs: number): SlotFault | undefined {
-  const faults = slotFaults(view.tasksOfService(id), { nodeOf: (nodeId) => view.get('NODE', nodeId), nowMs });
-  // An unplaced task with `stopFirst` is not a fault, because it only waits for its predecessor to stop.
-  return faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst);
-}
 
 /** The IDs of the problems that would explain a slot's fault. */
 function causesOf(view: View, { kind, task }: SlotFault): string[] {

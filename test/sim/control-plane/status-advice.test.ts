@@ -88,11 +88,11 @@ test('failing runs are one problem until a run succeeds, and a changed job is ru
   await stack.mustDeploy(chain(job('* * * * *')));
   for (let runs = 0; runs < 3; runs += 1) await exit('job', 45_000, 3);
   await notified.elect();
-  await notified.expect(0, ['started job-failing job']);
-  assert.match(entry('job-failing').cause, /non-zero exit \(3\)/);
+  await notified.expect(0, ['started tasks-failing job']);
+  assert.match(entry('tasks-failing').cause, /non-zero exit \(3\)/);
   await stack.mustDeploy(chain(job('@yearly')));
-  await notified.expectListed(1000, ['job-failing job']);
-  assert.equal(entry('job-failing').command, 'tsctl service run job');
+  await notified.expectListed(1000, ['tasks-failing job']);
+  assert.equal(entry('tasks-failing').command, 'tsctl service run job');
   const { scheduledAtMs } = serviceOf('job');
   cluster.fate = ({ status }) => (status.state === 'RUNNING' ? 'FAILED' : 'RUNNING');
   assert.match((await type('service run job', 1)).err, /job job failed: .*exit \(1\)/);
