@@ -23,7 +23,7 @@ import { readLinks } from './namespaces/kernel.ts';
 import { loadModel, type NetworkModel } from './model.ts';
 import { NamespaceReconciler, type NamespaceContext } from './namespaces/namespace-reconciler.ts';
 import { Networks, type NetworkRequest } from './networks.ts';
-import { observeHost } from './diagnostics/observe.ts';
+import { observeHost, observeKernel } from './diagnostics/observe.ts';
 import { Overlays, overlayNamespaceOf } from './namespaces/overlays.ts';
 import { PathMonitor } from './paths/path-monitor.ts';
 import { Policies } from './policy/policies.ts';
@@ -73,6 +73,8 @@ export interface NetworkInfo extends NetworkRecord {
 export class HostNetwork implements ContainerNetwork {
   /** Awaited after a container's networks were set up, changed or torn down. It must not reject. */
   onSandboxChange: ((containerId: string) => Promise<void>) | undefined;
+  /** How often a client has examined this host. The agent then audits the host too, so that the leader learns what the client saw. */
+  examinations = 0;
   readonly #context: Context;
   readonly #sandboxes: Sandboxes;
   readonly #underlay: Reconciler;
@@ -389,7 +391,17 @@ export class HostNetwork implements ContainerNetwork {
 
   /** The kernel's actual state, and how it differs from the desired one. */
   observe(): Promise<Observation> {
-    return observeHost(this.#context, () => Promise.all([this.#lock.settled(), this.#sandboxes.settled()]));
+    this.examinations += 1;
+    return observeHost(this.#context, () => this.#settled());
+  }
+
+  /** Like `observe`, but without measuring the paths to other nodes. */
+  observeKernel(): Promise<Observation> {
+    return observeKernel(this.#context, () => this.#settled());
+  }
+
+  #settled(): Promise<unknown> {
+    return Promise.all([this.#lock.settled(), this.#sandboxes.settled()]);
   }
 
   /** Returns the connection attempts that network policies have denied or audited since the last call. */

@@ -18,6 +18,7 @@ import type { HostNetwork } from '../network/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 import type { Bus } from '../session/index.ts';
 import { FlowCollector, removeFlowTables } from './flow-collector.ts';
+import { auditedHost, HostAuditor } from './host-auditor.ts';
 import { ReportPublisher } from './report-publisher.ts';
 import { serviceNameOf, StatsSampler } from './stats-sampler.ts';
 
@@ -55,6 +56,7 @@ export class NodeTelemetry {
   readonly #options: TelemetryOptions;
   readonly #collector: FlowCollector | undefined;
   readonly #sampler: StatsSampler;
+  readonly #auditor: HostAuditor;
   readonly #stopping = new AbortController();
   #running: Promise<Publishers> | undefined;
 
@@ -70,6 +72,7 @@ export class NodeTelemetry {
       ? new FlowCollector({ view: network.model, serviceOf, takeDenials, clock, log })
       : undefined;
     this.#sampler = new StatsSampler(runtime);
+    this.#auditor = new HostAuditor(auditedHost(network, serviceOf, clock), clock);
   }
 
   start(): void {
@@ -126,13 +129,16 @@ export class NodeTelemetry {
 
   async #report({ flow, stat }: Publishers, startMs: number, endMs: number): Promise<void> {
     const header = { nodeId: this.#nodeId, hostname: hostname(), startMs, endMs };
-    const requests = (await this.#options.takeRequests?.()) ?? [];
+    const proxied = await this.#options.takeRequests?.();
+    const requests = proxied ?? [];
     const paths = pathSamples(this.#options.network.pathHealth());
     const unreachable = new Set(paths.filter(({ state }) => state === 'down').map(({ peerNodeId }) => peerNodeId));
     const flows = (await this.#collector?.collect(unreachable)) ?? {
       flowWarning: 'flows are turned off in agent.yaml',
     };
-    this.droppedRecords += flow.publish({ ...header, ...flows, paths });
+    const interval = { ...flows, paths, runsProxy: proxied !== undefined };
+    const audit = this.#stopping.signal.aborted ? undefined : this.#auditor.next(interval);
+    this.droppedRecords += flow.publish({ ...header, ...flows, paths, ...(audit && { audit }) });
     const { stats, containers } = this.#sampler.sample();
     stat.publish({ ...header, stats: { ...stats, ...this.#options.otherStats?.() }, containers, requests });
   }

@@ -1,13 +1,19 @@
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { optionsOf, type Node, type Task } from '../../proto/model/index.ts';
 import { volumeOptionsOf } from '../../proto/model/data/replication-options.ts';
+import { lacksVote } from '../../proto/model/health/node-fault.ts';
 import { isServing } from '../../proto/model/services/task-status.ts';
 
-export function nodeProblem({ description: { hostname }, status, spec, manager }: Node): string | undefined {
+/**
+ * Describes why a node cannot be relied on at this instant. Commands that stop or remove nodes cannot wait for the leader's list, which
+ * reports these states as `node-down`, `manager-unreachable` and `manager-not-voting` once they last.
+ */
+export function nodeProblem(node: Node): string | undefined {
+  const { description, status } = node;
+  const { hostname } = description;
   if (status.state !== 'READY') return `${hostname} is not ready${status.message && ` (${status.message})`}`;
   if (status.shutdown !== undefined) return `${hostname} is shutting down`;
-  const isVoting = manager?.voter === true && manager.reachability !== 'UNREACHABLE';
-  return spec.role === 'MANAGER' && !isVoting ? `the manager on ${hostname} is not voting` : undefined;
+  return lacksVote(node) ? `the manager on ${hostname} is not voting` : undefined;
 }
 
 function slotOf({ serviceName, slot, nodeId }: Task): string {

@@ -63,7 +63,4 @@ export function timestamp(atMs: number): string {
   return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} +0000 UTC`;
 }
 
-/** Lists up to `max` items and counts the rest, as in `a, b and 3 more`. */
-export function listSome(items: readonly string[], max: number): string {
-  return items.slice(0, max).join(', ') + (items.length > max ? ` and ${items.length - max} more` : '');
-}
+export { listSome } from '../../proto/base/text/list-some.ts';

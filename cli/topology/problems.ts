@@ -1,3 +1,4 @@
+import { faultsOfObservation } from '../../proto/model/health/network-fault.ts';
 import { observationOf, shortName, withoutPrefix, type Topology } from './model.ts';
 import { pathProblem, pathsOf } from './paths.ts';
 
@@ -21,8 +22,7 @@ export function problemsOf(topology: Topology): Problem[] {
 export function hostProblemsOf(topology: Topology): Problem[] {
   const own = topology.hosts.flatMap(({ name, seen }) => {
     if ('error' in seen) return [{ host: name, problem: seen.error }];
-    const wireguard = seen.encryption?.error ? [`WireGuard could not be configured: ${seen.encryption.error}`] : [];
-    return [...wireguard, ...seen.differences].map((problem) => ({ host: name, problem }));
+    return faultsOfObservation(seen).map((problem) => ({ host: name, problem }));
   });
   return [...own, ...duplicatesOf(topology).map(({ host, problem }) => ({ host, problem }))];
 }

@@ -19,9 +19,14 @@ const settleMsMax = 5000;
 
 /** The kernel's state, its drift from the desired state, and freshly measured paths. `settled` awaits the agent's pending changes. */
 export async function observeHost(context: Context, settled: () => Promise<unknown>): Promise<Observation> {
+  const paths = await context.paths.refresh();
+  return { ...(await observeKernel(context, settled)), paths, poorPaths: context.paths.degraded() };
+}
+
+/** Like `observeHost`, but sends no probes, and leaves out the paths. */
+export async function observeKernel(context: Context, settled: () => Promise<unknown>): Promise<Observation> {
   // Retry a failed read once, because a read fails if a network is removed in the middle of it.
   const read = (): Promise<Observation> => readKernel(context).catch(() => readKernel(context));
-  const paths = await context.paths.refresh();
   let observation = await read();
   for (const delayMs of recheckDelaysMs) {
     if (observation.differences.length === 0) break;
@@ -33,12 +38,7 @@ export async function observeHost(context: Context, settled: () => Promise<unkno
     observation = { ...again, differences: again.differences.filter((difference) => before.has(difference)) };
   }
   const encryption = await context.wireguard.observe();
-  return {
-    ...observation,
-    ...(encryption === undefined ? {} : { encryption }),
-    paths,
-    poorPaths: context.paths.degraded(),
-  };
+  return { ...observation, ...(encryption === undefined ? {} : { encryption }) };
 }
 
 async function readKernel(context: Context): Promise<Observation> {

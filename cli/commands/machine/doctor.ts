@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
@@ -14,6 +15,7 @@ import { resolveLogin } from '../../machine/destination.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { localNodeId } from '../shared/nodes.ts';
+import { isOfNodes, noteListed } from '../shared/problems.ts';
 import { identityOption } from './options.ts';
 
 interface Row extends Finding {
@@ -35,15 +37,22 @@ export function doctorCommand(context: Context): Command {
     .action(async (references: string[], flags: ListFlags & { identity?: string }) => {
       if (flags.identity !== undefined && references.length === 0)
         throw new AppError('invalid', '--identity requires a list of machines');
-      const rows = await diagnose(context, references, flags.identity);
+      const { rows, nodeIds } = await diagnose(context, references, flags.identity);
       const shown = flags.quiet ? rows.filter(({ status }) => status !== 'ok') : rows;
       // Never truncate the table to fit the terminal, because the DETAIL column matters most.
       await printList(context.io, listing, shown, { ...flags, trunc: false });
+      const isExamined = (entry: OpenProblem): boolean =>
+        entry.nodeIds.length === 0 || entry.nodeIds.some((id) => nodeIds.includes(id));
+      if (nodeIds.length > 0) await noteListed(context, (entry) => isOfNodes(entry) && isExamined(entry));
       if (rows.some(({ status, isUnchecked }) => status === 'error' || isUnchecked)) context.exitCode = 1;
     });
 }
 
-async function diagnose(context: Context, references: readonly string[], identity: string | undefined): Promise<Row[]> {
+async function diagnose(
+  context: Context,
+  references: readonly string[],
+  identity: string | undefined,
+): Promise<{ rows: Row[]; nodeIds: string[] }> {
   const logins = new LoginStore(context.io);
   const named = references.map((reference) => resolveLogin(context.io, context.target.name, reference, identity));
   const rows: Row[] = [];
@@ -77,7 +86,7 @@ async function diagnose(context: Context, references: readonly string[], identit
     rows.push(...layout.nodes.filter(({ id }) => !examined.has(id)).map((node) => unexamined(node, logins)));
   const nodes = layout.nodes.filter(({ id }) => named.length === 0 || examined.has(id));
   rows.push(...(await Promise.all(nodes.map((node) => domainRows(context, layout, node)))).flat());
-  return rows.toSorted((a, b) => a.machine.localeCompare(b.machine));
+  return { rows: rows.toSorted((a, b) => a.machine.localeCompare(b.machine)), nodeIds: nodes.map(({ id }) => id) };
 }
 
 async function domainRows(context: Context, layout: Layout, { id, description }: Node): Promise<Row[]> {

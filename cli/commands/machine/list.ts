@@ -11,6 +11,7 @@ import { LoginStore } from '../../machine/logins.ts';
 import { VmGroup } from '../../machine/vms/vm-group.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { nodeStates } from '../shared/nodes.ts';
+import { isOfNodes, noteListed } from '../shared/problems.ts';
 import { selectedGroups, withPlaceFlags, type PlaceFlags } from './groups.ts';
 
 const fields = ['name', 'status', 'role', 'address', 'version', 'ssh', 'vm'] as const;
@@ -64,6 +65,8 @@ export function listCommand(context: Context): Command {
       rows.sort((a, b) => a.name.localeCompare(b.name));
       const shown = groups.length === 0 ? columns : [...columns, ...cloudColumns];
       await printList(context.io, { id: ({ name }) => name, columns: shown }, rows, flags);
+      const hasCluster = nodes.length > 0 && nodes.every(({ role }) => role !== '');
+      if (hasCluster && flags.driver === undefined && !flags.quiet) await noteListed(context, isOfNodes);
     });
 }
 

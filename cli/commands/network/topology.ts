@@ -8,6 +8,7 @@ import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
 import { collectTopology } from '../../topology/collect.ts';
 import { Schedule } from '../../topology/schedule.ts';
+import { isOfNetwork, noteListed } from '../shared/problems.ts';
 import { readPastTopology } from './past-topology.ts';
 import { drawTraffic, readTraffic } from './topology-traffic.ts';
 
@@ -41,6 +42,8 @@ export function topologyCommand(context: Context): Command {
           drawTopology(shown, { columns, paint, traffic: lines, isWide: output === 'wide' || !isTerminal(io.stdout) }),
         );
       }
+      if (past === undefined && topology.hosts.some(({ nodeId }) => nodeId !== undefined))
+        await noteListed(context, isOfNetwork);
       context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;
     });
 }

@@ -28,7 +28,7 @@ export function traceCommand(context: Context): Command {
       const problems = await problemsIfKnown(context);
       warnOfProblems(
         context,
-        problems.filter(({ kind }) => kind === 'node-down' || kind.startsWith('link-')),
+        problems.filter(({ kind }) => /^(node-down|link-|network-fault|kernel-table-full)/.test(kind)),
       );
     });
 }

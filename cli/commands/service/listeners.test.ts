@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withDefaults } from '../../client/defaults.ts';
-import { portProblemOf } from './listeners.ts';
+import { portProblemOf } from '../../../proto/model/health/port-problem.ts';
 
 const ports = [{ targetPort: 80 }, { targetPort: 53, protocol: 'UDP' as const }];
 const web = { spec: withDefaults('ServiceSpec', { name: 'shop_web', ports }) };

@@ -1,21 +1,10 @@
-import { optionsOf, type Listener, type Service, type Task } from '../../../proto/model/index.ts';
-import { domainPortLabel } from '../../../proto/model/routes/domain-labels.ts';
-import { portOfSpec } from '../../../proto/model/routes/routes.ts';
+import type { Listener, Service, Task } from '../../../proto/model/index.ts';
+import { portProblemOf, targetsOf, type PortProblem } from '../../../proto/model/health/port-problem.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
-import { listSome } from '../../output/units.ts';
 
-export interface PortProblem {
-  readonly text: string;
-  /** Whether the problem is certain. It is false while the server may simply not have opened the port yet. */
-  readonly isCertain: boolean;
-}
-
-/** How long a server may take to open its ports before that looks like a mistake. */
-const startMsMax = 60_000;
 const answerMsMax = 5000;
-const portsShownMax = 5;
 
 /**
  * Finds the container ports that are published or have a domain, but on which nothing reachable listens. Checks one task of each service,
@@ -61,52 +50,6 @@ export async function findPortProblems(
     }),
   );
   return problems;
-}
-
-function publishedOf({ spec }: Pick<Service, 'spec'>): number[] {
-  return spec.ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort);
-}
-
-function targetsOf(service: Pick<Service, 'spec'>): number[] {
-  return [...new Set(publishedOf(service).concat(portOfSpec(service.spec) ?? []))];
-}
-
-export function portProblemOf(
-  service: Pick<Service, 'spec'>,
-  listeners: readonly Listener[],
-  ageMs: number,
-): PortProblem | undefined {
-  const targets = targetsOf(service);
-  const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map(({ port }) => port))];
-  const closed = targets.filter((port) => !open.includes(port));
-  if (closed.length === 0) return undefined;
-  const local = closed.filter((target) => listeners.some(({ port }) => port === target));
-  if (local.length > 0) {
-    const text = `it listens on ${portsText(local)} only at localhost in the container, which a published port cannot reach; make it listen on 0.0.0.0`;
-    return { text, isCertain: true };
-  }
-  const isCertain = ageMs >= startMsMax;
-  const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
-  const logs = `see \`tsctl service logs ${service.spec.name}\``;
-  const published = publishedOf(service);
-  const isLabelled = (port: number): boolean =>
-    !published.includes(port) || port === optionsOf(service.spec).domain?.port;
-  const places = [
-    ...(closed.some(isLabelled) ? [`the label ${domainPortLabel}`] : []),
-    ...(closed.some((port) => published.includes(port)) ? ['the container port in `ports`'] : []),
-  ];
-  const advice = open.some((port) => !targets.includes(port)) ? `correct ${places.join(' and ')}, or ${logs}` : logs;
-  const subject = `nothing listens on container ${portsText(closed)}`;
-  return {
-    text: isCertain
-      ? `${subject}${others}; ${advice}`
-      : `${subject} yet${others}; unless it is still starting, ${advice}`,
-    isCertain,
-  };
-}
-
-function portsText(ports: readonly number[]): string {
-  return `port${ports.length > 1 ? 's' : ''} ${listSome(ports.toSorted((a, b) => a - b).map(String), portsShownMax)}`;
 }
 
 /** Checks the services' ports once at the end of a deploy. It returns its notes instead of printing them, and never fails. */

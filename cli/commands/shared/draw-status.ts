@@ -15,21 +15,25 @@ interface Style {
 /** Renders the health list, with each consequence under its cause. Commands are never wrapped, so that they can be copied. */
 export function drawStatus(list: ListProblemsResponse, style: Style): string[] {
   const { problems, risks, acknowledged } = list;
-  const open = [...problems, ...risks];
-  const isRoot = ({ causedBy }: OpenProblem): boolean => !open.some(({ id }) => id === causedBy);
-  const blocks = open.filter(isRoot).flatMap((root) => {
-    const consequences = open.filter(({ causedBy }) => causedBy === root.id);
-    const accept = root.severity === 'risk' ? [`  or accept it: ${acknowledgeCommand(root)}`] : [];
-    const below = consequences.flatMap((entry) => drawEntry(entry, { ...style, width: style.width - 4 }, root));
-    const heading = below.length > 0 ? ['  Because of that:'] : [];
-    return [...drawEntry(root, style), ...accept, ...heading, ...below.map((line) => `    ${line}`), ''];
-  });
+  const blocks = drawEntries([...problems, ...risks], style);
   const accepted = (style.all ? acknowledged : []).flatMap((entry) => [
     ...drawEntry({ ...entry, title: `${entry.title}, acknowledged` }, style),
     `  to list it again: ${acknowledgeCommand(entry, '--undo')}`,
     '',
   ]);
   return [...blocks, ...accepted, ...summaryOf(list, style)];
+}
+
+/** Renders open problems and risks, each followed by its consequences and an empty line. */
+export function drawEntries(open: readonly OpenProblem[], style: Style): string[] {
+  const isRoot = ({ causedBy }: OpenProblem): boolean => !open.some(({ id }) => id === causedBy);
+  return open.filter(isRoot).flatMap((root) => {
+    const consequences = open.filter(({ causedBy }) => causedBy === root.id);
+    const accept = root.severity === 'risk' ? [`  or accept it: ${acknowledgeCommand(root)}`] : [];
+    const below = consequences.flatMap((entry) => drawEntry(entry, { ...style, width: style.width - 4 }, root));
+    const heading = below.length > 0 ? ['  Because of that:'] : [];
+    return [...drawEntry(root, style), ...accept, ...heading, ...below.map((line) => `    ${line}`), ''];
+  });
 }
 
 /** Renders one entry. A consequence leaves out a command that its cause already suggests. */
@@ -41,8 +45,13 @@ function drawEntry(entry: OpenProblem, { paint, width }: Style, root?: OpenProbl
   );
   const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', severity === 'risk' ? '△' : '!');
   const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
-  const next = command === root?.command ? [] : [`  ${wait === undefined ? 'run' : 'watch'}: ${command}`];
+  const next = command === root?.command ? [] : [`  ${commandLine(command, wait)}`];
   return [mark + first.slice(1), ...rest, ...indented(cause), ...waiting, ...next];
+}
+
+/** Labels an entry's command. If waiting is enough, the command only shows the progress. */
+export function commandLine(command: string, wait: string | undefined): string {
+  return `${wait === undefined ? 'run' : 'watch'}: ${command}`;
 }
 
 function acknowledgeCommand({ kind, object }: OpenProblem, ...flags: string[]): string {

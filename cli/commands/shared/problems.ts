@@ -1,30 +1,52 @@
+import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
-import { note } from '../../base/io.ts';
+import { columnsOf, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import { drawEntries } from './draw-status.ts';
 
 const timeoutMs = 5000;
 
+type Known = Pick<ListProblemsResponse, 'problems' | 'risks' | 'notes'>;
+
 /**
- * Lists the cluster's open problems for a command that can succeed without them. It asks once and never throws. With older managers, the
- * list is empty.
+ * Reads the leader's list for a command that can succeed without it. It asks once and never throws. With older managers, the list is empty.
  */
-export async function problemsIfKnown(
-  context: Context,
-  stack = '',
-  onNote?: (text: string) => void,
-): Promise<OpenProblem[]> {
+export async function listIfKnown(context: Context, stack = ''): Promise<Known> {
   try {
     const control = await context.control();
     const options = { signal: control.signal, timeoutMs };
-    const { problems, notes } = await control.service('Notifications').listProblems({ stack }, options);
-    if (onNote !== undefined) for (const text of notes) onNote(text);
-    return problems;
+    return await control.service('Notifications').listProblems({ stack }, options);
   } catch (error) {
     const { code, message } = toAppError(error);
     if (code !== 'unsupported') note(context.io, `note: problems were not checked: ${message}; see \`tsctl status\``);
-    return [];
+    return { problems: [], risks: [], notes: [] };
   }
+}
+
+export async function problemsIfKnown(context: Context, stack = ''): Promise<OpenProblem[]> {
+  return (await listIfKnown(context, stack)).problems;
+}
+
+/** Prints entries of the leader's list to standard error, as `tsctl status` draws them. */
+export function noteEntries({ io }: Context, entries: readonly OpenProblem[]): void {
+  const style = { paint: (_: string, text: string): string => text, width: columnsOf(io.stderr) || 80, all: false };
+  for (const line of drawEntries(entries, style).slice(0, -1)) note(io, line);
+}
+
+/** Prints the problems and risks that a view selects from the leader's list. */
+export async function noteListed(context: Context, isWanted: (entry: OpenProblem) => boolean): Promise<void> {
+  const { problems, risks } = await listIfKnown(context);
+  noteEntries(context, [...problems, ...risks].filter(isWanted));
+}
+
+/** Whether an entry is about nodes themselves, and not about the services on them. */
+export function isOfNodes({ kind, nodeIds, serviceIds }: OpenProblem): boolean {
+  return (nodeIds.length > 0 && serviceIds.length === 0) || /^(proxy-|versions-)/.test(kind);
+}
+
+export function isOfNetwork({ kind }: OpenProblem): boolean {
+  return /^(node-down|link-|network-|kernel-table-|connections-|lookups-|port-|proxy-blocked)/.test(kind);
 }
 
 export function warnOfProblems({ io }: Context, problems: readonly OpenProblem[]): void {

@@ -1,11 +1,14 @@
-import { kernelTableFiles, readKernelTables, type KernelTable } from '../../../proto/model/network/kernel-tables.ts';
+import {
+  isCrowded,
+  isFull,
+  kernelTableFiles,
+  readKernelTables,
+  type KernelTable,
+} from '../../../proto/model/network/kernel-tables.ts';
 import type { Verdict } from './checks.ts';
 
 /** A shell command that prints the files of the kernel tables as lines of `path:text`. */
 export const kernelTablesScript = `grep -sH . ${kernelTableFiles.join(' ')} || true`;
-
-const usageHigh = 0.8;
-const usageFull = 0.99;
 
 /** Judges the output of `kernelTablesScript`. */
 export function checkKernelTables(output: string): Verdict {
@@ -13,11 +16,11 @@ export function checkKernelTables(output: string): Verdict {
   const tables = readKernelTables((path) =>
     lines.flatMap((line) => (line.startsWith(`${path}:`) ? line.slice(path.length + 1) : [])).join('\n'),
   );
-  const crowded = tables.filter(({ entries, limit }) => entries >= limit * usageHigh);
+  const crowded = tables.filter(isCrowded);
   if (tables.length === 0) return { status: 'warning', detail: "not tested: the kernel's tables cannot be read" };
   if (crowded.length === 0) return { status: 'ok', detail: tables.map(describe).join('; ') };
   return {
-    status: crowded.some(({ entries, limit }) => entries >= limit * usageFull) ? 'error' : 'warning',
+    status: crowded.some(isFull) ? 'error' : 'warning',
     detail: crowded
       .map((table) => `${describe(table)}: a full table drops packets, so raise ${table.sysctl}`)
       .join('; '),

@@ -1,4 +1,5 @@
 import type { Check } from '../check.ts';
+import { withNetworkChecks } from '../network/index.ts';
 import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
 import { backupFailed } from './backups.ts';
@@ -10,6 +11,7 @@ import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
+import { managerNotVoting, networkUnencrypted, versionsMixed } from './membership.ts';
 import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
 import { requestChecks } from './requests.ts';
@@ -28,9 +30,10 @@ export interface CheckSources {
 export function createChecks({ proxyReports, pastStats }: CheckSources): Check[] {
   const denials = new Denials();
   const ofDomains = domainFailing(proxyReports, denials);
-  return [
+  const checks: Check[] = [
     nodeDown,
     managerUnreachable,
+    managerNotVoting,
     new LinkCheck('link-down'),
     new LinkCheck('link-degraded'),
     diskLow,
@@ -57,4 +60,5 @@ export function createChecks({ proxyReports, pastStats }: CheckSources): Check[]
     notifyFailing,
     ...createRiskChecks(),
   ];
+  return [...withNetworkChecks(checks, proxyReports), versionsMixed, networkUnencrypted];
 }

@@ -10,6 +10,9 @@ export interface KernelTable {
   readonly overflows: number;
 }
 
+export const isCrowded = ({ entries, limit }: KernelTable): boolean => entries >= limit * 0.8;
+export const isFull = ({ entries, limit }: KernelTable): boolean => entries >= limit * 0.99;
+
 const sources = [
   { name: 'neighbour_ipv4', statistics: 'arp_cache', sysctl: 'net.ipv4.neigh.default.gc_thresh3' },
   { name: 'neighbour_ipv6', statistics: 'ndisc_cache', sysctl: 'net.ipv6.neigh.default.gc_thresh3' },

@@ -388,7 +388,7 @@ test('a task that listens on another port than the label says is not referred to
   const cli = await attach();
   const { out } = await cli.tsctl('stack status s');
   await cli.stop();
-  assert.match(out, /run: tsctl stack deploy -p s/);
+  assert.match(out, /run: tsctl network trace https:\/\/shop.test/);
 });
 
 test('the timeline tells a stop from a start', async (t) => {

@@ -35,6 +35,9 @@ export interface ServiceStatus extends Verdict {
   readonly data?: readonly DataStatus[];
   /** The service's open problems, as `tsctl status` lists them. */
   readonly problems?: readonly OpenProblem[];
+  readonly risks?: readonly OpenProblem[];
+  /** Why waiting is enough, if it is. `next` then only shows the progress. */
+  readonly wait?: string;
 }
 
 interface Verdict {
@@ -99,22 +102,49 @@ export function statusOf(service: Service, tasks: readonly Task[], view: StackVi
   };
 }
 
-/** The kinds of problem that harm a service's visitors although its tasks run. */
-export const domainKinds = ['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow'];
+/** The kinds of problem that describe the service's tasks, from the same facts as `statusOf`. */
+const taskKinds = ['crash-loop', 'tasks-failing', 'update-failed'];
+/** The kinds of problem that take a service's domains down although its tasks run. */
+const domainKinds = ['domain-failing', 'proxy-failed'];
+
+/** The problem that a service's row describes: that of its tasks, or else of its domains, or else the first. */
+function mainProblem(problems: readonly OpenProblem[]): OpenProblem | undefined {
+  return (
+    problems.find(({ kind }) => taskKinds.includes(kind)) ??
+    problems.findLast(({ kind }) => domainKinds.includes(kind)) ??
+    problems[0]
+  );
+}
 
 /**
- * Pure. Adds the problems that the leader reports for a service to its row. A domain problem becomes the row's cause only if nothing is
- * wrong with the tasks.
+ * Pure. Applies the leader's verdict to a service's row. A service with a listed problem is never `healthy` or `running`, and the advice
+ * is that of the list. The row's own verdict stands only while the list has no entry, as in a fault's first seconds or with older managers.
  */
 export function withProblems(row: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
-  const own = problems.filter(({ kind }) => domainKinds.includes(kind));
-  const problem = own.findLast(({ kind }) => !kind.startsWith('requests-')) ?? own[0];
+  const problem = mainProblem(problems);
   if (problem === undefined) return { ...row, problems };
-  const cause = `${problem.title}: ${problem.cause}`;
-  if (row.health !== 'healthy' && row.health !== 'running')
-    return { ...row, problems, cause: row.cause || cause, next: row.next || problem.command };
-  const isDown = problem.kind === 'domain-failing' && problem.severity === 'critical';
-  return { ...row, problems, health: isDown ? 'unhealthy' : 'degraded', cause, next: problem.command };
+  const { kind, severity, title, command, wait } = problem;
+  const isFine = row.health === 'healthy' || row.health === 'running';
+  const isDescribed = !isFine && row.cause !== '';
+  if (isDescribed && !taskKinds.includes(kind)) return { ...row, problems };
+  const isDown = kind === 'domain-failing' && severity === 'critical';
+  const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : row.health;
+  const cause = isDescribed ? row.cause : `${title}: ${problem.cause}`;
+  return { ...row, problems, health, cause, next: command, ...(wait !== undefined && { wait }) };
+}
+
+/**
+ * Pure. The entries to print below the table. An entry that a row already shows is left out, unless it is the cause or the consequence of
+ * another one.
+ */
+export function entriesBelow(rows: readonly ServiceStatus[], entries: readonly OpenProblem[]): OpenProblem[] {
+  const shown = rows.flatMap(({ problems = [], next }) => {
+    const problem = mainProblem(problems);
+    return problem?.command === next ? [problem.id] : [];
+  });
+  const isLinked = ({ id, causedBy }: OpenProblem): boolean =>
+    causedBy !== undefined || entries.some((other) => other.causedBy === id);
+  return entries.filter((entry) => !shown.includes(entry.id) || isLinked(entry));
 }
 
 /**

@@ -1,8 +1,10 @@
 import { Command } from 'commander';
 import { isRollbackRisky } from '../../../../proto/model/services/rollback-hazard.ts';
+import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
-import { problemsIfKnown, warnOfProblems } from '../../shared/problems.ts';
+import { commandLine } from '../../shared/draw-status.ts';
+import { listIfKnown, noteEntries } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
 import { callIfSupported } from '../../../legacy/managers.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../../output/list.ts';
@@ -14,14 +16,10 @@ import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
 import { listRevisions } from '../revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from '../select.ts';
-import { domainKinds, missingServices, statusOf, withProblems, type ServiceStatus } from './service-status.ts';
+import { entriesBelow, missingServices, statusOf, withProblems, type ServiceStatus } from './service-status.ts';
 
 const widthDefault = 80;
 const shownMax = 3;
-/**
- * The kinds of problem that get no separate warning, because a service's row or the note about the last revision already describes them.
- */
-const kindsShown = new Set([...domainKinds, 'tasks-failing', 'crash-loop', 'deploy-failed']);
 
 const listing: Listing<ServiceStatus> = {
   id: ({ name }) => name,
@@ -33,7 +31,8 @@ const listing: Listing<ServiceStatus> = {
     { title: 'ADDRESS', value: ({ addresses }, full) => listSome(addresses, full ? Infinity : shownMax) },
     { title: 'NODES', wide: true, value: ({ nodes }) => nodes.join(', ') },
     { title: 'PROBLEM', detail: true, value: ({ cause }) => cause },
-    { title: 'NEXT', detail: true, value: ({ next }) => next && `run: ${next}` },
+    { title: 'WAIT', detail: true, value: ({ wait }) => (wait === undefined ? '' : `wait: ${wait}`) },
+    { title: 'NEXT', detail: true, value: ({ next, wait }) => next && commandLine(next, wait) },
   ],
 };
 
@@ -60,13 +59,12 @@ export function statusCommand(context: Context): Command {
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
-      const notes: string[] = [];
-      const [tasks, inventory, nodes, revisions, problems, previews] = await Promise.all([
+      const [tasks, inventory, nodes, revisions, { problems, risks, notes }, previews] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
         listRevisions(context, stack),
-        problemsIfKnown(context, stack, (text) => notes.push(text)),
+        listIfKnown(context, stack),
         listPreviews(context),
       ]);
       const last = revisions?.at(-1);
@@ -86,12 +84,14 @@ export function statusCommand(context: Context): Command {
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
       const rows = services.map((service) => {
-        const own = problems.filter((problem) => problem.serviceIds.includes(service.id));
-        const row = withProblems(statusOf(service, byService.get(service.id) ?? [], view), own);
-        const cause = [row.cause, ports.get(service.id)?.text].filter(Boolean).join('; ');
+        const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
+        const row = withProblems(statusOf(service, byService.get(service.id) ?? [], view), problems.filter(isOwn));
+        const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
+        const cause = [row.cause, isPortListed ? '' : ports.get(service.id)?.text].filter(Boolean).join('; ');
         return {
           ...row,
           cause,
+          risks: risks.filter(isOwn),
           ...(inventory && { data: inventory.data.filter((one) => one.service === row.service) }),
         };
       });
@@ -100,10 +100,7 @@ export function statusCommand(context: Context): Command {
         ...(inventory && { data: [] }),
       }));
       await printStatus(io, [...rows, ...missing], flags);
-      warnOfProblems(
-        context,
-        problems.filter(({ kind }) => !kindsShown.has(kind)),
-      );
+      noteEntries(context, entriesBelow(rows, [...problems, ...risks]));
       const preview = previews.get(stack);
       if (preview) note(io, `preview of ${preview.settings.original}; expires ${describeExpiry(preview)}`);
       for (const text of notes) note(io, `note: ${text}`);
@@ -116,7 +113,8 @@ export function statusCommand(context: Context): Command {
 async function printStatus(io: Io, rows: readonly ServiceStatus[], flags: ListFlags): Promise<void> {
   const { format, quiet, output = 'table' } = flags;
   const hasDetails = format !== undefined || rows.some(({ cause }) => cause !== '');
-  const columns = listing.columns.filter(({ detail }) => hasDetails || !detail);
+  const hasWait = rows.some(({ wait }) => wait !== undefined);
+  const columns = listing.columns.filter(({ title, detail }) => (title === 'WAIT' ? hasWait : hasDetails || !detail));
   const isPiped = !Number.isFinite(columnsOf(io.stdout));
   const width = isPiped && format === undefined ? widthDefault : columnsOf(io.stdout);
   const lines = await listLines({ ...listing, columns, isPiped }, rows, flags, width);

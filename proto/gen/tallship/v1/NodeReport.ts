@@ -7,6 +7,7 @@ import type { PathSampleInput as _tallship_v1_PathSampleInput, PathSample as _ta
 import type { NodeStatsInput as _tallship_v1_NodeStatsInput, NodeStats as _tallship_v1_NodeStats } from '../../tallship/v1/NodeStats.ts';
 import type { ContainerStatsInput as _tallship_v1_ContainerStatsInput, ContainerStats as _tallship_v1_ContainerStats } from '../../tallship/v1/ContainerStats.ts';
 import type { RequestStatsInput as _tallship_v1_RequestStatsInput, RequestStats as _tallship_v1_RequestStats } from '../../tallship/v1/RequestStats.ts';
+import type { NodeAuditInput as _tallship_v1_NodeAuditInput, NodeAudit as _tallship_v1_NodeAudit } from '../../tallship/v1/NodeAudit.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -60,6 +61,10 @@ export interface NodeReportInput {
    * The request statistics of each service that got requests. Only ingress nodes report them.
    */
   'requests'?: (_tallship_v1_RequestStatsInput)[];
+  /**
+   * The latest result of the node's own checks. It is set only in reports on the subject `ts.flow.<node>.report`.
+   */
+  'audit'?: (_tallship_v1_NodeAuditInput);
 }
 
 /**
@@ -113,4 +118,8 @@ export interface NodeReport {
    * The request statistics of each service that got requests. Only ingress nodes report them.
    */
   'requests': (_tallship_v1_RequestStats)[];
+  /**
+   * The latest result of the node's own checks. It is set only in reports on the subject `ts.flow.<node>.report`.
+   */
+  'audit'?: (_tallship_v1_NodeAudit);
 }

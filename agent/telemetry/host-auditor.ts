@@ -1,0 +1,214 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
+import { backoffMs, type Clock } from '../../proto/base/index.ts';
+import type { ClosedPorts } from '../../proto/gen/tallship/v1/ClosedPorts.ts';
+import type { CrowdedTable } from '../../proto/gen/tallship/v1/CrowdedTable.ts';
+import type { NodeAudit } from '../../proto/gen/tallship/v1/NodeAudit.ts';
+import type { ProxyProbe } from '../../proto/gen/tallship/v1/ProxyProbe.ts';
+import { faultsOfObservation } from '../../proto/model/health/network-fault.ts';
+import { failureCount, type Flow, type PathSample } from '../../proto/model/health/telemetry.ts';
+import type { Listener, Observation } from '../../proto/model/index.ts';
+import { isCrowded, isFull, readKernelTables, type KernelTable } from '../../proto/model/network/kernel-tables.ts';
+import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import { listenersIn, probeAll, type HostNetwork } from '../network/index.ts';
+import { withoutPrefixLength } from '../network/records.ts';
+
+/** What the auditor reads from its host. */
+export interface AuditedHost {
+  readonly nodeId: () => string;
+  /** A number that changes whenever a client examines the host's network. */
+  readonly examinations: () => number;
+  readonly kernelTables: () => KernelTable[];
+  /** Reads every network namespace, so it is expensive. */
+  readonly networkFaults: () => Promise<string[]>;
+  readonly publishers: () => Publisher[];
+  /** Connects to a node's proxy ports, and returns those that do not accept the connection. */
+  readonly probeProxy: (nodeId: string) => Promise<number[]>;
+}
+
+/** A task's container with published TCP ports. */
+interface Publisher {
+  readonly service: string;
+  readonly containerId: string;
+  readonly ports: readonly number[];
+  readonly listeners: () => Listener[];
+}
+
+/** What the node saw during one report's interval. */
+export interface Interval {
+  readonly flows?: readonly Flow[];
+  readonly paths: readonly PathSample[];
+  readonly runsProxy: boolean;
+}
+
+const periodMs = 30_000;
+/** How often the expensive checks run on a node that shows no symptom. */
+const quietPeriodMs = 15 * 60_000;
+const faultsMax = 20;
+
+/** Checks the host in the background for the faults that `doctor`, `network check` and `stack status` look for on request. */
+export class HostAuditor {
+  readonly #host: AuditedHost;
+  readonly #clock: Clock;
+  #audit: NodeAudit | undefined;
+  #isRunning = false;
+  #hasFailed = false;
+  #checkedAtMs: number;
+  #examinedAtMs: number;
+  #examinations = 0;
+  #hasSymptom = false;
+  /** How many expensive checks in a row followed a symptom. They back off, because some applications always have failing connections. */
+  #symptomRuns = 0;
+  #networkFaults: string[] = [];
+  #overflows = new Map<string, number>();
+  /** The containers that listened on all their published ports. They are read again only with the expensive checks. */
+  readonly #listening = new Set<string>();
+  #lastProbe: ProxyProbe | undefined;
+
+  constructor(host: AuditedHost, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#checkedAtMs = this.#examinedAtMs = clock.now();
+  }
+
+  /** Starts the checks that are due, and returns the latest result without waiting for them. There is none before the first checks end. */
+  next(interval: Interval): NodeAudit | undefined {
+    const { flows = [], paths } = interval;
+    this.#hasSymptom ||= flows.some((flow) => failureCount(flow) > 0) || paths.some(({ state }) => state !== 'up');
+    // Use the absolute difference, so that a clock which is set back does not suspend the checks.
+    if (!this.#isRunning && Math.abs(this.#clock.now() - this.#checkedAtMs) >= periodMs) void this.#run(interval);
+    return this.#audit;
+  }
+
+  async #run(interval: Interval): Promise<void> {
+    this.#isRunning = true;
+    this.#checkedAtMs = this.#clock.now();
+    let error = '';
+    const attempt = <T>(check: () => T[] | Promise<T[]>): Promise<T[]> =>
+      Promise.try(check).catch((cause: unknown) => {
+        error = toAppError(cause).message;
+        return [];
+      });
+    const networkFaults = await attempt(() => this.#checkNetwork());
+    const tables = await attempt(() => this.#checkTables());
+    const closedPorts = await attempt(() => this.#checkPorts());
+    const proxyProbes = await attempt(() => this.#checkProxy(interval));
+    // Report only an error that repeats, because a read fails if its container stops in the middle of it.
+    this.#audit = { networkFaults, tables, closedPorts, proxyProbes, error: this.#hasFailed ? error : '' };
+    this.#hasFailed = error !== '';
+    this.#isRunning = false;
+  }
+
+  async #checkNetwork(): Promise<string[]> {
+    const examinations = this.#host.examinations();
+    const isUrgent = this.#networkFaults.length > 0 || examinations !== this.#examinations;
+    const pauseMs = this.#hasSymptom
+      ? backoffMs({ firstMs: periodMs, maxMs: quietPeriodMs }, this.#symptomRuns)
+      : quietPeriodMs;
+    if (!isUrgent && Math.abs(this.#clock.now() - this.#examinedAtMs) < pauseMs) return [];
+    this.#networkFaults = (await this.#host.networkFaults()).slice(0, faultsMax);
+    this.#symptomRuns = this.#hasSymptom ? this.#symptomRuns + 1 : 0;
+    this.#examinedAtMs = this.#clock.now();
+    this.#examinations = examinations;
+    this.#hasSymptom = false;
+    this.#listening.clear();
+    return this.#networkFaults;
+  }
+
+  #checkTables(): CrowdedTable[] {
+    const tables = this.#host.kernelTables();
+    const before = this.#overflows;
+    this.#overflows = new Map(tables.map(({ name, overflows }) => [name, overflows]));
+    return tables.filter(isCrowded).map((table) => {
+      const { name, entries, limit, sysctl, overflows } = table;
+      return { name, entries, limit, sysctl, isFull: isFull(table) || overflows > (before.get(name) ?? overflows) };
+    });
+  }
+
+  async #checkPorts(): Promise<ClosedPorts[]> {
+    const found = new Map<string, ClosedPorts>();
+    for (const { service, containerId, ports, listeners } of this.#host.publishers()) {
+      if (this.#listening.has(containerId) || found.has(service)) continue;
+      const all = listeners();
+      const openPorts = all.filter(({ loopback }) => !loopback).map(({ port }) => port);
+      const loopbackPorts = all.filter(({ loopback }) => loopback).map(({ port }) => port);
+      if (ports.every((port) => openPorts.includes(port))) this.#listening.add(containerId);
+      else found.set(service, { service, containerId, openPorts, loopbackPorts });
+      // Yield after each container, because the kernel walks its whole socket table for each read.
+      await setImmediate();
+    }
+    return [...found.values()];
+  }
+
+  /** Probes the next reachable node in the order of IDs, so that each node is probed by one other. */
+  async #checkProxy({ paths, runsProxy }: Interval): Promise<ProxyProbe[]> {
+    const peers = (runsProxy ? paths : []).filter(({ state }) => state === 'up').map(({ peerNodeId }) => peerNodeId);
+    peers.sort();
+    const nodeId = peers.find((id) => id > this.#host.nodeId()) ?? peers[0];
+    const last = this.#lastProbe;
+    this.#lastProbe = undefined;
+    if (nodeId === undefined) return [];
+    const blockedPorts = await this.#host.probeProxy(nodeId);
+    this.#lastProbe = { nodeId, blockedPorts };
+    const isConfirmed = blockedPorts.every((port) => last?.nodeId === nodeId && last.blockedPorts.includes(port));
+    return isConfirmed ? [this.#lastProbe] : [];
+  }
+}
+
+export function auditedHost(
+  network: HostNetwork,
+  serviceOf: (containerId: string) => string,
+  clock: Clock,
+): AuditedHost {
+  const { model } = network;
+  return {
+    nodeId: () => model.nodeId,
+    examinations: () => network.examinations,
+    kernelTables: () => readKernelTables((path) => (existsSync(path) ? readFileSync(path, 'utf8') : '')),
+    async networkFaults() {
+      const observation = await network.observeKernel();
+      const audited = await (await network.diagnostics()).audit('');
+      return [...faultsOfObservation(observation), ...takenAddresses(observation), ...audited.map(({ text }) => text)];
+    },
+    publishers() {
+      const published = new Map(model.published.map(({ serviceId, ports }) => [serviceId, ports]));
+      return [...model.sandboxes.values()].flatMap(({ request: { containerId, mode }, path, ports, serving = '' }) => {
+        const ofMesh = (published.get(serving) ?? []).filter(({ protocol }) => protocol === 'TCP');
+        const ofHost = ports.filter(({ protocol }) => protocol === 'tcp');
+        const all = [
+          ...ofMesh.map(({ targetPort }) => targetPort),
+          ...ofHost.map(({ containerPort }) => containerPort),
+        ];
+        const service = all.length === 0 || mode !== 'networks' ? '' : serviceOf(containerId);
+        // A container that has stopped since this call has no namespace left to read.
+        const listeners = (): Listener[] => (model.sandboxes.has(containerId) ? listenersIn(path) : []);
+        return service === '' ? [] : [{ service, containerId, ports: all, listeners }];
+      });
+    },
+    async probeProxy(nodeId) {
+      const address = model.nodes.find((node) => node.nodeId === nodeId)?.network.vtepAddress;
+      if (!address) return [];
+      const targets = ingressPorts.map((port) => ({ address, port }));
+      const results = await probeAll(clock, undefined, targets);
+      return ingressPorts.filter((_, index) => results[index]?.outcome !== 'answered');
+    },
+  };
+}
+
+/** Describes the addresses that were added inside a container, although another container on the same network has them. */
+export function takenAddresses({ containers, networks }: Pick<Observation, 'containers' | 'networks'>): string[] {
+  return containers.flatMap(({ id, name, devices, unassignedAddresses = [] }) =>
+    unassignedAddresses.flatMap((cidr) => {
+      const address = withoutPrefixLength(cidr);
+      const networkId = devices.find(({ addresses }) => addresses.includes(cidr))?.networkId;
+      const others = containers.flatMap((other) => (other.id === id ? [] : other.devices));
+      const local = others.flatMap((device) => (device.networkId === networkId ? device.addresses : []));
+      const remote = networks.find((network) => network.id === networkId)?.remote ?? [];
+      const isTaken = local.map(withoutPrefixLength).includes(address) || remote.some((one) => one.address === address);
+      return isTaken
+        ? [`duplicate address ${address}: another container has it, and it was also added inside ${name}`]
+        : [];
+    }),
+  );
+}

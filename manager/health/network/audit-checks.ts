@@ -1,0 +1,225 @@
+/** Lists what the agents find when they check their own hosts (`agent/telemetry/host-auditor.ts`). */
+import { listSome } from '../../../proto/base/text/list-some.ts';
+import type { ClosedPorts } from '../../../proto/gen/tallship/v1/ClosedPorts.ts';
+import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
+import { portProblemOf, publishedOf, startMsMax } from '../../../proto/model/health/port-problem.ts';
+import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
+import type { Node, Service } from '../../../proto/model/index.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import type { View } from '../../store/index.ts';
+import { covered, flapMs, nameOf, tsctl, type Check, type Description, type Verdict } from '../check.ts';
+import type { ProxyReports } from '../checks/domains.ts';
+import { memberOf } from '../checks/nodes.ts';
+import { logsCommand, serviceOf, serviceRemoved } from '../checks/services.ts';
+
+/** How long an audit counts. Every flow report repeats the latest one. */
+const freshMs = 60_000;
+/** How long a fault must be reported to be listed. Two audits must have seen it, because the agent repairs most drift by itself. */
+const confirmMs = 45_000;
+/** For how long a request that a proxy has served shows that its ports are reachable. */
+const servedMs = 10 * 60_000;
+const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
+
+/** A check of each node's own audit. `isFaulty` selects the audits that `describe` is called for. */
+function nodeCheck(
+  kind: string,
+  isFaulty: (audit: NodeAudit) => boolean,
+  describe: (audit: NodeAudit, node: string) => Omit<Description, 'object'> | string,
+): Check {
+  const reports = new Map<string, { readonly audit: NodeAudit; readonly atMs: number }>();
+  return {
+    kind,
+    delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
+    subjects: () => [],
+    affected: ({ kind: changed, object }) => (changed === 'NODE' && reports.has(object.id) ? [object.id] : []),
+    observeFlows(view, { nodeId, audit }, atMs) {
+      if (audit === undefined) return [];
+      if (!isFaulty(audit) && !reports.has(nodeId) && view.get('PROBLEM', `${kind}/${nodeId}`) === undefined) return [];
+      reports.set(nodeId, { audit, atMs });
+      return [nodeId];
+    },
+    judge(view, nodeId, { nowMs, isOpen }) {
+      const node = memberOf(view, nodeId);
+      const report = reports.get(nodeId);
+      if (node === undefined || (report !== undefined && !isOpen && !isFaulty(report.audit))) reports.delete(nodeId);
+      if (node === undefined) return nodeRemoved;
+      if (report === undefined || node.status.state !== 'READY' || nowMs >= report.atMs + freshMs) return covered;
+      if (!isFaulty(report.audit)) return { state: 'ok', cause: 'the node no longer reports it' };
+      const [object, expiresAtMs] = [nameOf(node), report.atMs + freshMs];
+      const found = describe(report.audit, object);
+      if (typeof found === 'string') return { state: 'unknown', unchecked: found, expiresAtMs };
+      return {
+        state: 'failing',
+        description: { object, nodeIds: [nodeId], ...found },
+        listDelayMs: confirmMs,
+        expiresAtMs,
+      };
+    },
+  };
+}
+
+export function networkFault(): Check {
+  return nodeCheck(
+    'network-fault',
+    ({ networkFaults, error }) => networkFaults.length > 0 || error !== '',
+    ({ networkFaults, error }, node) =>
+      networkFaults.length === 0
+        ? `node ${node} could not check its network: ${error}`
+        : {
+            title: `the network of node ${node} is faulty`,
+            cause: listSome(networkFaults, 2),
+            command: tsctl('network', 'check'),
+          },
+  );
+}
+
+export function kernelTableFull(): Check {
+  return nodeCheck(
+    'kernel-table-full',
+    ({ tables }) => tables.length > 0,
+    ({ tables }, node) => {
+      const full = tables.filter(({ isFull }) => isFull);
+      const shown = full.length > 0 ? full : tables;
+      const usage = shown.map(({ name, entries, limit }) => `${name} has ${entries} of ${limit} entries`);
+      const settings = shown.map(({ sysctl, limit }) => `${sysctl}=${2 * limit}`).join(' ');
+      return {
+        title: `a kernel table of node ${node} is ${full.length > 0 ? 'full' : 'nearly full'}`,
+        cause: `${usage.join(', ')}, and a full table drops packets; on ${node}, run \`sysctl -w ${settings}\``,
+        command: tsctl('doctor'),
+        isRisk: full.length === 0,
+      };
+    },
+  );
+}
+
+/** Detects services that do not listen on a published port. */
+export function portClosed(): Check {
+  /** The reports of closed ports, by service ID and node ID. */
+  const closed = new Map<string, Map<string, ClosedPorts>>();
+  const servicesOfNode = new Map<string, string[]>();
+  let startedAtMs: number | undefined;
+  return {
+    kind: 'port-closed',
+    delayMs: () => flapMs,
+    subjects: () => [],
+    affected({ kind, object }) {
+      const id = kind === 'TASK' ? object.serviceId : object.id;
+      return closed.has(id) ? [id] : [];
+    },
+    observeFlows(view, { nodeId, audit }) {
+      if (audit === undefined) return [];
+      const before = servicesOfNode.get(nodeId) ?? [];
+      for (const id of before)
+        if (closed.get(id)?.delete(nodeId) === true && closed.get(id)?.size === 0) closed.delete(id);
+      const ids = audit.closedPorts.flatMap((ports) => {
+        const id = view.byName('SERVICE', ports.service)?.id;
+        if (id !== undefined) closed.set(id, (closed.get(id) ?? new Map<string, ClosedPorts>()).set(nodeId, ports));
+        return id ?? [];
+      });
+      if (ids.length === 0) servicesOfNode.delete(nodeId);
+      else servicesOfNode.set(nodeId, ids);
+      return [...before, ...ids];
+    },
+    judge(view, id, { nowMs, isOpen }) {
+      startedAtMs ??= nowMs;
+      const service = serviceOf(view, id);
+      if (service === undefined) return serviceRemoved;
+      for (const ports of closed.get(id)?.values() ?? []) {
+        const description = describePorts(view, service, ports, nowMs);
+        if (description !== undefined) return { state: 'failing', description };
+      }
+      const expiresAtMs = startedAtMs + freshMs;
+      if (isOpen && nowMs < expiresAtMs) return { state: 'unknown', isCovered: true, expiresAtMs };
+      return { state: 'ok', cause: 'no published port is closed' };
+    },
+  };
+}
+
+function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: number): Description | undefined {
+  const { containerId, openPorts, loopbackPorts } = ports;
+  const task = view.tasksOfService(service.id).find(({ status }) => status.containerId === containerId);
+  if (task === undefined || !isServing(task) || task.specVersion !== service.specVersion) return undefined;
+  // Allow for the age of the audit too, which may have read the ports while the task was starting.
+  const ageMs = nowMs - (task.status.goodSinceMs || task.status.atMs) - confirmMs;
+  const listeners = [
+    ...openPorts.map((port) => ({ port, loopback: false })),
+    ...loopbackPorts.map((port) => ({ port, loopback: true })),
+  ];
+  const problem = ageMs < startMsMax ? undefined : portProblemOf(service, listeners, ageMs);
+  if (problem === undefined) return undefined;
+  const { name } = service.spec;
+  return {
+    object: name,
+    title: `service ${name} does not listen on a published port`,
+    cause: problem.text,
+    command: logsCommand(name),
+    serviceIds: [service.id],
+    // If another published port works, the closed one is often spare, such as a debugger's.
+    isRisk: publishedOf(service).some((port) => openPorts.includes(port)),
+  };
+}
+
+interface Probe {
+  readonly blockedPorts: readonly number[];
+  readonly fromId: string;
+  readonly atMs: number;
+}
+
+/** Detects nodes whose proxy runs, but cannot be reached from another node. */
+export function proxyBlocked(proxies: ProxyReports): Check {
+  const kind = 'proxy-blocked';
+  const probes = new Map<string, Probe>();
+  /** The nodes whose proxy has been reached in this term. */
+  const reached = new Set<string>();
+  const servedAtMs = new Map<string, number>();
+  const record = ({ nodeId: fromId, audit }: NodeReport, view: View, atMs: number): string[] =>
+    (audit?.proxyProbes ?? []).flatMap(({ nodeId, blockedPorts }) => {
+      const wasBlocked = (probes.get(nodeId)?.blockedPorts.length ?? 0) > 0;
+      probes.set(nodeId, { blockedPorts, fromId, atMs });
+      if (blockedPorts.length === 0) reached.add(nodeId);
+      const isStored = view.get('PROBLEM', `${kind}/${nodeId}`) !== undefined;
+      return blockedPorts.length > 0 || wasBlocked || isStored ? [nodeId] : [];
+    });
+  return {
+    kind,
+    delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
+    subjects: () => [],
+    affected: ({ kind: changed, action, object }) => (changed === 'NODE' && action === 'removed' ? [object.id] : []),
+    observeFlows: (view, report, nowMs) => record(report, view, nowMs),
+    observeStats(_, { nodeId, requests }, nowMs) {
+      if (requests.length > 0) servedAtMs.set(nodeId, nowMs);
+      return [];
+    },
+    judge(view, nodeId, { nowMs }) {
+      const node = memberOf(view, nodeId);
+      if (node === undefined) for (const known of [probes, reached, servedAtMs]) known.delete(nodeId);
+      if (node === undefined) return nodeRemoved;
+      if (view.routedServices().length === 0) return { state: 'removed', cause: 'no service has a domain' };
+      const [probe, status] = [probes.get(nodeId), proxies.get(nodeId)];
+      if (probe === undefined || nowMs >= probe.atMs + freshMs || node.status.state !== 'READY') return covered;
+      if (probe.blockedPorts.length === 0) return { state: 'ok', cause: 'the proxy is reachable again' };
+      if (status?.serving !== true || status.error !== '') return covered;
+      // A firewall may admit only a load balancer, and then the proxy gets requests although no node can reach it.
+      const stored = view.get('PROBLEM', `${kind}/${nodeId}`);
+      const wasReached = reached.has(nodeId) || (stored !== undefined && stored.start.isRisk !== true);
+      const quietMs = nowMs - (servedAtMs.get(nodeId) ?? -Infinity);
+      if (quietMs < (wasReached ? freshMs : servedMs)) return { state: 'ok', cause: 'the proxy gets requests' };
+      const description = { ...describeBlocked(view, node, probe), isRisk: !wasReached };
+      return { state: 'failing', description, listDelayMs: confirmMs, expiresAtMs: probe.atMs + freshMs };
+    },
+  };
+}
+
+function describeBlocked(view: View, node: Node, { blockedPorts, fromId }: Probe): Description {
+  const from = view.get('NODE', fromId);
+  const object = nameOf(node);
+  return {
+    object,
+    title: `the proxy of node ${object} cannot be reached`,
+    cause: `node ${from === undefined ? fromId : nameOf(from)} cannot connect to it; allow inbound ${blockedPorts.join(',')}/tcp in the firewall of ${object}`,
+    command: tsctl('doctor'),
+    serviceIds: view.routedServices().map(({ id }) => id),
+    nodeIds: [node.id],
+    causedBy: [`link-down/${[node.id, fromId].toSorted().join('/')}`, `kernel-table-full/${node.id}`],
+  };
+}

@@ -1,0 +1,283 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { FlowInput } from '../../../proto/gen/tallship/v1/Flow.ts';
+import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
+import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { stackLabel } from '../../../proto/model/stacks/stack.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { setNode, startWithNodes } from '../../notifications/testing/nodes.ts';
+
+const source = { kind: 'container', service: 'shop_web', nodeId: 'a' };
+const db = { kind: 'container', service: 'shop_db', nodeId: 'b' };
+const good = { source, destination: db, protocol: 'tcp', port: 5432, connections: 5, bytesReceived: 5000 };
+const refused = { ...good, bytesReceived: 200, refused: 5 };
+const external = (flow: FlowInput, address = '192.0.2.1'): FlowInput => ({
+  ...flow,
+  destination: { kind: 'external', address },
+});
+const lookup = (name: string, code = 'NXDOMAIN'): NodeReportInput => ({
+  dnsFailures: [{ source, name, code, count: 2 }],
+});
+
+/** The stack `shop`, with `web` on node `a` and `db` on node `b`. */
+async function start(t: TestContext, env: string[] = [], more: ServiceSpecInput = {}) {
+  const notified = await startWithNodes(t);
+  const { store, clock } = notified;
+  await store.update((tx) => {
+    for (const [id, nodeId] of [
+      ['web', 'a'],
+      ['db', 'b'],
+    ] as const) {
+      const task = { container: { env: id === 'web' ? env : [] }, networks: [{ aliases: [id] }] };
+      const spec = {
+        name: `shop_${id}`,
+        replicas: 1,
+        labels: { [stackLabel]: 'shop' },
+        task,
+        ...(id === 'web' && more),
+      };
+      tx.create('SERVICE', { id, specVersion: 1, spec });
+      const status = { state: 'RUNNING', healthy: true, containerId: id, atMs: clock.now() } as const;
+      tx.create('TASK', {
+        id: `${id}1`,
+        serviceId: id,
+        specVersion: 1,
+        slot: 1,
+        nodeId,
+        desiredState: 'RUNNING',
+        status,
+      });
+    }
+  });
+  const parse = (report: NodeReportInput) => decode('NodeReport', encode('NodeReport', { nodeId: 'a', ...report }));
+  /** Repeats a report, and returns the kinds of problem that were listed at any time meanwhile. */
+  const report = async (seconds: number, input: NodeReportInput): Promise<string[]> => {
+    const kinds = new Set<string>();
+    for (let at = 0; at < seconds; at += 5) {
+      notified.reports.notify(parse(input));
+      await clock.advance(5000);
+      for (const { kind } of notified.problems()) kinds.add(kind);
+    }
+    return [...kinds];
+  };
+  const lines = (entries = notified.problems()): string[] =>
+    entries.map(({ title, cause, command }) => `${title}: ${cause}: ${command}`);
+  return { notified, report, lines, parse };
+}
+
+test('connections that worked and keep failing are a problem, which survives an election and ends', async (t) => {
+  const { notified, report, lines } = await start(t);
+  await report(30, { flows: [good] });
+  assert.deepEqual(await report(55, { flows: [refused] }), []);
+  await report(45, { flows: [refused] });
+  assert.deepEqual(lines(notified.problems('shop')), [
+    'service shop_web cannot connect to shop_db:5432: its connections are refused: tsctl network trace shop_web shop_db:5432',
+  ]);
+  await notified.elect();
+  assert.deepEqual(await report(120, { flows: [refused] }), ['connections-failing']);
+  await report(35, { flows: [good] });
+  assert.deepEqual(lines(), []);
+  await notified.expect(30_000, ['started connections-failing shop_web', 'ended connections-failing shop_web']);
+});
+
+test('restarts, rare failures, UDP, optional ports and scanners raise nothing', async (t) => {
+  const { report } = await start(t, ['DB_HOST=db']);
+  for (let restarts = 0; restarts < 4; restarts += 1) {
+    assert.deepEqual(await report(40, { flows: [good] }), []);
+    assert.deepEqual(await report(40, { flows: [refused] }), []);
+  }
+  await report(40, { flows: [good] });
+  const others = [{ ...refused, protocol: 'udp' }, { ...refused, port: 9187 }, external(refused)];
+  assert.deepEqual(await report(200, { flows: [{ ...good, connections: 100, refused: 1 }, ...others] }), []);
+  const scan = Array.from({ length: 200 }, (_, port) => ({ ...refused, port: port + 1 }));
+  assert.deepEqual(await report(100, { flows: [...scan, { ...refused, source: { kind: 'external' } }] }), []);
+});
+
+test('a wrong port, a denial, one bad replica and a lost external address are each named', async (t) => {
+  const denial = {
+    source,
+    destination: db,
+    protocol: 'tcp',
+    port: 5432,
+    denial: { rule: 'allow-from of shop_db', attempts: 5 },
+  };
+  const cases: [env: string[], before: FlowInput[], after: FlowInput[], expected: RegExp][] = [
+    [['URL=postgres://db:5433/x'], [good], [{ ...refused, port: 5433 }], /shop_db:5433: its connections are refused/],
+    [
+      [],
+      [],
+      [refused, denial],
+      /denied by allow-from of shop_db.*: tsctl network flows --filter status=denied --filter source=shop_web$/,
+    ],
+    [[], [], [good, good, refused], /: 3\d% of its connections are refused/],
+    [
+      [],
+      [external(good)],
+      [external({ ...good, bytesReceived: 0, unanswered: 5 })],
+      /192.0.2.1:5432: its connections get no answer/,
+    ],
+  ];
+  for (const [env, before, after, expected] of cases) {
+    const { report, lines } = await start(t, env);
+    await report(10, { flows: before });
+    await report(70, { flows: after });
+    assert.match(lines().join('\n'), expected);
+    assert.equal(lines().length, 1);
+  }
+});
+
+test('failing connections are shown under a dead node, and say how to start a stopped service', async (t) => {
+  const { notified, report, lines } = await start(t, ['DB_HOST=db']);
+  await setNode(notified, 'b', 'DOWN');
+  await report(70, { flows: [refused] });
+  assert.equal(notified.problems().find(({ kind }) => kind === 'connections-failing')?.causedBy, 'node-down/b');
+  await setNode(notified, 'b', 'READY');
+  await notified.store.update((tx) => {
+    tx.remove('TASK', 'db1');
+    tx.patch('SERVICE', 'db', { stopped: true });
+  });
+  await report(5, { flows: [refused] });
+  assert.match(lines().join('\n'), /shop_db is stopped: tsctl stack start -p shop shop_db$/);
+  await notified.store.update((tx) => {
+    const { spec } = tx.get('SERVICE', 'db') ?? assert.fail();
+    const running = (image: string) => ({
+      ...spec,
+      task: { ...spec.task, container: { ...spec.task.container, image } },
+    });
+    tx.patch('SERVICE', 'db', { spec: running('postgres:17') });
+    tx.create('SERVICE', { id: 'db18', spec: { ...running('postgres:18'), name: 'shop_db18' } });
+  });
+  await report(5, { flows: [refused] });
+  assert.match(lines().join('\n'), /shop_db18 may have replaced it: tsctl service logs --tail 50 shop_web$/);
+});
+
+test('a lookup counts if the name is needed or has started to fail, but not if it has always failed', async (t) => {
+  const { report, lines } = await start(t, ['STATSD=statsd', 'API=https://api.test/v1', 'DB_HOST=db']);
+  assert.deepEqual(await report(400, lookup('statsd')), []);
+  for (const name of ['statsd', 'unrelated.test', '-x; y']) assert.deepEqual(await report(80, lookup(name)), []);
+  for (const [name, code] of [
+    ['api.test', 'NXDOMAIN'],
+    ['other.test', 'SERVFAIL'],
+    ['db', 'NXDOMAIN'],
+  ] as const) {
+    await report(100, lookup(name, code));
+    assert.match(
+      lines().join('\n'),
+      new RegExp(`^service shop_web cannot look up ${name}: .*${code}.*: tsctl network trace shop_web ${name}$`),
+    );
+  }
+  await report(95, {});
+  assert.deepEqual(lines(), []);
+});
+
+test("a node's audit is listed once it is confirmed, and an audit that fails is not a pass", async (t) => {
+  const { notified, report, lines } = await start(t);
+  const table = { name: 'conntrack', entries: 90, limit: 100, sysctl: 'net.netfilter.nf_conntrack_max' };
+  assert.deepEqual(await report(30, { audit: { networkFaults: ['drift'] } }), []);
+  await report(50, { audit: { tables: [table] } });
+  assert.deepEqual(
+    [
+      lines(),
+      notified
+        .risks()
+        .map(({ kind }) => kind)
+        .includes('kernel-table-full'),
+    ],
+    [[], true],
+  );
+  await report(50, { audit: { tables: [{ ...table, isFull: true }], networkFaults: ['drift'] } });
+  assert.match(
+    lines().join('\n'),
+    /is full: .*sysctl -w net.netfilter.nf_conntrack_max=200.*\n.*node a is faulty: drift: tsctl network check$/,
+  );
+  await report(5, { audit: {} });
+  assert.deepEqual(lines(), []);
+  await report(5, { audit: { error: 'no nft' } });
+  assert.ok(notified.detector.list('').unchecked.includes('node a could not check its network: no nft'));
+});
+
+test('a closed published port is a problem once its task has had time to start, and a spare one is a risk', async (t) => {
+  const { notified, report, lines } = await start(t, [], { ports: [{ targetPort: 80 }, { targetPort: 9229 }] });
+  const audit = (openPorts: number[]): NodeReportInput => ({
+    audit: { closedPorts: [{ service: 'shop_web', containerId: 'web', openPorts }] },
+  });
+  assert.deepEqual(await report(100, audit([81])), []);
+  await report(25, audit([81]));
+  assert.match(lines().join('\n'), /nothing listens on container ports 80, 9229; it listens on port 81/);
+  await report(5, audit([80]));
+  assert.deepEqual([lines(), notified.risks().some(({ kind }) => kind === 'port-closed')], [[], true]);
+});
+
+test('a proxy that stops being reachable is a problem, unless it still gets requests', async (t) => {
+  const { notified, report, parse } = await start(t, [], {
+    labels: { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80' },
+  });
+  notified.reportProxy('b', {});
+  const isBlocked = async (seconds: number, blockedPorts: number[]): Promise<boolean> =>
+    (await report(seconds, { audit: { proxyProbes: [{ nodeId: 'b', blockedPorts }] } })).includes('proxy-blocked');
+  assert.equal(await isBlocked(60, [443]), false);
+  assert.match(
+    notified.risks().find(({ kind }) => kind === 'proxy-blocked')?.cause ?? '',
+    /allow inbound 443\/tcp in the firewall of b/,
+  );
+  await isBlocked(5, []);
+  assert.equal(await isBlocked(60, [443]), true);
+  notified.stats.notify(parse({ nodeId: 'b', requests: [{ serviceId: 'web', responses: [0, 1, 0, 0, 0] }] }));
+  assert.equal(await isBlocked(30, [443]), false);
+});
+
+test('an unfinished promotion or upgrade, and encryption that is not in effect, are listed', async (t) => {
+  const notified = await startWithNodes(t);
+  const put = (id: string, version: string, voter: boolean): Promise<unknown> =>
+    notified.store.update((tx) => {
+      const description = { hostname: id, version };
+      tx.put('NODE', { id, description, spec: { role: 'MANAGER' }, manager: { voter }, status: { state: 'READY' } });
+    });
+  const risks = (): string[] => notified.risks().flatMap(({ kind }) => (/^(versions|network)-/.test(kind) ? kind : []));
+  await put('a', '0.4.0', true);
+  await put('b', '0.3.0', false);
+  await notified.expectListed(100_000, []);
+  await notified.expectListed(30_000, ['manager-not-voting b']);
+  assert.deepEqual(risks(), []);
+  await put('b', '0.3.0', true);
+  await notified.expectListed(1_800_000, []);
+  assert.deepEqual(risks(), ['versions-mixed']);
+  await put('b', '0.4.0', true);
+  const spec = { name: 'old', driver: 'overlay', driverOptions: { encrypted: '' } };
+  await notified.store.update((tx) => tx.create('NETWORK', { id: 'n', spec }));
+  await notified.expectListed(1000, []);
+  assert.deepEqual(risks(), ['network-unencrypted']);
+});
+
+test("a client's failing tasks are shown under its failing connections, and those under their destination's problem", async (t) => {
+  const { notified, report } = await start(t);
+  const fail = (id: string): Promise<unknown> =>
+    notified.store.update((tx) => {
+      const { status } = tx.get('TASK', id) ?? assert.fail();
+      tx.patch('TASK', id, { status: { ...status, healthy: false, error: 'unhealthy' } });
+    });
+  const causes = (): Record<string, string | undefined> =>
+    Object.fromEntries(notified.problems().map(({ id, causedBy }) => [id, causedBy]));
+  const connection = 'connections-failing/web/shop_db/5432/tcp';
+  await report(10, { flows: [good] });
+  await fail('web1');
+  await report(70, { flows: [refused] });
+  assert.deepEqual(causes(), { [connection]: undefined, 'tasks-failing/web': connection });
+  await fail('db1');
+  await report(10, { flows: [refused] });
+  const root = 'tasks-failing/db';
+  assert.deepEqual(causes(), { [connection]: root, 'tasks-failing/web': root, [root]: undefined });
+});
+
+test('an update that replaces the failing version ends the problem at once', async (t) => {
+  const { notified, report } = await start(t, ['DB_HOST=db']);
+  await report(100, { flows: [{ ...refused, source: { ...source, name: 'shop_web.1.web1' } }] });
+  await notified.expectListed(0, ['connections-failing shop_web']);
+  await notified.store.update((tx) => {
+    const { spec } = tx.get('SERVICE', 'web') ?? assert.fail();
+    const container = { ...spec.task.container, env: ['DB_HOST=other'] };
+    tx.patch('SERVICE', 'web', { specVersion: 2, spec: { ...spec, task: { ...spec.task, container } } });
+    tx.patch('TASK', 'web1', { desiredState: 'SHUTDOWN' });
+  });
+  await notified.expectListed(1000, []);
+});

@@ -1,0 +1,246 @@
+/** Detects services whose connections or DNS lookups keep failing. */
+import { isUpToDate, type Service } from '../../../proto/model/index.ts';
+import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
+import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { namesService } from '../../orchestrator/index.ts';
+import { dependenciesOf, type View } from '../../store/index.ts';
+import { flapMs, tsctl, type Check, type Description, type Verdict } from '../check.ts';
+import { startCommand } from '../checks/causes.ts';
+import { logsCommand, serviceOf, serviceRemoved } from '../checks/services.ts';
+import { lastingMs, silenceMs, type FailureStreak } from './failure-streak.ts';
+import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';
+
+type Context = Parameters<Check['judge']>[2];
+type Judge = (view: View, source: Service, subject: string, context: Context) => Verdict | undefined;
+
+/** How long failures must go on while their destination is starting or being deployed. */
+const releaseMs = 180_000;
+/** A service with more failing destinations that never worked is taken for a scanner. */
+const strangersMax = 8;
+
+export function connectionsFailing(traffic: Traffic): Check {
+  const judge: Judge = (view, source, subject, context) => {
+    const client = traffic.clientOf(subject);
+    const connection = client?.connections.get(subject);
+    if (client === undefined || connection?.streak.isFailing(context) !== true) return undefined;
+    if (wasReplaced(view, source, connection.failed?.source.name ?? '')) return undefined;
+    const target = connection.isService ? view.byName('SERVICE', connection.host) : undefined;
+    if (!context.isOpen && !isExpectedToWork(view, { source, target, client, connection }, context.nowMs))
+      return undefined;
+    if (target !== undefined && isReleasing(view, target) && !connection.streak.isFailing(context, releaseMs))
+      return undefined;
+    return failing(connection.streak, describeConnection(view, source, target, connection));
+  };
+  return {
+    ...trafficCheck(traffic, 'connections', judge),
+    observeFlows: (view, report, nowMs) => traffic.addFlows(view, report, nowMs),
+  };
+}
+
+export function lookupsFailing(traffic: Traffic): Check {
+  const judge: Judge = (view, source, subject, context) => {
+    const client = traffic.clientOf(subject);
+    const lookup = client?.lookups.get(subject);
+    if (client === undefined || lookup?.streak.isFailing(context) !== true) return undefined;
+    if (wasReplaced(view, source, lookup.container)) return undefined;
+    const target = serviceNamed(view, source, lookup.name);
+    if (!context.isOpen && !isExpectedToResolve(view, { source, target, client, lookup })) return undefined;
+    const isEarly = !lookup.streak.isFailing(context, releaseMs);
+    if (isEarly && (isDeploying(view, source) || (target !== undefined && isReleasing(view, target)))) return undefined;
+    return failing(lookup.streak, describeLookup(view, source, target, lookup));
+  };
+  return {
+    ...trafficCheck(traffic, 'lookups', judge),
+    observeFlows: (view, report, nowMs) => traffic.addLookups(view, report, nowMs),
+  };
+}
+
+function trafficCheck(traffic: Traffic, what: 'connections' | 'lookups', judge: Judge): Check {
+  let startedAtMs: number | undefined;
+  const failingOf = new Map<string, Set<string>>();
+  const verdictOf: Check['judge'] = (view, subject, context) => {
+    startedAtMs ??= context.nowMs;
+    const source = serviceOf(view, serviceIdOf(subject));
+    if (source === undefined) return serviceRemoved;
+    if (source.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
+    const verdict = judge(view, source, subject, context);
+    if (verdict !== undefined) return verdict;
+    // A new leader must watch for a while before it can end its predecessor's problem.
+    const expiresAtMs = startedAtMs + silenceMs;
+    if (context.isOpen && context.nowMs < expiresAtMs) return { state: 'unknown', isCovered: true, expiresAtMs };
+    return { state: 'ok', cause: `its ${what} no longer fail` };
+  };
+  return {
+    kind: `${what}-failing`,
+    delayMs: () => flapMs,
+    listDelayMs: 0,
+    subjects: () => [],
+    affected({ kind, action, object }) {
+      if (kind !== 'SERVICE') return [];
+      if (action === 'removed') traffic.forget(object.id);
+      return [...(failingOf.get(object.id) ?? [])];
+    },
+    judge(view, subject, context) {
+      const verdict = verdictOf(view, subject, context);
+      const id = serviceIdOf(subject);
+      if (verdict.state === 'failing') failingOf.set(id, (failingOf.get(id) ?? new Set<string>()).add(subject));
+      else if (failingOf.get(id)?.delete(subject) === true && failingOf.get(id)?.size === 0) failingOf.delete(id);
+      return verdict;
+    },
+  };
+}
+
+function failing({ endsAtMs }: FailureStreak, description: Description): Verdict {
+  return { state: 'failing', description, expiresAtMs: endsAtMs };
+}
+
+/** Whether a container belongs to a version of its service that has stopped running, so that its failures say nothing about the present. */
+function wasReplaced(view: View, service: Service, container: string): boolean {
+  const task = view.get('TASK', container.slice(container.lastIndexOf('.') + 1));
+  if (task === undefined || isUpToDate(task, service)) return false;
+  return view.tasksOfService(service.id).every((one) => !isActive(one) || isUpToDate(one, service));
+}
+
+interface Ends {
+  readonly source: Service;
+  readonly target: Service | undefined;
+  readonly client: Client;
+}
+
+/** Whether a connection has worked before, or else leads to a service that its source is configured to use and cannot reach at all. */
+function isExpectedToWork(view: View, ends: Ends & { connection: Connection }, nowMs: number): boolean {
+  const { source, target, client, connection } = ends;
+  if (connection.isService && connection.hasWorked) return true;
+  if (nowMs - client.crowdedAtMs < addressKeptMs) return false;
+  if (connection.hasWorked) return true;
+  if (target === undefined) return false;
+  const all = [...client.connections.values()];
+  if (all.filter(({ hasWorked, streak }) => !hasWorked && streak.isActive(nowMs)).length > strangersMax) return false;
+  const isSibling = stackOf(source.spec) !== undefined && stackOf(source.spec) === stackOf(target.spec);
+  if (isSibling && ruleOf(connection) !== undefined) return true;
+  // Another port counts as working only if it was used lately, because a deploy may have replaced it with a wrong one.
+  const hasOtherPort = all.some(
+    ({ host, hasWorked, seenAtMs }) =>
+      host === connection.host && hasWorked && seenAtMs > connection.streak.sinceMs + lastingMs / 2,
+  );
+  return !hasOtherPort && needs(view, source, target);
+}
+
+/** Whether a name belongs to a service that the source uses, or has started to fail although it is configured or its DNS server is at fault. */
+function isExpectedToResolve(view: View, { source, target, client, lookup }: Ends & { lookup: Lookup }): boolean {
+  const { name, code, isNew, followsUpdate } = lookup;
+  if (target !== undefined) {
+    const hasUsed = client.connections.values().some(({ host, hasWorked }) => hasWorked && host === target.spec.name);
+    return hasUsed || needs(view, source, target);
+  }
+  return isNew && (mentions(source, name) || (code !== 'NXDOMAIN' && !followsUpdate));
+}
+
+function needs(view: View, { spec }: Service, target: Service): boolean {
+  const declared = dependenciesOf(view, { serviceName: spec.name, labels: spec.labels });
+  return declared.includes(target.spec.name) || namesService(spec.task, target);
+}
+
+/** Whether a host name occurs in a service's command or in the value of one of its variables. */
+function mentions({ spec }: Service, name: string): boolean {
+  const { command, args, env } = spec.task.container;
+  const texts = [...command, ...args, ...env.map((entry) => entry.slice(entry.indexOf('=') + 1))];
+  return texts.some((text) =>
+    text
+      .toLowerCase()
+      .split(/[^\w.-]+/)
+      .includes(name.toLowerCase()),
+  );
+}
+
+function serviceNamed(view: View, source: Service, name: string): Service | undefined {
+  const stack = stackOf(source.spec);
+  return (stack === undefined ? undefined : view.byName('SERVICE', `${stack}_${name}`)) ?? view.byName('SERVICE', name);
+}
+
+function isDeploying(view: View, { spec }: Service): boolean {
+  return view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stackOf(spec));
+}
+
+function isReleasing(view: View, service: Service): boolean {
+  if (['UPDATING', 'ROLLING_BACK'].includes(service.update.state) || isDeploying(view, service)) return true;
+  return view.tasksOfService(service.id).some((task) => isActive(task) && !isServing(task));
+}
+
+/** The policy's rule list that denied a connection during its current streak. */
+function ruleOf({ denial, streak }: Connection): string | undefined {
+  return denial !== undefined && denial.atMs >= streak.endsAtMs - 2 * silenceMs ? denial.rule : undefined;
+}
+
+function describeConnection(
+  view: View,
+  source: Service,
+  target: Service | undefined,
+  connection: Connection,
+): Description {
+  const { host, port, protocol, streak, failed } = connection;
+  const { name } = source.spec;
+  const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const rule = ruleOf(connection);
+  const outcome = (failed?.refused ?? 0) > 0 ? 'are refused' : 'get no answer';
+  const amount = streak.share > 0.95 ? 'its connections' : `${Math.round(streak.share * 100)}% of its connections`;
+  const symptom = `${amount} ${rule === undefined ? outcome : `are denied by ${rule}`}`;
+  const nodeIds = [failed?.source.nodeId ?? '', failed?.destination.nodeId ?? ''].filter((id) => id !== '');
+  const link = nodeIds.toSorted().join('/');
+  const ofNodes = nodeIds.flatMap((id) => [`node-down/${id}`, `network-fault/${id}`, `kernel-table-full/${id}`]);
+  const denied = tsctl('network', 'flows', '--filter', 'status=denied', '--filter', `source=${name}`);
+  return {
+    object: name,
+    title: `service ${name} cannot connect to ${protocol === 'tcp' ? address : `${address}/${protocol}`}`,
+    serviceIds: [source.id],
+    ...(rule === undefined
+      ? {
+          ...adviceOf(view, { source, target, symptom, address }),
+          causedBy: [...problemsOf(target), ...ofNodes, `link-down/${link}`, `link-degraded/${link}`],
+        }
+      : { cause: `${symptom}; add a rule for them to that list, and deploy again`, command: denied }),
+  };
+}
+
+function describeLookup(view: View, source: Service, target: Service | undefined, { name, code }: Lookup): Description {
+  const reason = code === 'NXDOMAIN' ? 'the name does not exist on its networks or in DNS' : 'the DNS server fails';
+  return {
+    object: source.spec.name,
+    title: `service ${source.spec.name} cannot look up ${name}`,
+    ...adviceOf(view, { source, target, symptom: `${reason} (${code})`, address: name }),
+    serviceIds: [source.id],
+    causedBy: problemsOf(target),
+  };
+}
+
+function problemsOf(target: Service | undefined): string[] {
+  return target === undefined
+    ? []
+    : ['crash-loop', 'restarting', 'tasks-failing'].map((kind) => `${kind}/${target.id}`);
+}
+
+function adviceOf(
+  view: View,
+  { source, target, symptom, address }: Omit<Ends, 'client'> & { symptom: string; address: string },
+): Pick<Description, 'cause' | 'command'> {
+  const runs = ({ id }: Service): boolean => view.tasksOfService(id).some(isServing);
+  if (target !== undefined && !runs(target)) {
+    const { name } = target.spec;
+    const start = startCommand(view, target);
+    const successor =
+      start === undefined
+        ? undefined
+        : successorOf(target, view.lookup('SERVICE', 'stack', stackOf(target.spec) ?? ''));
+    if (successor !== undefined) {
+      const cause = `${symptom}; ${name} is stopped, and ${successor.spec.name} may have replaced it`;
+      return { cause, command: logsCommand(source.spec.name) };
+    }
+    const state = start === undefined ? 'has no task that is ready' : 'is stopped';
+    return { cause: `${symptom}; ${name} ${state}`, command: start ?? tsctl('service', 'ps', '--no-trunc', name) };
+  }
+  // A trace starts in a container, so it needs a running task.
+  const { name } = source.spec;
+  const flows = tsctl('network', 'flows', '--filter', 'status=failed', '--filter', `source=${name}`);
+  return { cause: symptom, command: runs(source) ? tsctl('network', 'trace', name, address) : flows };
+}

@@ -1,0 +1,58 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+import type { CrowdedTableInput as _tallship_v1_CrowdedTableInput, CrowdedTable as _tallship_v1_CrowdedTable } from '../../tallship/v1/CrowdedTable.ts';
+import type { ClosedPortsInput as _tallship_v1_ClosedPortsInput, ClosedPorts as _tallship_v1_ClosedPorts } from '../../tallship/v1/ClosedPorts.ts';
+import type { ProxyProbeInput as _tallship_v1_ProxyProbeInput, ProxyProbe as _tallship_v1_ProxyProbe } from '../../tallship/v1/ProxyProbe.ts';
+
+/**
+ * What an agent found when it last checked its host.
+ */
+export interface NodeAuditInput {
+  /**
+   * The faults of the node's network, such as drift, duplicate addresses and stale conntrack entries, in the words of `network check`.
+   */
+  'networkFaults'?: (string)[];
+  /**
+   * The kernel tables that are nearly full.
+   */
+  'tables'?: (_tallship_v1_CrowdedTableInput)[];
+  /**
+   * The containers that do not listen on a published TCP port, at most one for each service.
+   */
+  'closedPorts'?: (_tallship_v1_ClosedPortsInput)[];
+  /**
+   * The results of connecting to another node's proxy ports. Only nodes that run a proxy report them.
+   */
+  'proxyProbes'?: (_tallship_v1_ProxyProbeInput)[];
+  /**
+   * Why a check could not run.
+   */
+  'error'?: (string);
+}
+
+/**
+ * What an agent found when it last checked its host.
+ */
+export interface NodeAudit {
+  /**
+   * The faults of the node's network, such as drift, duplicate addresses and stale conntrack entries, in the words of `network check`.
+   */
+  'networkFaults': (string)[];
+  /**
+   * The kernel tables that are nearly full.
+   */
+  'tables': (_tallship_v1_CrowdedTable)[];
+  /**
+   * The containers that do not listen on a published TCP port, at most one for each service.
+   */
+  'closedPorts': (_tallship_v1_ClosedPorts)[];
+  /**
+   * The results of connecting to another node's proxy ports. Only nodes that run a proxy report them.
+   */
+  'proxyProbes': (_tallship_v1_ProxyProbe)[];
+  /**
+   * Why a check could not run.
+   */
+  'error': (string);
+}

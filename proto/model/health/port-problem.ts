@@ -1,0 +1,60 @@
+import { listSome } from '../../base/text/list-some.ts';
+import { optionsOf, type Listener, type Service } from '../index.ts';
+import { domainPortLabel } from '../routes/domain-labels.ts';
+import { portOfSpec } from '../routes/routes.ts';
+
+export interface PortProblem {
+  readonly text: string;
+  /** Whether the problem is certain. It is false while the server may simply not have opened the port yet. */
+  readonly isCertain: boolean;
+}
+
+/** How long a server may take to open its ports before that looks like a mistake. */
+export const startMsMax = 60_000;
+const portsShownMax = 5;
+
+export function publishedOf({ spec }: Pick<Service, 'spec'>): number[] {
+  return spec.ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort);
+}
+
+export function targetsOf(service: Pick<Service, 'spec'>): number[] {
+  return [...new Set(publishedOf(service).concat(portOfSpec(service.spec) ?? []))];
+}
+
+export function portProblemOf(
+  service: Pick<Service, 'spec'>,
+  listeners: readonly Listener[],
+  ageMs: number,
+): PortProblem | undefined {
+  const targets = targetsOf(service);
+  const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map(({ port }) => port))];
+  const closed = targets.filter((port) => !open.includes(port));
+  if (closed.length === 0) return undefined;
+  const local = closed.filter((target) => listeners.some(({ port }) => port === target));
+  if (local.length > 0) {
+    const text = `it listens on ${portsText(local)} only at localhost in the container, which a published port cannot reach; make it listen on 0.0.0.0`;
+    return { text, isCertain: true };
+  }
+  const isCertain = ageMs >= startMsMax;
+  const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
+  const logs = `see \`tsctl service logs ${service.spec.name}\``;
+  const published = publishedOf(service);
+  const isLabelled = (port: number): boolean =>
+    !published.includes(port) || port === optionsOf(service.spec).domain?.port;
+  const places = [
+    ...(closed.some(isLabelled) ? [`the label ${domainPortLabel}`] : []),
+    ...(closed.some((port) => published.includes(port)) ? ['the container port in `ports`'] : []),
+  ];
+  const advice = open.some((port) => !targets.includes(port)) ? `correct ${places.join(' and ')}, or ${logs}` : logs;
+  const subject = `nothing listens on container ${portsText(closed)}`;
+  return {
+    text: isCertain
+      ? `${subject}${others}; ${advice}`
+      : `${subject} yet${others}; unless it is still starting, ${advice}`,
+    isCertain,
+  };
+}
+
+function portsText(ports: readonly number[]): string {
+  return `port${ports.length > 1 ? 's' : ''} ${listSome(ports.toSorted((a, b) => a - b).map(String), portsShownMax)}`;
+}
