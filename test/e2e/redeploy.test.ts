@@ -97,7 +97,7 @@ test('`compose up` keeps the image of a service with data until `pull`, also thr
   await write('h1', 'db', { 'compose.yaml': JSON.stringify(file) });
   const compose = (line: string): Promise<string> => run('h1', 'db', `tsctl compose ${line}`);
   const majorOf = async (service: string): Promise<string> =>
-    (await compose(`exec -T ${service} sh -c 'echo $MAJOR'`)).trim();
+    (await compose(`-p ${file.name} exec -T ${service} sh -c 'echo $MAJOR'`)).trim();
   await release(10);
   await compose('up -d');
   await compose('exec -T db touch /store/table');

@@ -63,7 +63,8 @@ it('a project keeps its data through stop, start and restart, until rm --volumes
   for (const verb of ['stop', 'start', 'restart db']) await here(`stack ${verb}`);
   assert.equal(await inDb('cat /data/file /anonymous/file'), 'data\nanonymous\n');
 
-  const [{ addresses = [] } = {}]: { addresses?: string[] }[] = JSON.parse(await here('stack status -o json')).slice(1);
+  const status = await tsctl(cluster, ['stack', 'status', '-o', 'json', 'diner']);
+  const [{ addresses = [] } = {}]: { addresses?: string[] }[] = JSON.parse(status).slice(1);
   assert.match(await fetchOn(cluster, 'h3', `http://${addresses[0]}/`), / to /);
   await eventually('all lines have arrived', async () => (await here('stack logs')).split('is up').length === 6);
   const lines = (await here('stack logs')).split('\n').filter((line) => line.endsWith('is up'));
