@@ -66,6 +66,9 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
   const status = (text: string): Promise<void> => page.getByRole('status').getByText(text).waitFor();
   const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
   const row = (name: string): Locator => page.getByRole('row').filter({ hasText: name });
+  /** Another service's row can name this service too, in the title of a problem. */
+  const serviceRow = (name: string): Locator =>
+    page.getByRole('row').filter({ has: page.getByTitle(name, { exact: true }) });
   const says = (text: string | RegExp): Promise<void> => page.getByRole('dialog').getByText(text).waitFor();
   const confirm = async (name: string): Promise<void> => {
     await button(name).dblclick();
@@ -176,7 +179,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
 
   it('shows usage, an unprotected volume and a searchable log', async () => {
     await page.getByRole('link', { name: 'Services' }).click();
-    await row('map_server')
+    await serviceRow('map_server')
       .getByText(/^[\d.]+[KM]iB$/)
       .waitFor();
     await page.getByRole('link', { name: 'Logs of map_client' }).click();
@@ -193,7 +196,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
   it('is read-only without the flag, and refuses the flag to a read-only credential', async () => {
     await page.getByRole('link', { name: 'Services' }).click();
     await page.getByText('Read-only').waitFor();
-    await row('map_server').waitFor();
+    await serviceRow('map_server').waitFor();
     assert.equal(await button('Scale map_server').count(), 0);
     const url = new URL('api/plan?action=restart&id=map_server', page.url());
     const response = await fetch(url, { method: 'POST', headers: { origin: url.origin } });

@@ -162,6 +162,8 @@ async function followDataDeleted(): Promise<void> {
 async function followUpgrades(): Promise<void> {
   await followPage(cluster, 'database-upgrades.md', {
     directory: 'shop',
+    // The database shows as degraded while the standby copy of its volume is late.
+    repeated: /^tsctl stack status/,
     beforeSection: {
       '1. Start the new version': hasFirstOrders,
       '2. Copy the data': () => sql("UPDATE orders SET item = 'sail' WHERE item = 'rope'"),

@@ -71,8 +71,10 @@ describe('the Fix pages repair real incidents', { skip: skipWithoutShop }, () =>
       ...diagnosis,
       beforeSection: {
         'A release broke the site': async () => {
-          await deployFile(shopFile.replace('image: example/shop:1', '$&\n    command: httpd -f -h /tmp'));
-          assert.match(await inProject(cluster, 'curl -sS https://shop.example.org'), /404 Not Found/);
+          // A deploy rejects a release that answers with an error status, so this one serves the wrong page.
+          const command = "[sh, -c, 'echo It works >/tmp/index.html; exec httpd -f -h /tmp']";
+          await deployFile(shopFile.replace('image: example/shop:1', `$&\n    command: ${command}`));
+          assert.equal(await inProject(cluster, 'curl -sS https://shop.example.org'), 'It works\n');
         },
         // h4 is not a node yet.
         'The cluster finds no problem': () => pointDomainAt('h4'),
