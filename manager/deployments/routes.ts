@@ -40,26 +40,31 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
     .lookup('SERVICE', 'stack', status.stack)
     .filter((service) => service.specVersion <= startVersion && domainOf(service) !== undefined);
   if (services.length === 0) return undefined;
-  const last = view.get('DEPLOYMENT', `${status.stack}/${status.number - 1}`);
-  const hasFailed = last?.status.error !== undefined && last.status.rollback === undefined;
-  if (!changesNothing(deployment)) {
-    const live = proxies();
-    const checks = services.flatMap((one) => checkRoutes(view, one, live));
-    const working = checks.flatMap(({ route, works }) => (works ? route : []));
-    // A failed release is not the standard for the next one, so the routes that were answered before it still count.
-    const answered = new Set([
-      ...checks.flatMap(({ route, isAnswered }) => (isAnswered ? route : [])),
-      ...((hasFailed ? last.workingRoutes?.answered : undefined) ?? []),
-    ]);
-    return {
-      names: [...new Set([...working, ...splitRoutes(view, deployment, services, working)])],
-      flawed: checks.flatMap(({ route, flaw }) => (flaw === undefined ? [] : route)),
-      answered: clusterVersion(view) >= 5 ? [...answered] : [],
-    };
-  }
-  // If a deploy that changes nothing repeats a failed one, reuse the routes that worked before that deploy, so that the repetition does not
-  // count as a success.
-  return hasFailed ? last.workingRoutes : undefined;
+  const earlier = routesBeforeFailure(view, deployment);
+  if (changesNothing(deployment)) return earlier;
+  const { names = [], flawed = [], answered = [] } = earlier ?? {};
+  const live = proxies();
+  const checks = services.flatMap((one) => checkRoutes(view, one, live));
+  const working = checks.flatMap(({ route, works }) => (works ? route : []));
+  const answering = checks.flatMap(({ route, isAnswered }) => (isAnswered ? route : []));
+  const wasFlawless = (route: string): boolean => names.includes(route) && !flawed.includes(route);
+  return {
+    names: [...new Set([...working, ...splitRoutes(view, deployment, services, working), ...names])],
+    flawed: checks.flatMap(({ route, flaw }) => (flaw === undefined || wasFlawless(route) ? [] : route)),
+    answered: clusterVersion(view) >= 5 ? [...new Set([...answering, ...answered])] : [],
+  };
+}
+
+/**
+ * The routes that worked before the previous deploy, if that deploy failed and was not rolled back. A failed release is not the standard
+ * for the next one, so a deploy that leaves those routes broken fails too. A stop, start or restart in between is skipped.
+ */
+function routesBeforeFailure(view: View, { status }: Deployment): RouteNames | undefined {
+  if (status.rollback !== undefined) return undefined;
+  const last = view
+    .lookup('DEPLOYMENT', 'stack', status.stack)
+    .findLast((one) => one.status.number < status.number && one.recorded !== 'exempt');
+  return last?.status.error !== undefined && last.status.rollback === undefined ? last.workingRoutes : undefined;
 }
 
 /**

@@ -118,6 +118,29 @@ test('a wrong port fails the deploy and its repetition, and no rollback chooses 
   assert.equal(forced.rollback?.error?.message, `web: shop.test is down: ${refused}`);
 });
 
+test('a second broken release fails like the first, also after a restart', async (t) => {
+  const { stack } = await start(t);
+  const down = `web: shop.test is down: ${errors}`;
+  for (const image of ['errors', 'errors2']) assert.equal((await stack.deploy(site(image))).error?.message, down);
+  await stack.ended(await stack.submit({ lifecycle: { action: 'LIFECYCLE_RESTART' } }));
+  assert.equal((await stack.deploy(site('errors3'))).error?.message, down);
+  await stack.mustDeploy(site('v2'));
+  assert.equal(stack.history().at(-1), 'deploy healthy');
+});
+
+test('a second release with the flaw of a failed one fails too', async (t) => {
+  const { stack, cluster, proxies } = await start(t);
+  const flaw = { routes: ['shop.test'], reason: errors, isUnreachable: false, failedRequests: 0 };
+  proxies.visitors = () => {
+    const tasks = stack.services().flatMap(({ id }) => cluster.tasks(id));
+    const broken = tasks.filter(({ spec }) => spec.container.image.startsWith('flawed'));
+    return { flaws: broken.map(({ id }) => ({ ...flaw, taskId: id })), servedRoutes: ['shop.test'] };
+  };
+  for (const image of ['flawed', 'flawed2'])
+    assert.equal((await stack.deploy(site(image))).error?.message, `web: shop.test fails in part: ${errors}`);
+  await stack.mustDeploy(site('v2'));
+});
+
 test('a release that answers only errors is rolled back, also if the leader keeps changing', async (t) => {
   const { stack, cluster, elect, images } = await start(t);
   await elect();
