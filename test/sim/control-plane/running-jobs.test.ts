@@ -181,6 +181,21 @@ describe('a running job', { concurrency: 4 }, () => {
     assert.equal(shop.images(), 'db:2 web:1');
   });
 
+  for (const mode of ['replicated', 'replicated-job'])
+    it(`of mode ${mode} that \`stack stop\` has ended is run again by the same deploy`, async (t) => {
+      const file = (image: string, webImage: string): object =>
+        release(image, { migrate: { image, deploy: { mode } }, web: { ...web, image: webImage } });
+      const shop = await start(t, file('quick', 'web:1'));
+      await shop.startJob(file('slow', 'web:2'));
+      await shop.run('stack stop -p shop shop_migrate');
+      assert.equal(shop.images(), 'db:1 web:1');
+      await shop.startJob(file('slow', 'web:2'));
+      assert.equal(shop.images(), 'db:1 slow web:1');
+      await shop.outlast();
+      await shop.run('stack wait');
+      assert.equal(shop.images(), 'db:1 web:2');
+    });
+
   it('that hangs times a later deploy out without any change, and ends with the suggested command or with `stack rm`', async (t) => {
     const shop = await start(t);
     await shop.startJob();
