@@ -68,10 +68,7 @@ function acknowledgeCommand(context: Context): Command {
   return new Command('ack')
     .alias('acknowledge')
     .description('Take problems or risks off the list until they get worse, or end and start again')
-    .argument(
-      '<name...>',
-      'the name that `tsctl status` prints, as KIND/OBJECT, or the ID from `tsctl status -q --all`',
-    )
+    .argument('<name...>', 'KIND/OBJECT, as in `tsctl status --all -o table`, or an ID from `tsctl status --all -q`')
     .option('--undo', 'list them again')
     .action((names: string[], { undo = false }: { undo?: boolean }) =>
       forEachArgument(context.io, names, async (name) => {
