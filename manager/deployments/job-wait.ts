@@ -41,9 +41,12 @@ export function awaitedJob(view: View, deployment: Deployment): Task | undefined
     .map((step) => effectsOf(view, deployment, step, services));
   return jobs.find((job) => {
     const isOlder = job.specVersion <= startVersion;
+    // Skip a later scheduled run, or runs that overlap each other would hold the step up for ever. The orchestrator still waits for that
+    // run before it replaces a task that the run may be using.
+    const isWatched = isOlder || optionsOf(job).schedule === undefined;
     return (isOlder ? all : all.slice(0, 1)).some(
       ({ interrupted, written }) =>
-        interrupted.some((service) => service.id === job.serviceId || mayUse(view, job, service)) ||
+        interrupted.some((service) => service.id === job.serviceId || (isWatched && mayUse(view, job, service))) ||
         (isOlder && !isIncidental(job) && written.some((spec) => startsJob(spec, deployment))),
     );
   });

@@ -147,6 +147,23 @@ describe('a running job', { concurrency: 4 }, () => {
     assert.match(await deploying, waiting);
   });
 
+  it('does not hold up a deploy for ever by overlapping with the next scheduled runs', async (t) => {
+    const labels = { 'tallship.schedule': '* * * * * *' };
+    const job = (image: string): object => ({ image, depends_on: ['db'], labels, deploy: { mode: 'replicated-job' } });
+    const jobs = { a: job('slow:a'), b: job('slow:b') };
+    const { cluster, deploy, images, until, sleep } = await start(t, { db });
+    await deploy({ db, ...jobs }, '--detach');
+    const host = cluster.agents[0] ?? assert.fail();
+    await until(() => images() === 'db:1 slow:a slow:b');
+    await deploy({ db: { image: 'db:2' }, ...jobs }, '--detach');
+    for (const image of ['slow:a', 'slow:b', 'slow:a', 'slow:b']) {
+      await sleep(5000);
+      const run = host.running().find(({ spec }) => spec.container.image === image);
+      if (run !== undefined) host.containers.exit(run.status.containerId, 0);
+    }
+    await until(() => images().includes('db:2'));
+  });
+
   it('outlasts a rollback that the user asks for', async (t) => {
     const shop = await start(t);
     await shop.startJob();
