@@ -79,7 +79,11 @@ async function followDiskFull(): Promise<void> {
     tsctl stack exec web rm /uploads/large`);
   await followPage(cluster, 'disk-full.md', { directory: 'blog', repeated: /^tsctl status/, mayFail: /^tsctl status/ });
   assert.equal(await inBlog('tsctl stack exec web cat /uploads/first.txt'), 'hello');
+  // The agent exits when it notices that the disk is gone. Wait for that, because `prepareHost` needs a running agent.
+  const agentPid = (): Promise<string> => onHost(cluster, 'h2', ['cat', '/run/lab/agent.pid']);
+  const pidBefore = await agentPid();
   await onHost(cluster, 'h2', ['umount', '--lazy', volumes]);
+  await eventually('the agent has restarted', async () => (await agentPid()) !== pidBefore);
   await prepareHost(cluster, 'h2', share);
 }
 
