@@ -129,7 +129,10 @@ async function withRegistryDown(status: number | undefined, work: () => Promise<
   await shell(lab.routerName, 'touch /run/lab/registry.off; kill $(cat /run/lab/registry.pid)');
   await eventually('the registry has stopped', async () => (await answers()) === '000');
   if (status !== undefined) {
-    const server = String.raw`while read -r line && [ "$line" != "$(printf '\r')" ]; do :; done
+    // The agent tries TLS first. Like a real HTTP server, this one answers a handshake at once instead of waiting for the end of its headers.
+    const server = String.raw`case $(dd bs=1 count=1 2>/dev/null) in
+        [A-Z]) while read -r line && [ "$line" != "$(printf '\r')" ]; do :; done ;;
+      esac
       printf 'HTTP/1.1 ${status} X\r\nRetry-After: 1\r\nContent-Length: 0\r\nConnection: close\r\n\r\n'`;
     const listen = 'busybox nc -ll -p 5000 -e sh /run/server >/dev/null 2>&1 </dev/null';
     await shell(lab.routerName, `cat >/run/server; setsid ${listen} & echo $! >/run/server.pid`, server);
