@@ -1,0 +1,100 @@
+/** Compares what the cluster says with the record of what happened. */
+import { describeFault, traitsOf, type Subject } from './plan.ts';
+import type { Entry, Typed } from './player.ts';
+import { describeEntry, type Planted, type Record } from './record.ts';
+
+export interface Finding {
+  readonly rule: 'miss' | 'false problem' | 'useless advice' | 'harmful advice' | 'no recovery';
+  readonly text: string;
+}
+
+/** How long an entry may outlast the fault and the harm. Entries end late on purpose, so that they do not flap. */
+export const lingerMs = 150_000;
+/** How long advice has to take effect. The last `comparedMs` of that time are compared with the time before the command. */
+export const adviceMs = 90_000;
+const comparedMs = 30_000;
+/** Two shares of harmed requests count as different if they are further apart than chance explains. */
+const shareMargin = 0.2;
+
+/** Finds harm that has lasted a minute, and that no entry names. */
+export function findMisses(record: Record, entries: readonly Entry[], nowMs: number): Finding[] {
+  return record
+    .harmedForAMinute(nowMs)
+    .filter(({ subject }) => !isNamed(entries, subject))
+    .map(({ who, subject, share }) => ({
+      rule: 'miss',
+      text: `${who}: ${percent(share)} of the requests were harmed for a minute, and no entry names ${subject}`,
+    }));
+}
+
+/** Finds lapsed protection that no entry names. It applies only until advice is typed, which may restore the protection. */
+export function findUnlistedLapses(record: Record, entries: readonly Entry[], nowMs: number): Finding[] {
+  return record.planted.flatMap(({ fault, atMs, healedAtMs }) => {
+    const { lapse } = traitsOf(fault);
+    if (lapse === undefined || healedAtMs !== undefined || nowMs < atMs + lapse.dueMs) return [];
+    return lapse
+      .subjects(fault)
+      .filter((subject) => !isNamed(entries, subject))
+      .map((subject): Finding => ({ rule: 'miss', text: `${describeFault(fault)}: no entry names ${subject}` }));
+  });
+}
+
+/** Finds entries that name neither a subject that was harmed lately, nor one that a fault has touched lately. */
+export function findFalseProblems(record: Record, entries: readonly Entry[], nowMs: number): Finding[] {
+  const suspects = record.planted
+    .filter(({ healedAtMs = Infinity }) => nowMs <= healedAtMs + lingerMs)
+    .flatMap(({ fault }) => traitsOf(fault).suspects(fault));
+  const isTrue = (subject: Subject): boolean =>
+    suspects.includes(subject) || record.wasHarmed(subject, nowMs - lingerMs, nowMs);
+  return entries
+    .filter(({ subjects }) => !subjects.some(isTrue))
+    .map((entry) => ({ rule: 'false problem', text: describeEntry(entry) }));
+}
+
+export interface Advice {
+  readonly entry: Entry;
+  readonly typed: Typed;
+  readonly typedAtMs: number;
+  /** The list, and the time, once the advice has had time to take effect. */
+  readonly after: readonly Entry[];
+  readonly nowMs: number;
+}
+
+/** Advice helps if its entry ends or the harm shrinks, and explains if the output shows the cause of a fault that the entry is about. */
+export function judgeAdvice(record: Record, advice: Advice): 'helped' | 'explained' | Finding {
+  const { entry, typed, typedAtMs, after, nowMs } = advice;
+  const before = record.harmShares(typedAtMs - comparedMs, typedAtMs);
+  const changes = [...record.harmShares(nowMs - comparedMs, nowMs)].map(([who, { subject, share }]) => ({
+    who,
+    subject,
+    from: before.get(who)?.share ?? 0,
+    to: share,
+  }));
+  const finding = (rule: Finding['rule'], why: string): Finding => ({
+    rule,
+    text: `${why}\n  entry: ${describeEntry(entry)}\n  exit code ${typed.code}: ${typed.output.trim().slice(-1500)}`,
+  });
+  const worse = changes.find(({ from, to }) => to > from + shareMargin);
+  if (worse !== undefined)
+    return finding('harmful advice', `${worse.who}: harm rose from ${percent(worse.from)} to ${percent(worse.to)}`);
+  const isBetter = changes.some(({ subject, from, to }) => entry.subjects.includes(subject) && to < from - shareMargin);
+  if (typed.code === 0 && (isBetter || !after.some(({ id }) => id === entry.id))) return 'helped';
+  if (entry.wait !== undefined) return finding('useless advice', 'waiting was not enough');
+  const isAbout = ({ fault }: Planted): boolean =>
+    traitsOf(fault)
+      .suspects(fault)
+      .some((subject) => entry.subjects.includes(subject));
+  const clues = record.planted.filter(isAbout).flatMap(({ fault }) => traitsOf(fault).clue ?? []);
+  // A command that finds a fault may exit with 1, but a command that was not understood has explained nothing.
+  const isRefused = /unknown (command|option)|missing required|no such (service|node|stack)/i.test(typed.output);
+  if (!isRefused && clues.some((clue) => clue.test(typed.output))) return 'explained';
+  return finding('useless advice', 'the command neither helped nor showed the cause');
+}
+
+function isNamed(entries: readonly Entry[], subject: Subject): boolean {
+  return entries.some(({ subjects }) => subjects.includes(subject));
+}
+
+function percent(share: number): string {
+  return `${Math.round(share * 100)}%`;
+}

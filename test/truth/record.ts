@@ -1,0 +1,67 @@
+import type { Fault, Subject } from './plan.ts';
+import type { Attempt, Entry } from './player.ts';
+
+export type Observer = 'visitor' | 'writer';
+
+export interface Observation extends Attempt {
+  readonly observer: Observer;
+  readonly atMs: number;
+}
+
+export interface Planted {
+  readonly fault: Fault;
+  readonly atMs: number;
+  healedAtMs: number | undefined;
+}
+
+/** An observer counts as harmed in a period in which at least this share of its requests failed or were slow. */
+const harmedShare = 0.05;
+
+/** What really happened in a run. It holds nothing that the cluster has said. */
+export class Record {
+  readonly planted: Planted[] = [];
+  readonly #observations: Observation[] = [];
+
+  add(observer: Observer, atMs: number, attempts: readonly Attempt[]): void {
+    for (const attempt of attempts) this.#observations.push({ ...attempt, observer, atMs });
+  }
+
+  /** The observations after `fromMs`, up to and including `toMs`. */
+  between(fromMs: number, toMs: number): Observation[] {
+    const first = this.#observations.findLastIndex(({ atMs }) => atMs <= fromMs) + 1;
+    return this.#observations.slice(first).filter(({ atMs }) => atMs <= toMs);
+  }
+
+  /** The share of failed or slow requests in a period, by observer and subject, such as `visitor web`. */
+  harmShares(fromMs: number, toMs: number): Map<string, { readonly subject: Subject; readonly share: number }> {
+    const groups = Map.groupBy(this.between(fromMs, toMs), ({ observer, subject }) => `${observer} ${subject}`);
+    return new Map(
+      groups.entries().flatMap(([key, all]) => {
+        const share = all.filter(({ result }) => result !== 'ok').length / all.length;
+        return all.slice(0, 1).map(({ subject }) => [key, { subject, share }] as const);
+      }),
+    );
+  }
+
+  /** Who has been harmed for a minute: in the 20 s before that minute began, and in each third of it. */
+  harmedForAMinute(nowMs: number): { readonly who: string; readonly subject: Subject; readonly share: number }[] {
+    const parts = [80, 60, 40, 20].map((ago) => this.harmShares(nowMs - ago * 1000, nowMs - (ago - 20) * 1000));
+    return [...this.harmShares(nowMs - 60_000, nowMs)]
+      .filter(([who]) => parts.every((part) => (part.get(who)?.share ?? 0) >= harmedShare))
+      .map(([who, harm]) => ({ who, ...harm }));
+  }
+
+  /** Whether requests to the subject were harmed in some 20 s of the period. A few failures during a deploy or reboot do not count. */
+  wasHarmed(subject: Subject, fromMs: number, toMs: number): boolean {
+    for (let endMs = toMs; endMs > fromMs; endMs -= 10_000) {
+      const shares = this.harmShares(endMs - 20_000, endMs).values();
+      if (shares.some((one) => one.subject === subject && one.share >= harmedShare)) return true;
+    }
+    return false;
+  }
+}
+
+export function describeEntry({ kind, title, cause, command, wait, causedBy }: Entry): string {
+  const under = causedBy === undefined ? '' : ` (under ${causedBy})`;
+  return `${kind}${under}: ${title}: ${cause} -> ${wait === undefined ? '' : `wait (${wait}), `}${command}`;
+}
