@@ -1,6 +1,5 @@
-/** Matches the DER encoding of a certificate's validity: a sequence of two times, each a UTCTime or a GeneralizedTime (RFC 5280, 4.1.2.5). */
-// oxlint-disable-next-line no-control-regex
-const validity = /(\x30[\x1e\x20\x22](?:\x17\x0d|\x18\x0f))(\d{12,14})(Z(?:\x17\x0d|\x18\x0f))(\d{12,14})Z/;
+import { X509Certificate } from 'node:crypto';
+
 /** Roots are valid for 20 years, so one that ends before this time was created by a clock that was years behind. */
 const earliestEndMs = Date.UTC(2040, 0);
 
@@ -12,20 +11,36 @@ const earliestEndMs = Date.UTC(2040, 0);
  */
 export function trustAnchorsOf(roots: string, nowMs = Date.now()): string {
   return roots.replaceAll(/(?<=-----BEGIN CERTIFICATE-----)[^-]+/g, (body) => {
-    const original = Buffer.from(body, 'base64').toString('latin1');
-    const widened = original.replace(validity, (_, head: string, from: string, middle: string, to: string) => {
-      const start = timeOf(from) > nowMs ? '19700101000000'.slice(-from.length) : from;
-      const end = timeOf(to) < Math.min(nowMs, earliestEndMs) ? '20491231235959'.slice(-to.length) : to;
-      return `${head}${start}${middle}${end}Z`;
-    });
-    if (widened === original) return body;
-    const encoded = Buffer.from(widened, 'latin1').toString('base64');
-    return `\n${encoded.replaceAll(/.{1,64}/g, '$&\n')}`;
+    const der = Buffer.from(body, 'base64');
+    const dates = datesOf(der);
+    if (dates === undefined) return body;
+    const startsLater = dates.fromMs > nowMs;
+    const hasEnded = dates.toMs < Math.min(nowMs, earliestEndMs);
+    if (!startsLater && !hasEnded) return body;
+    const [from, to] = [encodeTime(dates.fromMs), encodeTime(dates.toMs)];
+    const offset = der.indexOf(from + to, 0, 'latin1');
+    if (offset === -1) return body;
+    // Each new time has the length of the one that it replaces, so no other byte of the certificate moves.
+    if (startsLater) der.write(encodeTime(0, dates.fromMs), offset, 'latin1');
+    if (hasEnded) der.write(encodeTime(lastUtcTimeMs), offset + from.length, 'latin1');
+    return `\n${der.toString('base64').replaceAll(/.{1,64}/g, '$&\n')}`;
   });
 }
 
-/** Parses `YYYYMMDDhhmmss`, or `YYMMDDhhmmss` for the years from 1950 to 2049. */
-function timeOf(digits: string): number {
-  const century = digits.length === 14 ? '' : digits < '50' ? '20' : '19';
-  return Date.parse(`${century}${digits}`.replace(/(....)(..)(..)(..)(..)(..)/, '$1-$2-$3T$4:$5:$6Z'));
+/** Returns undefined for a damaged certificate, which the TLS library then reports. */
+function datesOf(der: Buffer): { fromMs: number; toMs: number } | undefined {
+  try {
+    const { validFrom, validTo } = new X509Certificate(der);
+    return { fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) };
+  } catch {
+    return undefined;
+  }
+}
+
+const lastUtcTimeMs = Date.UTC(2050, 0) - 1000;
+
+/** Encodes a time in DER, with the type that RFC 5280 (4.1.2.5) requires for `typeOfMs`: UTCTime through 2049, and GeneralizedTime after it. */
+function encodeTime(timeMs: number, typeOfMs = timeMs): string {
+  const digits = new Date(timeMs).toISOString().slice(0, 19).replaceAll(/\D/g, '');
+  return typeOfMs > lastUtcTimeMs ? `\x18\x0f${digits}Z` : `\x17\x0d${digits.slice(2)}Z`;
 }
