@@ -1,3 +1,5 @@
+import { stripVTControlCharacters } from 'node:util';
+
 /** The parts of a message that a user may copy, and that therefore stay on one line although they contain spaces. */
 const unbreakable = [
   // A command or a name in backticks.
@@ -47,11 +49,6 @@ export function fill(words: readonly string[], width: number, indent = ''): stri
   return [...lines, line.trimEnd()];
 }
 
-export function withoutColors(text: string): string {
-  // oxlint-disable-next-line no-control-regex
-  return text.replace(/\u001B\[[\d;]*m/g, '');
-}
-
 const tabWidth = 8;
 const zeroWidth = /[\p{Mn}\p{Me}\p{Cf}]/u;
 /** Emoji, and the main blocks that Unicode's East Asian Width property (UAX #11) lists as wide or fullwidth. */
@@ -69,14 +66,14 @@ function widthOf(char: string, column: number): number {
 /** The number of columns that a line takes on a terminal. */
 export function screenWidth(line: string): number {
   let column = 0;
-  for (const char of withoutColors(line)) column += widthOf(char, column);
+  for (const char of stripVTControlCharacters(line)) column += widthOf(char, column);
   return column;
 }
 
 /** The number of rows into which a terminal of `width` columns folds a line. */
 export function screenRows(line: string, width: number): number {
   let [rows, column] = [1, 0];
-  for (const char of withoutColors(line)) {
+  for (const char of stripVTControlCharacters(line)) {
     const size = widthOf(char, column);
     if (column + size > width) [rows, column] = [rows + 1, 0];
     column += size;

@@ -1,5 +1,6 @@
+import { stripVTControlCharacters } from 'node:util';
 import { printable } from '../base/io.ts';
-import { fill, withoutColors, wrap } from '../base/wrap.ts';
+import { fill, wrap } from '../base/wrap.ts';
 
 /** One column of a list. */
 export interface Column<Row> {
@@ -122,7 +123,7 @@ export function pad(cell: string, width: number): string {
 
 /** The length of text on the screen, not counting colour codes. */
 export function visibleLength(text: string): number {
-  return withoutColors(text).length;
+  return stripVTControlCharacters(text).length;
 }
 
 const initials = new Set(['ID', 'IP', 'CPU', 'IPV6', 'OS', 'VNI']);
