@@ -82,7 +82,7 @@ test("a stack's backup neither expires a backup of the cluster nor hides its fai
   assert.match(backupProblem(config, cluster.runs(), cluster.clock.now()) ?? '', /incomplete: blog_data/);
 });
 
-test('queued backups of a stack do not stand in for one of the cluster, or hold back the schedule', async (t) => {
+test('queued backups of a stack do not replace one of the cluster, or hold back the schedule', async (t) => {
   const cluster = await start(t);
   cluster.hangs = ({ action }) => action === 'save';
   await runFor(cluster, 'shop');
