@@ -10,6 +10,7 @@ import type { Attachments } from './worker/attachments/index.ts';
 import { sweepStaging } from './backup/index.ts';
 import type { RestoreSteps } from './backup/restore/steps.ts';
 import { snapshotOf } from './backup/state.ts';
+import type { Builder } from './build/index.ts';
 import type { Content } from './content/index.ts';
 import type { Keyring } from './encryption/index.ts';
 import { FloatingLink } from './floating/index.ts';
@@ -25,7 +26,7 @@ import { openBus, TransferPort, type Bus, type Session } from './session/index.t
 import { certificateStats, NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { WorkerNode } from './worker-node.ts';
-import { DiskMonitor, ImageCollector, retainedImages, type DiskOptions } from './worker/disk/index.ts';
+import { DiskMonitor, ImageCollector, measurePrunable, retainedImages, type DiskOptions } from './worker/disk/index.ts';
 
 export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly stateDirectory: string;
@@ -41,6 +42,7 @@ export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly membership: Membership;
   readonly keyring: Keyring;
   readonly runtime: Runtime;
+  readonly builder: Builder;
   readonly images: ImageStore;
   readonly volumes: VolumeStore;
   readonly content: Content;
@@ -121,11 +123,17 @@ export class ClusterNode {
     this.#workerNode.steps.handle(dnsHookProtocol, (step, { signal }) => runDnsHook(hooks, step, signal));
     this.#session = this.#workerNode.session;
     this.#ingress = new IngressLink({ ...options, shipper: this.#workerNode.worker.logs });
-    const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
-    this.#diskMonitor = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
+    const disk = { ...options, retained: retainedImages(managers, credentials) };
+    this.#diskMonitor = new DiskMonitor({
+      ...options,
+      collector: new ImageCollector(disk),
+      prunable: (signal) => measurePrunable(disk, signal),
+      onChange: () => this.#session.reportDescription(),
+    });
     const takeRequests = () => this.#ingress.requestCounter?.take();
     const otherStats = () => ({
       ...this.#diskMonitor.usage(),
+      ...this.#diskMonitor.prunableUsage(),
       ...this.#diskMonitor.poolUsage(),
       ...certificateStats(credentials().certificate),
     });

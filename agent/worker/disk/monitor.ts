@@ -16,6 +16,8 @@ export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
     isPooled(name: string): boolean;
   };
   readonly collector: Pick<ImageCollector, 'collect'>;
+  /** Measures what a prune would free; see `measurePrunable`. */
+  readonly prunable?: (signal: AbortSignal) => Promise<number | undefined>;
   readonly onChange: () => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -26,6 +28,8 @@ export const taskDirectories: readonly string[] = ['', 'images', 'containers', '
 const poolIsFull = 'the pool of replicated volumes is almost full, and cannot grow';
 const checkPeriodMs = 2000;
 const collectPeriodMs = { normal: 10 * 60_000, low: 15_000 } as const;
+/** What a prune would free is measured once a file system is this full, which is before the leader lists it as a risk. */
+const prunable = { usedShareMin: 0.8, periodMs: 15_000 } as const;
 /** statfs(2) types of ext4, XFS, Btrfs, tmpfs and overlayfs, which answer from memory. */
 const localTypes = new Set([0xef53, 0x5846_5342, 0x9123_683e, 0x0102_1994, 0x794c_7630]);
 
@@ -34,6 +38,10 @@ export class DiskMonitor {
   readonly #options: DiskMonitorOptions;
   readonly #checks: Reconciler;
   readonly #collections: Reconciler;
+  readonly #measurements: Reconciler;
+  #prunableBytes: number | undefined;
+  #measuredMs = -Infinity;
+  #measurePeriodMs: number = prunable.periodMs;
   #pressure: string | undefined;
   #poolPressure: string | undefined;
   #collectedMs: number;
@@ -49,6 +57,7 @@ export class DiskMonitor {
     this.#collectedMs = clock.now();
     this.#checks = new Reconciler({ clock, onError, periodMs: checkPeriodMs, reconcile: () => this.#check() });
     this.#collections = new Reconciler({ clock, onError, reconcile: (signal) => this.#collect(signal) });
+    this.#measurements = new Reconciler({ clock, onError, reconcile: (signal) => this.#measure(signal) });
   }
 
   /** Starts monitoring. Resolves after the first check, so that a node with a full disk never announces itself as healthy. */
@@ -57,7 +66,7 @@ export class DiskMonitor {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#checks.stop(), this.#collections.stop()]);
+    await Promise.all([this.#checks.stop(), this.#collections.stop(), this.#measurements.stop()]);
   }
 
   /**
@@ -73,6 +82,22 @@ export class DiskMonitor {
   /** Returns the usage of the fullest file system, for the node's statistics. */
   usage(): DiskStats | undefined {
     return fullestOf([...this.#spaces.values()]);
+  }
+
+  /** Returns what a prune would free on the fullest file system, provided that the node would not be under disk pressure afterwards. */
+  prunableUsage(): { prunableBytes: number } | undefined {
+    const [prunableBytes, images] = [this.#prunableBytes, this.#spaces.get('images')];
+    if (!prunableBytes || images === undefined) return undefined;
+    const isOfImages = (space: StatsFs): boolean => space.type === images.type && space.blocks === images.blocks;
+    const spaces = [...this.#spaces.values()];
+    if (fullestOf(spaces.filter(isOfImages))?.diskBytes !== fullestOf(spaces)?.diskBytes) return undefined;
+    const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
+    const staysShort = spaces.some((space) => {
+      const { blocks, bsize, files, ffree } = space;
+      const bavail = space.bavail + (isOfImages(space) ? prunableBytes / bsize : 0);
+      return shortageOf({ blocks, bsize, files, ffree, bavail }, this.#options.disk.minFree, margin) !== undefined;
+    });
+    return staysShort ? undefined : { prunableBytes };
   }
 
   /** Returns the usage of the pool of replicated volumes, for the node's statistics. */
@@ -91,6 +116,7 @@ export class DiskMonitor {
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
     const shortage = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
     if (await this.#isCollectionDue()) this.#collections.markDirty();
+    this.#scheduleMeasurement(shortage !== undefined);
     const kept =
       volumes?.trash.isEmpty === false ? ' (the node keeps deleted volumes: see `tsctl volume ls --deleted`)' : '';
     const pressure = shortage && shortage + kept;
@@ -102,6 +128,27 @@ export class DiskMonitor {
     if (pressure === undefined) log.info({}, 'disk pressure has ended');
     else log.warn({ reason: pressure }, 'disk pressure: this node takes no new tasks');
     onChange();
+  }
+
+  #scheduleMeasurement(isShort: boolean): void {
+    const { diskBytes = 0, diskTotalBytes = 1 } = { ...this.usage() };
+    const nowMs = this.#options.clock.now();
+    if (!isShort && diskBytes < prunable.usedShareMin * diskTotalBytes) this.#prunableBytes = undefined;
+    else if (Math.abs(nowMs - this.#measuredMs) >= this.#measurePeriodMs) {
+      this.#measuredMs = nowMs;
+      this.#measurements.markDirty();
+    }
+  }
+
+  async #measure(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#options;
+    const startedMs = clock.now();
+    this.#prunableBytes = await this.#options.prunable?.(signal).catch((error: unknown) => {
+      if (!signal.aborted) log.debug({ err: error }, 'failed to measure what a prune would free');
+      return undefined;
+    });
+    // Measuring a large build cache takes a while, so keep the measurements to a small share of the time.
+    this.#measurePeriodMs = Math.max(prunable.periodMs, 20 * (clock.now() - startedMs));
   }
 
   /** Names the clones in the pool, for the pressure message. A clone takes more of the pool with every write to it or to its original. */

@@ -30,6 +30,11 @@ export interface NodeStatsInput {
    */
   'certificateRenewAtMs'?: (number | string | Long);
   'certificateExpiresAtMs'?: (number | string | Long);
+  /**
+   * How much of `disk_bytes` the command `system prune --all` would free at least. It is absent while the disk has plenty of room, if that
+   * prune would delete something that cannot be replaced, and if the node would still be under disk pressure afterwards.
+   */
+  'prunableBytes'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -59,4 +64,9 @@ export interface NodeStats {
    */
   'certificateRenewAtMs'?: (number);
   'certificateExpiresAtMs'?: (number);
+  /**
+   * How much of `disk_bytes` the command `system prune --all` would free at least. It is absent while the disk has plenty of room, if that
+   * prune would delete something that cannot be replaced, and if the node would still be under disk pressure afterwards.
+   */
+  'prunableBytes'?: (number);
 }
