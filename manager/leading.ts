@@ -25,7 +25,7 @@ import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startIssuer } from './certificates/index.ts';
 import { startCloner, startDeployer, startVolumeDeleter } from './deployments/index.ts';
-import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
+import { isHostAlive, startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import type { HealthList } from './health/index.ts';
@@ -125,6 +125,7 @@ export function startLeading({
     reports,
     stats: stats ?? { subscribe: () => () => {} },
     pastStats,
+    isHostAlive,
     proxies: dispatcher.ingress,
     confirmTerm,
     send: sendWebhook,

@@ -10,6 +10,7 @@ import type { Batch, Store, Transaction, View } from '../store/index.ts';
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
 import { ProxyReports } from './checks/domains.ts';
 import { createChecks } from './checks/index.ts';
+import { HostProbes } from './host-probes.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
 import { acknowledge, isNews, problemsMax, recordFindings, type Finding } from './record-findings.ts';
 import type { PastReports } from './request-history.ts';
@@ -25,6 +26,8 @@ export interface DetectorOptions {
   readonly stats: DetectorOptions['reports'];
   /** Reads the earlier reports of `stats`, from which a new leader learns each service's past. */
   readonly pastStats?: PastReports | undefined;
+  /** Probes the host of a node that is down. */
+  readonly isHostAlive?: ((address: string) => Promise<boolean>) | undefined;
   readonly proxies: {
     readonly changes: { subscribe(onChange: (nodeId: string) => void): () => void };
     statusOf(nodeId: string): ProxyStatus | undefined;
@@ -88,7 +91,8 @@ export class Detector {
     };
     this.#options = options;
     this.#startedAtMs = clock.now();
-    this.#checks = createChecks({ proxyReports, pastStats: options.pastStats });
+    const hostProbes = new HostProbes(clock, options.isHostAlive);
+    this.#checks = createChecks({ proxyReports, pastStats: options.pastStats, hostProbes });
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,

@@ -1,4 +1,5 @@
 import type { Check } from '../check.ts';
+import type { HostProbes } from '../host-probes.ts';
 import { withNetworkChecks } from '../network/index.ts';
 import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
@@ -7,6 +8,7 @@ import { withCauses } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
+import { withHostAdvice } from './host-advice.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
@@ -24,24 +26,25 @@ import { copyLate, failover, volumeUnavailable } from './volumes.ts';
 export interface CheckSources {
   readonly proxyReports: ProxyReports;
   readonly pastStats: PastReports | undefined;
+  readonly hostProbes: HostProbes;
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
-export function createChecks({ proxyReports, pastStats }: CheckSources): Check[] {
+export function createChecks({ proxyReports, pastStats, hostProbes }: CheckSources): Check[] {
   const denials = new Denials();
   const ofDomains = domainFailing(proxyReports, denials);
   const checks: Check[] = [
-    nodeDown,
+    withHostAdvice(nodeDown, hostProbes),
     managerUnreachable,
     managerNotVoting,
     new LinkCheck('link-down'),
     new LinkCheck('link-degraded'),
-    diskLow,
+    diskLow(),
     poolLow,
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
-    volumeUnavailable,
-    ...[crashLoop, restarting, tasksFailing, jobLate].map(withCauses),
+    withHostAdvice(volumeUnavailable, hostProbes),
+    ...[crashLoop, restarting, withHostAdvice(tasksFailing, hostProbes), jobLate].map(withCauses),
     withCauses({
       ...ofDomains,
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
@@ -55,7 +58,7 @@ export function createChecks({ proxyReports, pastStats }: CheckSources): Check[]
     moveFailed,
     restoreFailed,
     failover,
-    copyLate,
+    withHostAdvice(copyLate, hostProbes),
     backupFailed,
     notifyFailing,
     ...createRiskChecks(),

@@ -1,6 +1,8 @@
 import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { reportMsMax } from '../risks/node-stats.ts';
+import { spaceAdvice } from '../risks/space.ts';
 
 /** Returns a node, or undefined once it has left the cluster or was removed. */
 export function memberOf(view: View, nodeId: string): Node | undefined {
@@ -60,8 +62,9 @@ function spaceCheck(
   kind: string,
   what: string,
   causeOf: (description: Node['description']) => string | undefined,
+  prunableBytesOf?: (nodeId: string, nowMs: number) => number | undefined,
 ): Check {
-  const judge = (view: View, nodeId: string): Verdict => {
+  const judge = (view: View, nodeId: string, { nowMs }: { nowMs: number }): Verdict => {
     const node = memberOf(view, nodeId);
     if (node === undefined) return nodeRemoved;
     if (node.status.state !== 'READY') return unknown;
@@ -69,18 +72,37 @@ function spaceCheck(
     if (cause === undefined) return { state: 'ok', cause: `the ${what} has enough space again` };
     const object = nameOf(node);
     const title = `the ${what} of node ${object} is filling up`;
+    const prunableBytes = prunableBytesOf?.(nodeId, nowMs);
     return {
       state: 'failing',
-      description: { object, title, cause, command: tsctl('--node', object, 'system', 'df'), nodeIds: [nodeId] },
+      description: { object, title, ...spaceAdvice(object, cause, prunableBytes), nodeIds: [nodeId] },
+      ...(prunableBytes !== undefined && { expiresAtMs: nowMs + reportMsMax }),
     };
   };
   return { ...ofNodes, kind, delayMs: () => flapMs, judge };
 }
 
-export const diskLow = spaceCheck(
-  'disk-low',
-  'disk',
-  ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
-);
+export function diskLow(): Check {
+  /** The nodes whose last report says that a prune would end their disk pressure. */
+  const prunable = new Map<string, { readonly bytes: number; readonly atMs: number }>();
+  const check = spaceCheck(
+    'disk-low',
+    'disk',
+    ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
+    (nodeId, nowMs) => {
+      const { bytes, atMs = -Infinity } = { ...prunable.get(nodeId) };
+      return nowMs < atMs + reportMsMax ? bytes : undefined;
+    },
+  );
+  return {
+    ...check,
+    observeStats(_, { nodeId, stats }, nowMs) {
+      if (stats === undefined) return [];
+      if (stats.prunableBytes === undefined) return prunable.delete(nodeId) ? [nodeId] : [];
+      prunable.set(nodeId, { bytes: stats.prunableBytes, atMs: nowMs });
+      return [nodeId];
+    },
+  };
+}
 
 export const poolLow = spaceCheck('pool-low', 'volume pool', ({ poolPressure }) => poolPressure);

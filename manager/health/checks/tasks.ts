@@ -6,6 +6,7 @@ import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
+import { strandedCommand } from './data-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import {
   allServices,
@@ -54,7 +55,7 @@ export const tasksFailing: Check = {
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
       cause: fault.cause,
-      ...adviceOf(service, fault),
+      ...adviceOf(view, service, fault),
       causedBy: causesOf(view, fault),
       serviceIds: [id],
       isCritical: readyTasks === 0 && !isJob(mode),
@@ -84,16 +85,16 @@ function causesOf(view: View, { kind, task }: SlotFault): string[] {
   ];
 }
 
-function adviceOf(service: Service, fault: SlotFault): Pick<Description, 'command' | 'wait'> {
+function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Description, 'command' | 'wait'> {
   return fault.kind === 'unplaced' && obstacleOf(fault.task.status) === 'OBSTACLE_DATA_HELD'
     ? { command: tsctl('operation', 'ls'), wait: 'the task starts once the operation on its data has ended' }
-    : { command: commandOf(service, fault) };
+    : { command: commandOf(view, service, fault) };
 }
 
-function commandOf(service: Service, { kind, task, isPortWrong }: SlotFault): string {
+function commandOf(view: View, service: Service, { kind, task, isPortWrong }: SlotFault): string {
   const [route] = domainOf(service)?.routes ?? [];
   if (isPortWrong && route !== undefined) return traceCommand(service, route);
   return kind === 'unplaced' || kind === 'node-down'
-    ? tsctl('service', 'ps', '--no-trunc', task.serviceName)
+    ? (strandedCommand(view, task) ?? tsctl('service', 'ps', '--no-trunc', task.serviceName))
     : failureCommand(service, task);
 }

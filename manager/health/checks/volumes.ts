@@ -12,6 +12,7 @@ import {
   type Description,
   type Verdict,
 } from '../check.ts';
+import { lostDataCommand } from './data-advice.ts';
 
 /** A copy is late when it is older than two replication intervals plus this margin. */
 const copySlackMs = 60_000;
@@ -107,10 +108,17 @@ function lateCauses(
 }
 
 /** A promotion by hand is suggested only if none is running or due, because it could choose an older copy or skip the fence. */
-function recoveryOf(replication: Replication, { failover }: ReplicationOptions): Pick<Description, 'command' | 'wait'> {
-  const { id, promotion, failoverError } = replication;
+function recoveryOf(
+  view: View,
+  replication: Replication,
+  { failover }: ReplicationOptions,
+): Pick<Description, 'command' | 'wait'> {
+  const { id, promotion, failoverError, standbys } = replication;
   if (promotion?.error === '') return { command: listCommand, wait: 'a standby copy is taking over' };
-  if (promotableStandbys(replication).length === 0) return { command: listCommand };
+  if (promotableStandbys(replication).length === 0)
+    return {
+      command: standbys.some(({ snapshot }) => snapshot !== undefined) ? listCommand : lostDataCommand(view, id),
+    };
   return failover === 'auto' && failoverError === ''
     ? {
         command: listCommand,
@@ -134,7 +142,7 @@ export const volumeUnavailable: Check = {
         object: name,
         title: `volume ${name} is unavailable`,
         cause: `its node is down or has lost the data, and no copy has taken over${reason && `: ${reason}`}`,
-        ...recoveryOf(replication, options),
+        ...recoveryOf(view, replication, options),
         causedBy: [`node-down/${view.get('VOLUME', name)?.ownerNodeId ?? ''}`],
         serviceIds: usersOf(view, name),
         isCritical: true,

@@ -1,5 +1,5 @@
 import type { Node } from '../../../proto/model/index.ts';
-import { covered, nameOf, tsctl, unknown, type Check } from '../check.ts';
+import { covered, nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
 import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
 import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
 
@@ -14,6 +14,7 @@ interface Sample {
   readonly atMs: number;
   readonly usedBytes: number;
   readonly totalBytes: number;
+  readonly prunableBytes: number | undefined;
 }
 
 interface History {
@@ -50,10 +51,25 @@ function freeOf({ usedBytes, totalBytes }: Sample): number {
   return Math.max(0, totalBytes - usedBytes);
 }
 
+/** Suggests a prune if it would free `prunableBytes`, which must be enough to end the entry. Otherwise the command shows what uses the space. */
+export function spaceAdvice(
+  hostname: string,
+  cause: string,
+  prunableBytes: number | undefined,
+): Pick<Description, 'cause' | 'command'> {
+  if (prunableBytes === undefined) return { cause, command: tsctl('--node', hostname, 'system', 'df') };
+  return {
+    cause: `${cause}; unused images and build cache take at least ${bytesText(prunableBytes)}, and a prune deletes no volume`,
+    command: tsctl('--node', hostname, 'system', 'prune', '--all', '--force'),
+  };
+}
+
 interface Space {
   readonly kind: string;
   readonly what: string;
-  readonly usageOf: (stats: StatsReport['stats']) => readonly [used: number | undefined, total: number | undefined];
+  readonly usageOf: (
+    stats: StatsReport['stats'],
+  ) => readonly [used: number | undefined, total: number | undefined, prunable?: number | undefined];
   /** Whether the space is so short that a problem is listed in place of the risk. */
   readonly isLow: (description: Node['description']) => boolean;
 }
@@ -62,8 +78,8 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
   return nodeStatsCheck<History | undefined>({
     kind,
     remember({ stats, endMs }, history) {
-      const [usedBytes = 0, totalBytes = 0] = usageOf(stats);
-      return totalBytes === 0 ? undefined : withSample(history, { atMs: endMs, usedBytes, totalBytes });
+      const [usedBytes = 0, totalBytes = 0, prunableBytes] = usageOf(stats);
+      return totalBytes === 0 ? undefined : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes });
     },
     judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
@@ -84,11 +100,13 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
       const forecast = isSoon
         ? `; at the present rate, it is full in about ${hours} hour${hours === 1 ? '' : 's'}`
         : '';
+      // A prune does not stop steady growth, so it repairs only a disk that is merely full.
+      const isPruneEnough = !isSoon && last.usedBytes - (last.prunableBytes ?? 0) < fullShare.end * last.totalBytes;
+      const cause = `${bytesText(freeOf(last))} of ${bytesText(last.totalBytes)} are free${forecast}`;
       return risk({
         object,
         title: `the ${what} of node ${object} is ${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
-        cause: `${bytesText(freeOf(last))} of ${bytesText(last.totalBytes)} are free${forecast}`,
-        command: tsctl('--node', object, 'system', 'df'),
+        ...spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined),
         nodeIds: [node.id],
         grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
       });
@@ -100,7 +118,7 @@ export function diskFilling(): Check {
   return fillingCheck({
     kind: 'disk-filling',
     what: 'disk',
-    usageOf: ({ diskBytes, diskTotalBytes }) => [diskBytes, diskTotalBytes],
+    usageOf: ({ diskBytes, diskTotalBytes, prunableBytes }) => [diskBytes, diskTotalBytes, prunableBytes],
     isLow: ({ diskPressure }) => diskPressure !== undefined,
   });
 }

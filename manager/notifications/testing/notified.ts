@@ -35,6 +35,8 @@ export class Notified {
   /** Kinds of problem that `payloads` leaves out. */
   ignored: readonly string[] = [];
   confirmTerm = async (): Promise<boolean> => true;
+  /** Answers the probes of nodes that are down. */
+  isHostAlive: (address: string) => boolean = () => false;
   readonly store: Store;
   readonly clock: TestClock;
   readonly #statuses = new Map<string, ProxyStatus>();
@@ -152,6 +154,7 @@ export class Notified {
       async *pastStats() {
         yield* past;
       },
+      isHostAlive: async (address) => this.isHostAlive(address),
       proxies: this.#proxies,
       send,
       confirmTerm: () => this.confirmTerm(),

@@ -39,6 +39,19 @@ export function promotableStandbys(replication: Replication | undefined): Replic
   return replication.standbys.filter(({ snapshot, obstacle }) => snapshot !== undefined && obstacle === '');
 }
 
+/** When each backup from which the data can be restored was captured. */
+export function backupTimesOf(source: string, runs: readonly BackupRun[]): number[] {
+  return runs.filter(isRestorable).flatMap(({ items }) => {
+    const own = items.filter(({ sources }) => sources.some((data) => data.source === source));
+    // Skip a backup in which any copy of this volume or directory failed, even if another node's copy of the same name was saved. A restore
+    // skips such a backup too.
+    const isPartial = own.some(
+      (item) => item.kind === 'BACKUP_DATA' && item.error !== '' && dumpFor(item, items) === undefined,
+    );
+    return isPartial ? [] : (own.find(isSaved)?.capturedAtMs ?? []);
+  });
+}
+
 /** The ways to get the data back without its node, the least lossy first. Empty if there is no copy and no backup. */
 function recoveriesOf({ source, lostAtMs, replication, runs }: Loss): string[] {
   // Give a copy's age at the time of the failure. The message is stored, so an age relative to the current time would soon be wrong.
@@ -53,15 +66,7 @@ function recoveriesOf({ source, lostAtMs, replication, runs }: Loss): string[] {
     const promote = command('volume', 'promote', source, hostname);
     return { atMs, text: `start on the copy on ${hostname}${age(atMs)} with ${promote}` };
   });
-  const times = runs.filter(isRestorable).flatMap(({ items }) => {
-    const own = items.filter(({ sources }) => sources.some((data) => data.source === source));
-    // Skip a backup in which any copy of this volume or directory failed, even if another node's copy of the same name was saved. A restore
-    // skips such a backup too.
-    const isPartial = own.some(
-      (item) => item.kind === 'BACKUP_DATA' && item.error !== '' && dumpFor(item, items) === undefined,
-    );
-    return isPartial ? [] : (own.find(isSaved)?.capturedAtMs ?? []);
-  });
+  const times = backupTimesOf(source, runs);
   const atMs = Math.max(...times);
   const which = times.length === 1 ? 'the backup' : `the newest of ${times.length} backups`;
   const backup = { atMs, text: `restore ${which}${age(atMs)} with ${command('backup', 'restore', source)}` };

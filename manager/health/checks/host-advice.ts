@@ -1,0 +1,79 @@
+/** The next step for a node that is down, and for whatever waits for that node. */
+import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
+import type { Node } from '../../../proto/model/index.ts';
+import { nameOf, tsctl, type Check, type Description } from '../check.ts';
+import { probePeriodMs, type HostProbes, type SignOfLife } from '../host-probes.ts';
+
+/** How soon an entry is judged again to pick up the result of a host's first probe. */
+const firstResultMs = 1000;
+const downPrefix = 'node-down/';
+
+interface HostAdvice {
+  /** What the entry of the node itself adds to its cause. */
+  readonly finding?: string;
+  /** The step that brings the node back. It is absent if the user has to act outside the cluster. */
+  readonly step?: Pick<Description, 'command' | 'wait'>;
+}
+
+function adviceOf(node: Node, sign: SignOfLife): HostAdvice {
+  const name = nameOf(node);
+  if (isExpectedBack(node)) {
+    const wait = `${name} may be rebooting, and rejoins by itself; if it is not back within ${rebootMsMax / 60_000} minutes, start it`;
+    return { step: { command: tsctl('node', 'ls'), wait } };
+  }
+  switch (sign) {
+    case 'agent':
+      return {
+        finding:
+          'its agent still runs, but has no session with the leader; check that it can reach port 2377 of the managers',
+        step: { command: tsctl('doctor', name) },
+      };
+    case 'host':
+      return {
+        finding: `the host answers, so its agent has probably stopped; a restart of the agent stops no container, and if it does not help, \`${tsctl('doctor', name)}\` says why`,
+        step: { command: tsctl('machine', 'ssh', name, 'sudo', 'systemctl', 'restart', 'tsagent') },
+      };
+    case 'nothing':
+      return {
+        finding: 'the host does not answer the leader; start it or repair its network, and it rejoins by itself',
+      };
+    case 'unknown':
+      return {};
+  }
+}
+
+/**
+ * Gives the entry of a node that is down, and the entries that it causes, the step that brings the node back. That step replaces a promotion
+ * or a restore, because it loses no writes, and because the containers of a host that answers may still be writing.
+ */
+export function withHostAdvice(check: Check, probes: HostProbes): Check {
+  const isOfNodes = `${check.kind}/` === downPrefix;
+  return {
+    ...check,
+    observeStats(view, report, nowMs) {
+      const node = view.get('NODE', report.nodeId);
+      if (isOfNodes && node !== undefined) probes.observeReport(node);
+      return check.observeStats?.(view, report, nowMs) ?? [];
+    },
+    judge(view, subject, context) {
+      const verdict = check.judge(view, subject, context);
+      if (isOfNodes && verdict.state !== 'failing') probes.forget(subject);
+      if (verdict.state !== 'failing') return verdict;
+      const { description } = verdict;
+      const node = (isOfNodes ? [downPrefix + subject] : (description.causedBy ?? []))
+        .filter((id) => id.startsWith(downPrefix))
+        .map((id) => view.get('NODE', id.slice(downPrefix.length)))
+        .find((one) => one?.status.state === 'DOWN' && one.status.hasLeft !== true);
+      if (node === undefined) return verdict;
+      const sign = probes.signOf(node);
+      const { finding, step } = adviceOf(node, sign);
+      const cause = isOfNodes && finding !== undefined ? `${description.cause}; ${finding}` : description.cause;
+      const againAtMs = context.nowMs + (sign === 'unknown' ? firstResultMs : probePeriodMs);
+      return {
+        ...verdict,
+        description: { ...description, cause, ...(description.wait === undefined && step) },
+        expiresAtMs: Math.min(verdict.expiresAtMs ?? Infinity, againAtMs),
+      };
+    },
+  };
+}
