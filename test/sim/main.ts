@@ -5,7 +5,8 @@ const usage = `npm run sim -- [--seed N] [--minutes M] [--trace]
   --seed N      seed of the first run (default: random)
   --world W     core: the Raft state machine; raft: Raft with disk and network; cluster: full managers and agents;
                 replicated: the same with replicated volumes, failovers, backups and restores;
-                agent: an agent crash at every step of a task's life; data: random user commands on four databases (default: all)
+                agent: an agent crash at every step of a task's life; data: random user commands on four databases;
+                truth: random faults, judged by what `tsctl status` says of them (default: all)
   --minutes M   keep running consecutive seeds for this long (default: one seed)
   --trouble S   simulated seconds of fault injection per run (default: 40)
   --trace       print every event`;
@@ -32,6 +33,7 @@ const { runWholeChaos } = await import('./cluster/chaos.ts');
 const { runReplicatedChaos } = await import('./cluster/replicated/chaos.ts');
 const { runCrashes } = await import('./agent/crashes.ts');
 const { runDataSafety } = await import('./control-plane/data-safety.ts');
+const { runTruth } = await import('./truth/run.ts');
 const { printer } = await import('./story.ts');
 const { Tally } = await import('./tally.ts');
 
@@ -46,6 +48,7 @@ const kinds = {
   replicated: runReplicatedChaos,
   agent: runCrashes,
   data: runDataSafety,
+  truth: runTruth,
 };
 const chosen = Object.entries(kinds).filter(([name]) => values.world === undefined || values.world === name);
 if (chosen.length === 0) throw new Error(`unknown world "${values.world}": see --help`);

@@ -22,6 +22,7 @@ const troubleMs = {
   replicated: 40_000,
   agent: 0,
   data: 0,
+  truth: 0,
 };
 
 interface Found {
@@ -94,6 +95,7 @@ async function look(mutation: Mutation): Promise<void> {
   const controlPlane = await import('./control-plane/chaos.ts');
   const { runCrashes } = await import('./agent/crashes.ts');
   const { runDataSafety } = await import('./control-plane/data-safety.ts');
+  const { runTruth } = await import('./truth/run.ts');
   const runControlPlane = async ({ seed }: ChaosOptions): Promise<Pick<Outcome, 'violation'>> =>
     controlPlane.runChaos(seed).then(
       () => ({ violation: undefined }),
@@ -106,6 +108,7 @@ async function look(mutation: Mutation): Promise<void> {
     cluster: runWholeChaos,
     replicated: runReplicatedChaos,
     data: runDataSafety,
+    truth: runTruth,
     agent: (options: ChaosOptions) => runCrashes(options, mutation.scenario),
   };
   const run = runs[mutation.world];

@@ -7,7 +7,7 @@ import type { FaultName } from './raft/faults.ts';
 /** One planted fault: a mistake that somebody could make, as one change of the sources. */
 export interface Mutation extends Edit {
   readonly name: string;
-  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'replicated' | 'agent' | 'data';
+  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'replicated' | 'agent' | 'data' | 'truth';
   /** What goes wrong in the worlds that look for it; absent: anything. */
   readonly only?: readonly FaultName[];
   /** In the `agent` world, the scenario that shows it. */

@@ -12,7 +12,7 @@ export interface Finding {
 export const lingerMs = 150_000;
 /** How long advice has to take effect. The last `comparedMs` of that time are compared with the time before the command. */
 export const adviceMs = 90_000;
-const comparedMs = 30_000;
+export const comparedMs = 30_000;
 /** Two shares of harmed requests count as different if they are further apart than chance explains. */
 const shareMargin = 0.2;
 

@@ -1,6 +1,7 @@
 import type { Tally } from '../sim/tally.ts';
 import {
   adviceMs,
+  comparedMs,
   findFalseProblems,
   findMisses,
   findUnlistedLapses,
@@ -10,7 +11,7 @@ import {
 } from './judge.ts';
 import { describeFault, traitsOf, type Fault } from './plan.ts';
 import type { Entry, Player } from './player.ts';
-import { describeEntry, Record } from './record.ts';
+import { describeEntry, Record, type Planted } from './record.ts';
 
 export interface Outcome {
   /** Empty if the run passed. */
@@ -79,10 +80,18 @@ class Run implements Outcome {
       this.#note(`type ${entry.command}`);
       const typedAtMs = this.#player.now();
       const typed = await this.#during(this.#player.type(entry.command));
-      await this.#observe(adviceMs);
+      if (typed.isSkipped === true) {
+        this.#tally.add(`(advice for ${entry.kind} not judged)`);
+        continue;
+      }
+      const judgeAfter = async (durationMs: number): Promise<ReturnType<typeof judgeAdvice>> => {
+        await this.#observe(durationMs);
+        return judgeAdvice(this.#record, { entry, typed, typedAtMs, after: this.#entries, nowMs: this.#player.now() });
+      };
+      // A command that has only shown the cause needs no time to take effect.
+      const early = await judgeAfter(comparedMs);
+      const verdict = early === 'explained' ? early : await judgeAfter(adviceMs - comparedMs);
       if (this.findings.length > 0) return;
-      const advice = { entry, typed, typedAtMs, after: this.#entries, nowMs: this.#player.now() };
-      const verdict = judgeAdvice(this.#record, advice);
       if (typeof verdict !== 'string') return void this.findings.push(verdict);
       this.#note(`the command ${verdict}`);
       this.#tally.add(`(advice for ${entry.kind} ${verdict})`);
@@ -90,7 +99,9 @@ class Run implements Outcome {
   }
 
   async heal(): Promise<void> {
-    for (const planted of this.#record.planted) {
+    // The repair of `web` may be a deploy, which needs the hosts and the database.
+    const isOfWeb = ({ fault }: Planted): number => Number(traitsOf(fault).group === 'web');
+    for (const planted of this.#record.planted.toSorted((a, b) => isOfWeb(a) - isOfWeb(b))) {
       this.#note(`heal ${describeFault(planted.fault)}`);
       await this.#during(this.#player.heal(planted.fault));
     }

@@ -1,5 +1,5 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
-import type { Fault, FaultKind, Subject } from './plan.ts';
+import { services, stack, type Fault, type FaultKind, type Subject } from './plan.ts';
 
 /** One request of the visitor or the writer. */
 export interface Attempt {
@@ -18,6 +18,8 @@ export interface Typed {
   readonly code: number;
   /** Standard output and standard error. */
   readonly output: string;
+  /** Set if this player cannot run the command. The advice is then counted, but not judged. */
+  readonly isSkipped?: boolean;
 }
 
 /**
@@ -48,10 +50,11 @@ export interface Player {
 
 /** The subjects that a problem names. `nameOf` translates the ID of a service or node. */
 export function subjectsOf(
-  { kind, serviceIds, nodeIds }: Pick<OpenProblem, 'kind' | 'serviceIds' | 'nodeIds'>,
+  { kind, cause, serviceIds, nodeIds }: Pick<OpenProblem, 'kind' | 'cause' | 'serviceIds' | 'nodeIds'>,
   nameOf: (id: string) => Subject | undefined,
 ): Subject[] {
   if (kind.startsWith('backup-')) return ['backups'];
   if (kind === 'notify-failing') return ['alerts'];
+  if (kind === 'deploy-failed') return services.filter((name) => cause.includes(`${stack}_${name}`));
   return [...serviceIds, ...nodeIds].flatMap((id) => nameOf(id) ?? []);
 }

@@ -19,6 +19,8 @@ export interface TaskMonitorOptions {
   readonly onChange: () => void;
   /** Called when the result of `select` has changed. */
   readonly onSelection?: () => void;
+  /** How a task is probed. Default: with requests from the proxy's network namespace. */
+  readonly probe?: typeof probeTask;
 }
 
 interface Watched {
@@ -166,7 +168,7 @@ export class TaskMonitor {
   }
 
   #watch(target: ProbeTarget): TaskHealth {
-    const { clock, log, onChange } = this.#options;
+    const { clock, log, onChange, probe = probeTask } = this.#options;
     // Ignore a probe that throws, because a fault of this node, such as a lack of file descriptors, says nothing about the task.
     const ignore = (err: unknown): ProbeResult => {
       log.debug({ err }, 'cannot probe a task');
@@ -175,7 +177,7 @@ export class TaskMonitor {
     return new TaskHealth({
       clock,
       onChange,
-      probe: (options) => probeTask(target, { ...options, clock }).catch(ignore),
+      probe: (options) => probe(target, { ...options, clock }).catch(ignore),
     });
   }
 }

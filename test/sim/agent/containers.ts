@@ -24,6 +24,8 @@ export interface ContainerOptions {
   readonly onStart?: (task: Task, container: Container) => void;
   /** Called when a task's container gets its stop signal. */
   readonly onStop?: (task: Task) => void;
+  /** The time between two health checks of a container. */
+  readonly probePeriodMs?: number | undefined;
   readonly report: (violation: Violation) => void;
 }
 
@@ -53,6 +55,10 @@ export class Containers {
   constructor(options: ContainerOptions, taskOf: (id: string) => Task | undefined) {
     this.#options = options;
     this.#taskOf = taskOf;
+  }
+
+  get probePeriodMs(): number {
+    return this.#options.probePeriodMs ?? 300;
   }
 
   list(): Container[] {

@@ -33,6 +33,11 @@ export interface RunningAgent {
   readonly runtime: FakeRuntime;
 }
 
+/** What the agent runs beside its `WorkerNode`, such as the link to its proxy. It lasts as long as one agent process. */
+export interface AgentExtension extends Pick<WorkerNodeOptions, 'onMessage' | 'onConnected' | 'acknowledged'> {
+  readonly describe: () => { readonly diskPressure?: string };
+}
+
 export const runDirectory = '/dev/null/run';
 
 /** Simulated tasks have no project files. */
@@ -60,6 +65,8 @@ export class SimulatedHost {
   capabilities = ['vxlan', 'macvlan', ...formatCapabilities];
   /** Called around each effect of the agent. It may crash the agent. */
   onEffect: SimProcess['onEffect'];
+  /** Called in each agent process as it starts. */
+  extend: (() => AgentExtension) | undefined;
   readonly #options: HostOptions;
   readonly #hostname: string;
   readonly #kernel = new FakeKernel();
@@ -260,6 +267,7 @@ export class SimulatedHost {
       platform: { os: 'linux', architecture: 'amd64' },
       resources: { nanoCpus: 4e9, memoryBytes: 4 * 2 ** 30 },
     };
+    const extension = this.extend?.();
     const node = new WorkerNode({
       ...common,
       node: { nodeId: this.nodeId, hostname: this.#hostname },
@@ -279,14 +287,16 @@ export class SimulatedHost {
       hello: () => ({
         address,
         vtepAddress: address,
-        description: { ...description, capabilities: this.capabilities },
+        description: { ...description, ...extension?.describe(), capabilities: this.capabilities },
       }),
+      acknowledged: () => extension?.acknowledged?.() ?? [],
       // The leader no longer waits for a node that it has told to remove a network.
-      onMessage: ({ assignments }) => {
-        const removed = new Set(assignments?.removedNetworkIds);
+      onMessage: (message, client) => {
+        extension?.onMessage(message, client);
+        const removed = new Set(message.assignments?.removedNetworkIds);
         if (removed.size > 0) this.#kernel.upToDate = this.#kernel.upToDate.difference(removed);
       },
-      onConnected: () => undefined,
+      onConnected: (client) => extension?.onConnected(client),
       onDisconnected: () => void (this.#kernel.upToDate = new Set()),
       onRefused: () => undefined,
     });

@@ -10,7 +10,6 @@ import type { Containers } from './containers.ts';
 import { blankContainer } from './product.ts';
 
 const stepMsMax = 200;
-const probePeriodMs = 300;
 /** By the health check's program. Any other passes. */
 const checkExitCodes: Readonly<Record<string, number>> = { false: 1, absent: 127 };
 
@@ -207,7 +206,7 @@ export class FakeRuntime implements WorkerRuntime {
 
   /** As in the real runtime, probes run in the agent, and only a change of the stored status is an event. */
   #checkHealth(id: string): void {
-    this.#process.after(probePeriodMs, () => {
+    this.#process.after(this.#containers.probePeriodMs, () => {
       const { status, health, config, name } = this.find(id) ?? {};
       if (status !== 'running' || health === undefined || config?.healthcheck === undefined) return;
       const exitCode = this.#containers.unhealthy.has(id) ? 1 : (checkExitCodes[config.healthcheck.test[1] ?? ''] ?? 0);

@@ -7,19 +7,19 @@ import type { SimulatedHost } from '../agent/host.ts';
 import { findDoubleRun } from '../cluster/fence-rule.ts';
 import { Violation } from '../violation.ts';
 
-const periodMs = 20;
-
 /** Watches a run for what must never happen, all the time and not only at its end. */
 export class Checker {
   readonly violations: Violation[] = [];
   readonly #store: Store;
   readonly #agents: readonly SimulatedHost[];
   readonly #clock: Clock;
+  readonly #periodMs: number;
   readonly #watcher: Watcher;
   readonly #done: Promise<void>;
   #cancel: () => void = () => undefined;
 
-  constructor(store: Store, agents: readonly SimulatedHost[], clock: Clock) {
+  constructor(store: Store, agents: readonly SimulatedHost[], clock: Clock, periodMs = 20) {
+    this.#periodMs = periodMs;
     this.#store = store;
     this.#agents = agents;
     this.#clock = clock;
@@ -101,7 +101,7 @@ export class Checker {
         }
       }
     }
-    this.#cancel = this.#clock.after(periodMs, () => this.#lookAtHosts());
+    this.#cancel = this.#clock.after(this.#periodMs, () => this.#lookAtHosts());
   }
 
   #lookAtSlot(slots: Map<string, Task>, task: Task): void {

@@ -38,6 +38,8 @@ export interface ClusterOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly listener?: Listener | undefined;
+  /** How often the hosts are inspected and health checks run. A long run saves most of its time with a longer period. */
+  readonly pollMs?: number;
 }
 
 const leaderAddress = '192.168.1.1';
@@ -72,7 +74,7 @@ export class SimulatedCluster {
   #ids = 0;
   readonly #checker: Checker;
 
-  constructor({ seed, nodes, listener }: ClusterOptions) {
+  constructor({ seed, nodes, listener, pollMs }: ClusterOptions) {
     const world = new World(seed);
     world.listener = listener ?? world.listener;
     this.world = world;
@@ -95,6 +97,7 @@ export class SimulatedCluster {
       return new SimulatedHost({
         machine: new Machine(network, { name: `node${at + 1}`, address, role: 'worker', clusterId: 'c' }),
         managers: [`${leaderAddress}:2377`],
+        probePeriodMs: pollMs,
         fate: (task) => this.fate(task),
         onStop: (task) => {
           if (this.agents.some((agent) => agent.sendsTo(task))) this.stoppedInService += 1;
@@ -103,7 +106,7 @@ export class SimulatedCluster {
       });
     });
     this.replicas = new FakeReplicas(this.agents, this.clock);
-    this.#checker = new Checker(this.store, this.agents, this.clock);
+    this.#checker = new Checker(this.store, this.agents, this.clock, pollMs);
   }
 
   /** A cluster with all nodes ready. */
@@ -118,6 +121,10 @@ export class SimulatedCluster {
     for (const agent of cluster.agents) agent.powerOn();
     await cluster.clock.advance(1000);
     return cluster;
+  }
+
+  get dispatcher(): Dispatcher | undefined {
+    return this.#dispatcher;
   }
 
   get violations(): readonly Violation[] {
