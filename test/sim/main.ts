@@ -6,7 +6,7 @@ const usage = `npm run sim -- [--seed N] [--minutes M] [--trace]
   --world W     core: the Raft state machine; raft: Raft with disk and network; cluster: full managers and agents;
                 replicated: the same with replicated volumes, failovers, backups and restores;
                 agent: an agent crash at every step of a task's life; data: random user commands on four databases;
-                truth: random faults, judged by what `tsctl status` says of them (default: all)
+                truth: random faults, judged by what the list of problems says of them (default: all)
   --minutes M   keep running consecutive seeds for this long (default: one seed)
   --trouble S   simulated seconds of fault injection per run (default: 40)
   --trace       print every event`;
