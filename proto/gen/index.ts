@@ -188,6 +188,7 @@ import type * as ListRequest_ from './tallship/v1/ListRequest.ts';
 import type * as ListShortfallsRequest_ from './tallship/v1/ListShortfallsRequest.ts';
 import type * as ListStackRevisionsRequest_ from './tallship/v1/ListStackRevisionsRequest.ts';
 import type * as ListVolumesRequest_ from './tallship/v1/ListVolumesRequest.ts';
+import type * as LocalOverrides_ from './tallship/v1/LocalOverrides.ts';
 import type * as LogBatch_ from './tallship/v1/LogBatch.ts';
 import type * as LogCursor_ from './tallship/v1/LogCursor.ts';
 import type * as LogDriver_ from './tallship/v1/LogDriver.ts';
@@ -641,6 +642,7 @@ export interface MessageTypes {
   ListShortfallsRequest: { input: ListShortfallsRequest_.ListShortfallsRequestInput; output: ListShortfallsRequest_.ListShortfallsRequest };
   ListStackRevisionsRequest: { input: ListStackRevisionsRequest_.ListStackRevisionsRequestInput; output: ListStackRevisionsRequest_.ListStackRevisionsRequest };
   ListVolumesRequest: { input: ListVolumesRequest_.ListVolumesRequestInput; output: ListVolumesRequest_.ListVolumesRequest };
+  LocalOverrides: { input: LocalOverrides_.LocalOverridesInput; output: LocalOverrides_.LocalOverrides };
   LogBatch: { input: LogBatch_.LogBatchInput; output: LogBatch_.LogBatch };
   LogCursor: { input: LogCursor_.LogCursorInput; output: LogCursor_.LogCursor };
   LogDriver: { input: LogDriver_.LogDriverInput; output: LogDriver_.LogDriver };

@@ -47,6 +47,10 @@ export interface BackupRunInput {
    * The only stack whose data the run saves. Absent for a run of the whole cluster.
    */
   'stack'?: (string);
+  /**
+   * The time by which the run is sorted among the others, if a wrong clock has given an earlier run a later `started_at_ms`.
+   */
+  'sortedAtMs'?: (number | string | Long);
 }
 
 /**
@@ -91,4 +95,8 @@ export interface BackupRun {
    * The only stack whose data the run saves. Absent for a run of the whole cluster.
    */
   'stack'?: (string);
+  /**
+   * The time by which the run is sorted among the others, if a wrong clock has given an earlier run a later `started_at_ms`.
+   */
+  'sortedAtMs'?: (number);
 }

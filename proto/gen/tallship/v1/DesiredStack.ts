@@ -8,6 +8,7 @@ import type { StartGroupInput as _tallship_v1_StartGroupInput, StartGroup as _ta
 import type { ServiceDependencyInput as _tallship_v1_ServiceDependencyInput, ServiceDependency as _tallship_v1_ServiceDependency } from '../../tallship/v1/ServiceDependency.ts';
 import type { DeployInputsInput as _tallship_v1_DeployInputsInput, DeployInputs as _tallship_v1_DeployInputs } from '../../tallship/v1/DeployInputs.ts';
 import type { PreviewSettingsInput as _tallship_v1_PreviewSettingsInput, PreviewSettings as _tallship_v1_PreviewSettings } from '../../tallship/v1/PreviewSettings.ts';
+import type { LocalOverridesInput as _tallship_v1_LocalOverridesInput, LocalOverrides as _tallship_v1_LocalOverrides } from '../../tallship/v1/LocalOverrides.ts';
 
 /**
  * Everything that a stack should consist of. References inside specs are names.
@@ -54,6 +55,10 @@ export interface DesiredStackInput {
    * Set if the stack is a preview. Its specs must already be isolated from the original stack; see manager/previews/.
    */
   'preview'?: (_tallship_v1_PreviewSettingsInput);
+  /**
+   * Set by clients that compare their local variables with the stored ones.
+   */
+  'overrides'?: (_tallship_v1_LocalOverridesInput);
 }
 
 /**
@@ -101,4 +106,8 @@ export interface DesiredStack {
    * Set if the stack is a preview. Its specs must already be isolated from the original stack; see manager/previews/.
    */
   'preview'?: (_tallship_v1_PreviewSettings);
+  /**
+   * Set by clients that compare their local variables with the stored ones.
+   */
+  'overrides'?: (_tallship_v1_LocalOverrides);
 }

@@ -53,6 +53,10 @@ export interface RestoreStatusInput {
    * True if a user cancelled the restore. `error` says so too.
    */
   'isCancelled'?: (boolean);
+  /**
+   * Names the running job that must end before the restore stops the services. This field is never stored.
+   */
+  'jobWait'?: (string);
 }
 
 export interface RestoreStatus {
@@ -102,4 +106,8 @@ export interface RestoreStatus {
    * True if a user cancelled the restore. `error` says so too.
    */
   'isCancelled'?: (boolean);
+  /**
+   * Names the running job that must end before the restore stops the services. This field is never stored.
+   */
+  'jobWait'?: (string);
 }

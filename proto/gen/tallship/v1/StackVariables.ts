@@ -15,7 +15,8 @@ export interface StackVariablesInput {
    */
   'isRedacted'?: (boolean);
   /**
-   * For each placeholder, the digest that is part of the name of the secret with the real value.
+   * For each placeholder, the digest that is part of the name of the secret with the real value. For a secret that has hidden values
+   * inside a longer text, the key is instead the digest of that text with their placeholders.
    */
   'secretDigests'?: ({[key: string]: string});
   'envFiles'?: (_tallship_v1_StoredEnvFileInput)[];
@@ -33,7 +34,8 @@ export interface StackVariables {
    */
   'isRedacted': (boolean);
   /**
-   * For each placeholder, the digest that is part of the name of the secret with the real value.
+   * For each placeholder, the digest that is part of the name of the secret with the real value. For a secret that has hidden values
+   * inside a longer text, the key is instead the digest of that text with their placeholders.
    */
   'secretDigests': ({[key: string]: string});
   'envFiles': (_tallship_v1_StoredEnvFile)[];

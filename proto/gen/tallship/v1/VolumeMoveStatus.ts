@@ -32,6 +32,10 @@ export interface VolumeMoveStatusInput {
    */
   'descriptions'?: ({[key: string]: string});
   'setAside'?: (string)[];
+  /**
+   * Names the running job that must end before the move stops the services.
+   */
+  'jobWait'?: (string);
 }
 
 export interface VolumeMoveStatus {
@@ -64,4 +68,8 @@ export interface VolumeMoveStatus {
    */
   'descriptions': ({[key: string]: string});
   'setAside': (string)[];
+  /**
+   * Names the running job that must end before the move stops the services.
+   */
+  'jobWait'?: (string);
 }
