@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mistakesInPasswords, problemsOfPasswords } from './passwords.ts';
+import { mistakesInPasswords, possibleHashesIn, problemsOfPasswords } from './passwords.ts';
 
 function findings(text: string): string {
   const data = Buffer.from(text);
@@ -43,4 +43,11 @@ for (const [cause, lines] of Object.entries(refused)) {
 test('accepts passwords that merely contain such characters', () => {
   const passwords = ['a#b', '#1', 'two words', "it's", '"open', 'a:b', '$ecret$', '{x}y', 'a//b;c', '0a'.repeat(16)];
   for (const password of passwords) assert.equal(findings(`o'neil:${password}`), '', password);
+});
+
+test('suspects a DES hash, but no password of another length, alphabet or ending', () => {
+  const isSuspect = (password: string): boolean => possibleHashesIn('users', Buffer.from(`ada:${password}`)).length > 0;
+  assert.deepEqual(['abJnggxhB/yWI', 'xyAjYtmfRYx/.'].map(isSuspect), [true, true]);
+  for (const password of ['abJnggxhB/yW', 'abJnggxhB/yWIA', 'abJnggxhB-yWI', 'abJnggxhB/yWJ', 'Correcthorses'])
+    assert.equal(isSuspect(password), false, password);
 });

@@ -11,6 +11,12 @@ const usersMax = 1000;
 /** Matches a line with an htpasswd hash. It allows repeated dollar signs, because Compose files double each one. */
 const htpasswdHash = /^[^:]*:(\$+(apr1|[156y]|2[abxy]?)\$|\{SHA\})/;
 
+/**
+ * Matches a line with a DES hash of crypt(3): 13 characters, of which the last encodes only four bits. The pattern also requires mixed case
+ * after the salt, which nearly every hash has, and a capitalized word lacks.
+ */
+const desHash = /^[^:]+:[./\dA-Za-z]{2}(?=.*[a-z])(?=.*[A-Z])[./\dA-Za-z]{10}[.26AEIMQUYcgkosw]$/;
+
 const trailingComment =
   'has a comment after the password, which would be part of it; put the comment on a line of its own';
 
@@ -75,6 +81,15 @@ export function mistakesInPasswords(name: string, data: Uint8Array): string[] {
   });
 }
 
+/** Describes the lines that may hold a hash from `htpasswd -d`. A random password can have the same form, so they are never refused. */
+export function possibleHashesIn(name: string, data: Uint8Array): string[] {
+  return linesOf(data).flatMap((line, index) =>
+    desHash.test(line)
+      ? `line ${index + 1} of secret ${name} looks like a hash from htpasswd -d, but is used as the password; if it is a hash, write the password itself`
+      : [],
+  );
+}
+
 /**
  * Finds the mistakes in the password secrets of the specs that a client sends. A mistake is only a warning if routes already use the
  * secret. Rollbacks and restores skip this check, so whatever a release has stored stays usable.
@@ -90,6 +105,7 @@ export function checkPasswords(
     const isInForce =
       before.servicesWithPassword(name).length > 0 && isEqual(before.byName('SECRET', name)?.spec.data, data);
     result[isInForce ? 'warnings' : 'errors'].push(...(data === undefined ? [] : mistakesInPasswords(name, data)));
+    if (data !== undefined) result.warnings.push(...possibleHashesIn(name, data));
   }
   return result;
 }

@@ -21,6 +21,10 @@ test('a mistaken password line is refused when it is new, and keeps working with
   assert.match(await run('secret rotate users', commented), refusal);
   assert.match(await run('secret create other -', commented), /^0 /);
   assert.match(await run('service update -d --label-add tallship.domain.password=other shop_web'), refusal);
+  assert.match(await run('secret create des -', 'ada:abJnggxhB/yWI'), /^0 /);
+  assert.match(await deploy({ external: true, name: 'des' }), /^0 .*line 1 of secret des looks like a hash/s);
+  assert.equal(loginsOf(store.view(), 'des').digests.length, 1);
+  assert.match(await deploy({ external: true }), /^0 /);
 
   // Version 0.3.0 stored such a line.
   const { id, spec } = store.view().byName('SECRET', 'users') ?? assert.fail();
