@@ -300,6 +300,13 @@ describe('a client credential', () => {
     await assert.rejects(open('Control', credentials).list({ kind: 'NODE' }), { code: 'unauthenticated' });
   });
 
+  it('works if the clock was fast when its certificate was made', async () => {
+    const { key, certificate } = await certificates.createClientCertificate(Date.UTC(2099, 0), hourMs);
+    await manager.control.createCredential({ name: 'early', role: 'read-only', lifetimeMs: hourMs, certificate });
+    const { cluster } = await open('Control', { key, certificate, root: root.certificate }).get({ kind: 'CLUSTER' });
+    assert.ok(cluster?.id);
+  });
+
   it('needs a free name, a known role and a lifetime', async () => {
     await assert.rejects(createCredential('ci', 'admin'), { code: 'alreadyExists' });
     await assert.rejects(createCredential('a b', 'admin'), /invalid credential name/);

@@ -116,3 +116,14 @@ test('a kept run that lacks an image keeps a run that has it', () => {
   );
   assert.deepEqual(keptDays({ last: 1 }, [image], [{ ...image, digests: ['b'] }]), [2]);
 });
+
+test("future dates neither end a stack's newer runs nor keep its older ones for ever", () => {
+  const inOrder = (...runs: BackupRun[]): BackupRun[] => runs.map((run, sortedAtMs) => ({ ...run, sortedAtMs }));
+  const ofStack = (time: string): BackupRun => ({ ...runAt(time), stack: 'shop' });
+  const isEnded = (...runs: BackupRun[]): boolean =>
+    expiredRuns(inOrder(...runs), 'c', defaultRetention).some(({ stack }) => stack === 'shop');
+  assert.equal(isEnded(runAt('2099-01-01T03:00'), runAt('2099-01-02T03:00'), ofStack('2026-01-01T03:00')), false);
+  const later = ['2026-01-01T03:00', '2026-04-01T03:00', '2026-04-02T03:00'].map((time) => runAt(time));
+  assert.equal(isEnded(ofStack('2099-01-01T03:00'), ...later.slice(0, 2)), false);
+  assert.equal(isEnded(ofStack('2099-01-01T03:00'), ...later), true);
+});

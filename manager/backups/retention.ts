@@ -1,7 +1,7 @@
 /**
  * Decides which backup runs to remove. A run is kept or removed as a whole, so a kept run still has its cluster state, images and files.
  */
-import { isRestorable, isSaved, isWhole, newestFirst } from '../../proto/model/backups/backups.ts';
+import { isRestorable, isSaved, isWhole, newestFirst, orderOf } from '../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupRetention, BackupRun } from '../../proto/model/backups/backups.ts';
 
 export const defaultRetention: BackupRetention = { last: 3, hourly: 0, daily: 7, weekly: 4, monthly: 6, yearly: 0 };
@@ -33,9 +33,13 @@ export function expiredRuns(all: readonly BackupRun[], clusterId: string, retent
   const completeWhole = runs.filter((run) => isWhole(run) && run.items.every(({ error }) => error === ''));
   // A stack's runs end once a complete run of the cluster is much newer than all of them, and a second one confirms the date. Otherwise
   // every removed stack would keep some runs forever.
-  const hasEnded = ([last]: readonly BackupRun[]): boolean =>
-    last !== undefined &&
-    completeWhole.filter(({ startedAtMs }) => startedAtMs - last.startedAtMs >= deletedDataDays * dayMs).length >= 2;
+  const hasEnded = ([last]: readonly BackupRun[]): boolean => {
+    if (last === undefined) return false;
+    const later = completeWhole.filter((run) => orderOf(run) > orderOf(last)).map(({ startedAtMs }) => startedAtMs);
+    // If all later runs have earlier dates, the clock was fast, and the time counts from the first of them.
+    const sinceMs = later.every((atMs) => atMs < last.startedAtMs) ? (later.at(-1) ?? 0) : last.startedAtMs;
+    return later.filter((atMs) => atMs - sinceMs >= deletedDataDays * dayMs).length >= 2;
+  };
   return [...Map.groupBy(runs, ({ stack }) => stack)].flatMap(([stack, series]) =>
     stack !== undefined && hasEnded(series) ? series : expiredInSeries(series, retention),
   );

@@ -1,6 +1,6 @@
 /** Executes a stored backup run until it ends. A new leader executes a run again if it was interrupted. */
 import { pastTime } from '../../proto/base/index.ts';
-import { backupConfigId, isRestorable, isSaved } from '../../proto/model/backups/backups.ts';
+import { backupConfigId, isRestorable, isSaved, orderOf } from '../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupRun } from '../../proto/model/backups/backups.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { sinceVersion5, type Transaction, type View } from '../store/index.ts';
@@ -45,7 +45,8 @@ export async function executeRun(
     );
   const save = async (run: BackupRun): Promise<void> => {
     if (run.attempts >= attemptsMax) throw new AppError('unavailable', `it was interrupted ${run.attempts} times`);
-    const started = { attempts: run.attempts + 1, startedAtMs: Math.floor(clock.now()), clusterId: client.clusterId };
+    const times = startTimesOf(store.view(), Math.floor(clock.now()));
+    const started = { attempts: run.attempts + 1, ...times, clusterId: client.clusterId };
     await patch({ ...started, state: 'BACKUP_RUNNING' });
     const items = await saveItems(store, client, run);
     await patch({ items });
@@ -64,6 +65,16 @@ export async function executeRun(
   if (run === undefined) return;
   const retentionError = isRestorable(run) ? await failureOf(applyRetention(ports, client, run)) : '';
   await patch({ ...endOf(run, error), retentionError, finishedAtMs: Math.floor(clock.now()) });
+}
+
+/**
+ * Dates a run, and sorts it after the runs whose dates are later. Those dates are not corrected, because the present clock may be the wrong
+ * one.
+ */
+function startTimesOf(view: View, startedAtMs: number): Partial<BackupRun> {
+  const started = view.list('BACKUP_RUN').filter(({ attempts }) => attempts > 0);
+  const latest = Math.max(0, ...started.map(orderOf));
+  return { startedAtMs, ...(latest > startedAtMs && sinceVersion5(view, { sortedAtMs: latest + 1 })) };
 }
 
 export function endRun(tx: Transaction, run: BackupRun, error: string, { isCancelled = false } = {}): void {

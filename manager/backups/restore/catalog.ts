@@ -1,7 +1,7 @@
 /** Finds the backup that a restore request refers to, in the cluster's own repository or in the one that the request names. */
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { problemOfTarget } from '../../../proto/model/backups/backup-target.ts';
-import { backupConfigId, isRestorable, isSaved, newestFirst } from '../../../proto/model/backups/backups.ts';
+import { backupConfigId, isRestorable, isSaved, newestFirst, orderOf } from '../../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupRun, Repository } from '../../../proto/model/backups/backups.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import type { Node } from '../../../proto/model/index.ts';
@@ -138,7 +138,7 @@ async function newestMatch(runs: readonly BackupRun[], request: Choice, reader: 
       continue;
     }
     const warnings = candidates.incomplete
-      .filter(({ startedAtMs }) => startedAtMs > run.startedAtMs)
+      .filter((other) => orderOf(other) > orderOf(run))
       .slice(0, 1)
       .map((newer) => explainPassedOver(newer, request));
     match = { run, base: run, state, warnings: [...warnings, ...unread] };
@@ -147,7 +147,7 @@ async function newestMatch(runs: readonly BackupRun[], request: Choice, reader: 
   if (request.stack === '') return match;
   const [named] = request.backup === '' ? [] : later;
   if (named !== undefined) {
-    const earlier = (await reader.history()).filter((run) => isRestorable(run) && run.startedAtMs < named.startedAtMs);
+    const earlier = (await reader.history()).filter((run) => isRestorable(run) && orderOf(run) < orderOf(named));
     if (earlier.length > 0) match = await newestMatch(earlier, { ...request, backup: '' }, reader);
   }
   for (const one of later) {

@@ -1,5 +1,5 @@
 /** A run of one stack has the whole cluster's state but only that stack's data, so it must not serve a restore of anything else. */
-import { isRestorable, newestFirst, type BackupRun } from '../../../proto/model/backups/backups.ts';
+import { isRestorable, newestFirst, orderOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { describeScope, type Choice } from './choose.ts';
 
@@ -25,7 +25,7 @@ export function describeNewerStackRuns(all: readonly BackupRun[], run: BackupRun
     (one) =>
       isRestorable(one) &&
       one.clusterId === run.clusterId &&
-      one.startedAtMs > run.startedAtMs &&
+      orderOf(one) > orderOf(run) &&
       one.startedAtMs <= (choice.atMs ?? Infinity),
   );
   return [...Map.groupBy(newer, ({ stack }) => stack)].flatMap(([stack, [newest]]) =>

@@ -93,9 +93,13 @@ export function stackSuffixOf({ stack }: BackupRun): string {
   return stack === undefined ? '' : ` of stack ${stack}`;
 }
 
+/** A number that is higher for a later run, even if the clock was set back between the runs. */
+export function orderOf({ sortedAtMs, startedAtMs, createdAtMs }: BackupRun): number {
+  return sortedAtMs ?? (startedAtMs || createdAtMs);
+}
+
 export function newestFirst(runs: readonly BackupRun[]): BackupRun[] {
-  const timeOf = (run: BackupRun): number => run.startedAtMs || run.createdAtMs;
-  return runs.toSorted((a, b) => timeOf(b) - timeOf(a) || a.id.localeCompare(b.id));
+  return runs.toSorted((a, b) => orderOf(b) - orderOf(a) || a.id.localeCompare(b.id));
 }
 
 /** Groups the backup items by volume name or host path. Each group keeps the order of `runs`. */
