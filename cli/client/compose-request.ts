@@ -1,8 +1,8 @@
-import { createHash, scryptSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
+import { digestOf } from '../../proto/rpc/objects/data-digest.ts';
 import { LoadContext, type LoadResult, type ReadFile } from '../compose/context.ts';
 import type { ComposeRequest } from '../compose/load.ts';
 import type { ProjectSettings } from '../compose/resolve.ts';
@@ -90,15 +90,4 @@ export function reported<T>(io: Io, result: LoadResult<T>, isQuiet = false): T {
 function problemsError(problems: readonly Problem[]): AppError {
   const lines = problems.map(({ at, message }) => `${formatPosition(at)}: ${message}`);
   return new AppError('invalid', lines.length === 1 ? lines.join('') : `${lines.length} problems\n${lines.join('\n')}`);
-}
-
-const digestLength = 10;
-
-/**
- * The digest of a secret's or config's content. It becomes part of the object's name, so secrets use scrypt to resist brute-force guessing.
- */
-export function digestOf(data: Uint8Array, kind: 'secret' | 'config'): string {
-  const bytes =
-    kind === 'secret' ? scryptSync(data, 'tallship secret', 16) : createHash('sha256').update(data).digest();
-  return bytes.toString('hex').slice(0, digestLength);
 }

@@ -6,7 +6,8 @@ import { LoadContext } from '../compose/context.ts';
 import { serviceName } from '../compose/convert/names.ts';
 import { outlineProject } from '../compose/resolve.ts';
 import { defaultFiles } from '../compose/settings.ts';
-import { composeRequest, digestOf, reported, type ComposeFlags } from './compose-request.ts';
+import { composeRequest, reported, type ComposeFlags } from './compose-request.ts';
+import { digestOf } from '../../proto/rpc/objects/data-digest.ts';
 
 /** The project that the flags name, or that the working directory belongs to. Throws `invalid` if there is none. */
 export async function findLocalProject(io: Io, flags: ComposeFlags): Promise<ReturnType<typeof outlineProject>> {

@@ -203,8 +203,10 @@ export function attemptLoad(
   const found = request.settingsWith(log);
   if (!found.ok) return { log, result: found };
   const known = new Map(Object.entries(stored.secretDigests));
-  const digest: FileRequest['digest'] = (data, kind) =>
-    (kind === 'secret' ? known.get(Buffer.from(data).toString()) : undefined) ?? request.digest(data, kind);
+  const digest: FileRequest['digest'] = (data, kind) => {
+    const own = request.digest(data, kind);
+    return kind === 'secret' ? (known.get(Buffer.from(data).toString()) ?? known.get(own) ?? own) : own;
+  };
   const result = loadCompose({ ...request, variables: found.settings.variables, digest }, log);
   return { log, result: result.ok ? { ...result, warnings: [...found.warnings, ...result.warnings] } : result };
 }

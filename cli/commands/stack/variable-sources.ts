@@ -6,7 +6,7 @@ import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariabl
 import { placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
 import { filesWith, valueIn, variablesOfFile } from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { digestOf } from '../../client/compose-request.ts';
+import { digestOf } from '../../../proto/rpc/objects/data-digest.ts';
 import { lookupIn, type Variables } from '../../compose/interpolate.ts';
 import type { ServiceFile, VariableLog } from '../../compose/variable-log.ts';
 
@@ -30,6 +30,10 @@ export interface VariableSource {
   readonly source: 'shell' | 'file' | 'last-deploy' | 'stack-env';
   /** The env file, relative to the project directory. */
   readonly file?: string;
+}
+
+export function isOverride({ status }: VariableSource): boolean {
+  return status === 'overridden' || status === 'omitted';
 }
 
 /** Returns a `tsctl stack env` command for the stack in question, in backticks. */
@@ -171,9 +175,7 @@ export class VariableSources {
 
   /** Throws if a local value overrides a locked variable. */
   refuseLocked(sources: readonly VariableSource[]): void {
-    const refused = sources.filter(
-      ({ name, status }) => ['overridden', 'omitted'].includes(status) && this.#stored.lockedVariables.includes(name),
-    );
+    const refused = sources.filter((one) => isOverride(one) && this.#stored.lockedVariables.includes(one.name));
     if (refused.length === 0) return;
     const names = [...new Set(refused.map(({ name }) => name))];
     throw new AppError(

@@ -1,5 +1,6 @@
 import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariables.ts';
 import type { UpdateStackVariablesRequest } from '../../../proto/gen/tallship/v1/UpdateStackVariablesRequest.ts';
+import type { Secret } from '../../../proto/model/index.ts';
 import { isVariableName, placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
 import { withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type StoredVariables,
 } from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { digestOf } from '../../../proto/rpc/objects/data-digest.ts';
 import { updateStack } from '../../deployments/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { refuse } from '../objects/object-change.ts';
@@ -47,22 +49,30 @@ export function redactedVariables(view: View, stack: string): StackVariables {
   const environment = new Set(view.lookup('SERVICE', 'stack', stack).flatMap(({ spec }) => spec.task.container.env));
   const isShown = (name: string, value: string): boolean => {
     if (environment.has(`${name}=${value}`)) return true;
-    if (secrets.some(({ spec }) => Buffer.from(spec.data).toString().trim() === value)) return false;
     const deployed = inputs?.variables[name] ?? '';
-    if (setting.test(value) && setting.test(deployed)) return true;
-    return value === '' || (value === deployed && readable.includes(JSON.stringify(value).slice(1, -1)));
+    // A value that the last deploy substituted into the specs, as in a URL, can be read there, even if it is a secret's content too.
+    if (value === '' || (value === deployed && readable.includes(JSON.stringify(value).slice(1, -1)))) return true;
+    if (secrets.some(({ spec }) => Buffer.from(spec.data).toString().trim() === value)) return false;
+    return setting.test(value) && setting.test(deployed);
   };
-  const secretDigests: Record<string, string> = {};
   const redact = (all: Variables): Variables =>
     Object.fromEntries(
-      Object.entries(all).map(([name, value]) => {
-        if (isShown(name, value)) return [name, value];
-        const secret = secrets.find(({ spec }) => Buffer.from(value).equals(spec.data));
-        const digest = /-([0-9a-f]{10})t?$/.exec(secret?.rotation?.name ?? secret?.spec.name ?? '')?.[1];
-        if (digest !== undefined) secretDigests[placeholderOf(name)] = digest;
-        return [name, placeholderOf(name)];
-      }),
+      Object.entries(all).map(([name, value]) => [name, isShown(name, value) ? value : placeholderOf(name)]),
     );
+  // The next deploy takes a value from the last deploy only if none is stored.
+  const hidden = [...envFiles.map((file) => file.variables), { ...inputs?.variables, ...variables }]
+    .flatMap((all) => Object.entries(all))
+    .filter(([name, value]) => !isShown(name, value));
+  const substituted = hidden.filter(([name, value]) => valueIn(inputs?.variables, name) === value);
+  const secretDigests = Object.fromEntries(
+    secrets.flatMap((secret) => {
+      const digest = /-([0-9a-f]{10})t?$/.exec(secret.rotation?.name ?? secret.spec.name)?.[1];
+      if (digest === undefined) return [];
+      const whole = hidden.filter(([, value]) => Buffer.from(value).equals(secret.spec.data));
+      const keys = whole.length > 0 ? whole.map(([name]) => placeholderOf(name)) : maskedDigestOf(secret, substituted);
+      return keys.map((key) => [key, digest]);
+    }),
+  );
   const files = envFiles.map(({ path, variables: own }) => ({ path, variables: redact(own) }));
   const redactedInputs = inputs && { inputs: { ...inputs, variables: redact(inputs.variables) } };
   return {
@@ -73,6 +83,17 @@ export function redactedVariables(view: View, stack: string): StackVariables {
     isRedacted: true,
     secretDigests,
   };
+}
+
+/** The digest that a client computes for a secret if it has placeholders for these variables. Empty if the secret contains none of them. */
+function maskedDigestOf(secret: Secret, variables: readonly (readonly [string, string])[]): string[] {
+  const text = Buffer.from(secret.spec.data).toString();
+  const names = new Map(variables.filter(([, value]) => text.includes(value)).map(([name, value]) => [value, name]));
+  if (names.size === 0) return [];
+  const longestFirst = [...names.keys()].toSorted((a, b) => b.length - a.length);
+  const pattern = new RegExp(longestFirst.map((value) => value.replaceAll(/\W/g, '\\$&')).join('|'), 'g');
+  const masked = text.replaceAll(pattern, (value) => placeholderOf(names.get(value) ?? ''));
+  return [digestOf(Buffer.from(masked), 'secret')];
 }
 
 /** Sets, unsets and locks a stack's variables. Idempotent. Error messages never quote a value. */

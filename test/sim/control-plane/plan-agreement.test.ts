@@ -1,6 +1,8 @@
 /** A property test: for random projects and credentials, a plan and its deploy agree. */
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { redactedVariables } from '../../../manager/api/stacks/stack-variables.ts';
 import { createRandom, type Random } from '../../../proto/base/index.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
@@ -8,6 +10,9 @@ import { attachCli, type CliCluster } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
 
 const seedsMax = Number(process.env['TALLSHIP_FUZZ_RUNS'] ?? 6);
+
+/** The value of a variable that only a secret contains. */
+const hiddenKey = 'k(7+hush';
 
 /** No node fits the constraint, so the change cannot become a working revision between a dry run and its deploy. */
 const updateByHand = 'service update --detach --no-resolve-image --constraint-add node.labels.zone==none';
@@ -24,6 +29,10 @@ const features: readonly { readonly keys: Readonly<Record<string, readonly strin
   { keys: { volumes: ['/srv/media:/media:ro'] }, grant: 'bind:/srv/media' },
   { keys: { cap_add: ['NET_ADMIN'] }, grant: 'key:cap_add' },
   { keys: { environment: ['MODE=${MODE}'] } },
+  { keys: { secrets: ['password'] } },
+  { keys: { secrets: ['password'], environment: ['URL=postgres://u:${PW}@db'] } },
+  { keys: { secrets: ['password'], command: ['--password=${PW}'] } },
+  { keys: { secrets: ['dsn'] } },
 ];
 
 function someOf<T>(random: Random, items: readonly T[], share: number): T[] {
@@ -39,7 +48,7 @@ function randomProject(random: Random): object {
   return {
     services: { web: service(), worker: service() },
     networks: { edge: { external: true }, common: { name: 'common' } },
-    secrets: { token: { external: true } },
+    secrets: { token: { external: true }, password: { environment: 'PW' }, dsn: { environment: 'DSN' } },
     configs: { policy: { external: true }, page: { content: 'hello' } },
     volumes: { data: {} },
   };
@@ -96,13 +105,14 @@ async function withCluster<T>(work: (cluster: SimulatedCluster, attach: Attach) 
     for (const name of ['edge', 'common']) tx.create('NETWORK', { spec: { name, labels, driver: 'overlay' } });
     tx.create('SECRET', { spec: { name: 'token', labels, data: Buffer.from('private') } });
     tx.create('CONFIG', { spec: { name: 'policy', labels, data: Buffer.from('private') } });
-    tx.put('STACK', { id: 'shop', variables: { MODE: 'production' } });
+    tx.put('STACK', { id: 'shop', variables: { MODE: 'production', PW: 'pw.4+q', KEY: hiddenKey } });
   });
   // Each attached client advances the cluster's clock, so a client is attached only while its command runs.
   const attach: Attach = (credential) => {
     const tsctl: CliCluster['tsctl'] = async (...command) => {
       const cli = await attachCli(cluster, {}, undefined, {}, credential);
       try {
+        await writeFile(`${cli.directory}/.env`, 'DSN=amqp://u:${KEY}@mq');
         return await cli.tsctl(...command);
       } finally {
         await cli.stop();
@@ -143,5 +153,25 @@ test("an object that an admin attached shows its name only, and is not the deplo
     for (const flags of ['--dry-run --rollback-on-failure', '--rollback-on-failure']) {
       const { err } = await deployer.tsctl(`${deploy} ${flags}`, { services: { web: { image: 'web' } } });
       assert.match(err, /revision 1: .*--grant config:policy/, flags);
+    }
+  }));
+
+test('a read-only diff sees whether a password inside a URL has changed, and learns no value that the specs lack', () =>
+  withCluster(async (cluster, attach) => {
+    const [root, reader] = [attach(), attach({ role: 'read-only' })];
+    const web = { image: 'web', secrets: ['password', 'dsn'], environment: { URL: 'postgres://u:${PW}@db' } };
+    const secrets = { password: { environment: 'PW' }, dsn: { environment: 'DSN' } };
+    const file = { services: { web }, secrets };
+    const diff = 'stack diff --exit-code --no-resolve-image -c - shop';
+    for (const name of ['PW', 'KEY']) {
+      const deployed = await root.tsctl('stack deploy --no-resolve-image -c - shop', file);
+      assert.equal(deployed.code, 0, deployed.err);
+      const unchanged = await reader.tsctl(diff, file);
+      assert.equal(unchanged.code, 0, unchanged.out + unchanged.err);
+      assert.equal((await root.tsctl(`stack env set -p shop ${name}=new-${name}`)).code, 0);
+      const { out, err } = await reader.tsctl(diff, file);
+      assert.match(out, /shop_web: update/);
+      const answer = JSON.stringify(redactedVariables(cluster.store.view(), 'shop'));
+      assert.doesNotMatch(out + err + answer, new RegExp(`hush|new-${name}`));
     }
   }));

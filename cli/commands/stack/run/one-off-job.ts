@@ -7,7 +7,7 @@ import { oneOffLabel } from '../../../../proto/model/services/service-options.ts
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { ifFound } from '../../../base/if-found.ts';
 import { note } from '../../../base/io.ts';
-import { digestOf } from '../../../client/compose-request.ts';
+import { digestOf } from '../../../../proto/rpc/objects/data-digest.ts';
 import type { Control } from '../../../client/control.ts';
 import { Engine } from '../../../client/engine.ts';
 import { watchLive } from '../../../client/watch-live.ts';
@@ -128,7 +128,7 @@ export class OneOffJob {
     open.defer(stopKeepalives);
     await this.#started();
     this.#mayBeRunning = true;
-    const forward = signalSender(engine, id);
+    const forward = signalSender(engine, id, (signal) => note(context.io, describeSignal(this.#job.spec.name, signal)));
     // SIGHUP means that the terminal has gone away, which is no request to stop the command.
     this.#signalContainer = (signal) => (signal === 'SIGHUP' ? stopKeepalives() : forward(signal));
     const { tty } = task.spec.container;
@@ -227,14 +227,22 @@ function failureCode(task: Task | undefined, error: string): number {
   return task?.status.containerId ? startFailureCode(new Error(error)) : notStarted;
 }
 
+type SignalHandler = (signal: NodeJS.Signals) => void;
+
+function describeSignal(name: string, signal: NodeJS.Signals): string {
+  const effect = signal === 'SIGINT' ? `sent SIGINT to ${name}` : `stopping ${name} because of ${signal}`;
+  return `${effect}, so its work may be left half done; to keep a command running when tsctl ends, start it with --detach`;
+}
+
 /**
  * Returns a function that forwards signals to a container. The first Ctrl-C only signals the program. A later one, or SIGTERM, stops the container,
  * which is killed after its grace period, and the third signal kills it at once.
  */
-function signalSender(engine: Engine, id: string): (signal: NodeJS.Signals) => void {
+function signalSender(engine: Engine, id: string, onFirst: SignalHandler): SignalHandler {
   let count = 0;
   return (signal) => {
     count += 1;
+    if (count === 1) onFirst(signal);
     const action = signal === 'SIGINT' && count === 1 ? 'kill' : 'stop';
     const query = { signal: count > 2 ? 'SIGKILL' : signal };
     engine.json('POST', `/containers/${id}/${count > 2 ? 'kill' : action}`, { query }).catch(() => undefined);
