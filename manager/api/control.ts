@@ -180,7 +180,8 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: Contr
         const { stack, desired, requestId } = request;
         const isRetry = deploymentsOf(store.view(), stack).some((known) => known.requestId === requestId);
         if (desired !== undefined && !isRetry) await checkDeploy({ store, raft, openTunnel }, stack, desired);
-        const submit = (): Promise<DeploymentStatus> => submitDeployment(store, raft, request, actorOf(context));
+        const submit = (): Promise<DeploymentStatus> =>
+          submitDeployment(store, raft, request, actorOf(context), { checksLocks: true });
         return desired?.preview ? previewCount.run('', submit) : submit();
       }),
     WatchDeployment: (request, { signal }) => watchDeployment({ store, raft, clock: systemClock }, request, signal),

@@ -46,6 +46,7 @@ import {
   unverifiedServices,
 } from './stack-history.ts';
 import { stackWriter } from './stack-writer.ts';
+import { refuseLockedOverrides } from './variable-locks.ts';
 
 /** How many deployments are kept for each stack. Finished ones are kept so that a client that was disconnected still learns the outcome. */
 const deploymentsMax = 10;
@@ -66,13 +67,14 @@ class RefusedRollback extends Error {
 
 /**
  * Stores a new deployment and returns its status. Repeating a request ID has no further effect. A refused rollback is not stored, and is
- * returned as failed with the number 0.
+ * returned as failed with the number 0. `checksLocks` is for clients' requests, because a restore deploys the values of its backup.
  */
 export async function submitDeployment(
   store: Store,
   raft: Raft,
   request: SubmitDeploymentRequest,
   actor: string,
+  { checksLocks = false } = {},
 ): Promise<DeploymentStatus> {
   if (clusterVersion(store.view()) < 3)
     throw new AppError('unsupported', 'the managers are too old to carry out deploys; upgrade all of them');
@@ -84,6 +86,7 @@ export async function submitDeployment(
   try {
     await store.update((tx) => {
       if (submitted(tx.view) !== undefined) return;
+      if (checksLocks) refuseLockedOverrides(tx.view, request.stack, request.desired);
       if (request.removal !== undefined) startRemoval(tx, raft, { ...request, removal: request.removal }, actor);
       else if (request.lifecycle !== undefined)
         startLifecycle(tx, raft, { ...request, lifecycle: request.lifecycle }, actor);

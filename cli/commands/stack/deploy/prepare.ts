@@ -50,7 +50,7 @@ import { readCompose, type ComposeFlags } from '../read-compose.ts';
 import type { Report, ValuesFlags } from '../report.ts';
 import { withCommandSecrets, type SecretCommandFlags } from './secret-commands.ts';
 import { namedStack, pickService } from '../select.ts';
-import { describeSources } from '../variable-sources.ts';
+import { describeSources, isOverride } from '../variable-sources.ts';
 import { askVolumePlan, showVolumePlan, type VolumeAnswer } from './volume-plan.ts';
 
 export interface PlanFlags
@@ -145,9 +145,11 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   };
   const specs = await previewAdapted(context.io, control, request, current, omitted);
   const inputs = version < 5 ? { ...loaded.inputs, serviceFiles: [] } : loaded.inputs;
+  const overrides = { names: [...new Set(loaded.sources.filter(isOverride).map(({ name }) => name))] };
   // Send the networks as this client has adapted them. New networks must keep the fixed addresses of omitted services free, and the leader
   // does not know those addresses.
-  const desired = version < 4 ? specs : { ...request, networks: specs.networks, inputs };
+  const desired =
+    version < 4 ? specs : { ...request, networks: specs.networks, inputs, ...(version >= 5 && { overrides }) };
   const planFor = (state: StoredStack): StackPlan => keepInactive(planStack(specs, state), inactiveServices);
   const planned = async (): Promise<StackPlan> => planFor(await loadStack(control, project.name));
   const plan = withStarts(planFor(current), stored);

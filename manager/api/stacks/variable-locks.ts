@@ -1,0 +1,63 @@
+/**
+ * Enforces `stack env lock` when a deploy is stored. A plan is not checked here, because the answer would let a read-only credential test
+ * its guesses of a value.
+ */
+import { command } from '../../../proto/base/text/command-line.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { Stack } from '../../../proto/gen/tallship/v1/Stack.ts';
+import { filesWith, valueIn } from '../../../proto/model/stacks/stored-variables.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+
+/** Throws `failedPrecondition` if the deploy overrides a locked variable. Only a deploy from a Compose file has variables. */
+export function refuseLockedOverrides(view: View, stack: string, desired: DesiredStack | undefined): void {
+  const stored = view.get('STACK', stack);
+  if (stored === undefined || desired?.inputs === undefined) return;
+  const names = stored.lockedVariables.filter((name) => isOverridden(view, stored, desired, name));
+  if (names.length === 0) return;
+  throw new AppError(
+    'failedPrecondition',
+    `a locked variable cannot be overridden: ${names.join(', ')}\n` +
+      'to use the stored value, unset the variable in the shell and move the env file away; ' +
+      `to allow the override, run ${command('stack', 'env', 'unlock', '-p', stack, ...names)}`,
+  );
+}
+
+function isOverridden(view: View, stored: Stack, desired: DesiredStack, name: string): boolean {
+  const { inputs, overrides } = desired;
+  const values = [stored, ...stored.envFiles].flatMap(({ variables }) => valueIn(variables, name) ?? []);
+  const substituted = valueIn(inputs?.variables, name);
+  const differs = Object.hasOwn(stored.variables, name) && substituted !== undefined && !values.includes(substituted);
+  // A name that is stored for an env file may have an unrelated value in another file, which only the client can tell.
+  if (overrides !== undefined)
+    return overrides.names.includes(name) || (differs && filesWith(stored, name).length === 0);
+  return (
+    differs || replacesInEnvironment(view, desired, name, values) || replacesSecret(view, stored.id, desired, values)
+  );
+}
+
+/** Whether a service that has a stored value of the variable would get another value. */
+function replacesInEnvironment(
+  view: View,
+  { services }: DesiredStack,
+  name: string,
+  values: readonly string[],
+): boolean {
+  const isStored = (entry: string): boolean => values.some((value) => entry === `${name}=${value}`);
+  return services.some(
+    (spec) =>
+      view.byName('SERVICE', spec.name)?.spec.task.container.env.some(isStored) === true &&
+      spec.task.container.env.some((entry) => entry.startsWith(`${name}=`) && !isStored(entry)),
+  );
+}
+
+/** Whether a secret that is in use and holds a stored value would get other content. */
+function replacesSecret(view: View, stack: string, { secrets }: DesiredStack, values: readonly string[]): boolean {
+  const isStored = (data: Uint8Array): boolean => values.some((value) => Buffer.from(value).equals(data));
+  const withoutDigest = (name: string): string => name.replace(/-[0-9a-f]{10}t?$/, '');
+  const held = view
+    .lookup('SECRET', 'stack', stack)
+    .filter(({ id, spec }) => isStored(spec.data) && view.servicesUsing(id).length > 0)
+    .map(({ spec }) => withoutDigest(spec.name));
+  return secrets.some(({ name, data }) => held.includes(withoutDigest(name)) && !isStored(data));
+}
