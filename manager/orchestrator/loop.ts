@@ -20,7 +20,7 @@ import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
 import { RequestTally } from './request-tally.ts';
-import { jobBlockingUpdate } from './running-jobs.ts';
+import { jobBlockingStop, jobBlockingUpdate } from './running-jobs.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isGood } from './slot.ts';
@@ -125,6 +125,7 @@ function planAll(
     const turns = groupKeyOf(service) === undefined ? undefined : allTurns;
     const jobs = {
       blocking: (isOld: IsDirty) => jobBlockingUpdate(view, service, isOld),
+      blockingStop: (own: readonly Task[]) => jobBlockingStop(view, own),
       isExplained: clusterVersion(view) >= 4,
     };
     const plan = planService(

@@ -10,6 +10,7 @@ import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type 
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
 import type { OutageFacts } from './outage-facts.ts';
+import { postponeDrains, type PostponedDrains } from './postponed-drains.ts';
 import { planBaseline, regressionCheck, type RegressionContext } from './regression.ts';
 import { planOutage } from './outage.ts';
 import { restorableTask } from './restorable-task.ts';
@@ -58,12 +59,14 @@ export interface ServiceSnapshot {
   readonly jobs?: {
     /** Returns the running job that an update of the service must wait for; see `jobBlockingUpdate`. */
     readonly blocking: (isOld: IsDirty) => Task | undefined;
+    /** Returns the running job that must end before these tasks are stopped; see `jobBlockingStop`. */
+    readonly blockingStop: (tasks: readonly Task[]) => Task | undefined;
     /** Whether the cluster's format version can store the reason for the wait in `Task.waitsFor`. */
     readonly isExplained: boolean;
   };
 }
 
-/** How often an update that waits for a job is planned again. The job may belong to another service, whose changes trigger no plan. */
+/** How often an update or a drain that waits for a job is planned again. The job may belong to another service, whose changes trigger no plan. */
 const jobPollMs = 1000;
 
 interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'nodes' | 'outage'> {
@@ -85,7 +88,9 @@ interface Context extends PlanContext {
 /**
  * The actions that make a service match its spec. Once a plan is fully applied, the next one is empty until time passes or the state changes.
  */
-export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
+export function planService(given: ServiceSnapshot, nowMs: number): Plan {
+  const { waits, ...nodes } = postponeDrains(given);
+  const snapshot = { ...given, ...nodes };
   const { findNode } = snapshot;
   const [service, tasks] = settleTimes(snapshot.service, snapshot.tasks, nowMs);
   const plan = new Plan();
@@ -111,12 +116,13 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
 
   const held = new Set(kept.filter((slot) => planOutage(slot, common)));
   const context = { ...common, held, waits: new Map<number, string>() };
+  if (waits.size > 0) plan.wakeAt(nowMs + jobPollMs);
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
   else if (isJob(service.spec.mode)) runJob(wanted.slots, context, snapshot);
   else keepRunning(wanted, context, snapshot);
   for (const slot of kept) {
     endCrashSeries(slot, context);
-    explainWait(slot, context);
+    explainWait(slot, context, snapshot.jobs?.isExplained ? waits : undefined);
     forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
   }
   return plan;
@@ -409,9 +415,9 @@ function isOfLatestSpec(task: Task, { service, rollout, isDirty }: Context): boo
   return task.specVersion === service.specVersion || (rollout.keepsOldSpec && isDirty(task));
 }
 
-function explainWait({ number, tasks }: Slot, { plan, waits }: PlanContext): void {
+function explainWait({ number, tasks }: Slot, { plan, waits }: PlanContext, drains?: PostponedDrains['waits']): void {
   for (const task of tasks) {
-    const reason = isGood(task) ? waits.get(number) : undefined;
+    const reason = isGood(task) ? (waits.get(number) ?? drains?.get(task.nodeId)) : undefined;
     if (reason !== task.waitsFor) plan.add({ type: 'explainWait', taskId: task.id, reason });
   }
 }

@@ -107,6 +107,26 @@ export function jobBlockingUpdate(view: View, service: Service, isOld: (task: Ta
   );
 }
 
+/**
+ * The job that a drain, a shutdown or an operation on volumes must wait for before it stops these tasks: one of the tasks, or a job that
+ * may be using one of their services. A scheduled run counts only if it is among the tasks, because a stack may never be without one.
+ */
+export function jobBlockingStop(view: View, tasks: readonly Task[]): Task | undefined {
+  for (const [serviceId, own] of Map.groupBy(tasks, (task) => task.serviceId)) {
+    const service = view.get('SERVICE', serviceId);
+    if (service === undefined || service.removing || service.stopped) continue;
+    const stack = service.spec.labels[stackLabel];
+    const isUp = own.some((task) => isServing(task) && isRunning(view, task) && !isJobTask(view, service, task));
+    const job =
+      runningJobsOf(view, service).find(({ id }) => own.some((task) => task.id === id)) ??
+      (stack !== undefined && isUp ? runningJobs(view, stack) : []).find(
+        (one) => optionsOf(one).schedule === undefined && mayUse(view, one, service),
+      );
+    if (job !== undefined) return job;
+  }
+  return undefined;
+}
+
 /** The command that ends a job. */
 export function commandToEnd(job: Task): string {
   const stack = job.labels[stackLabel];

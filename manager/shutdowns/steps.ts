@@ -7,12 +7,13 @@ import { isFinal, isWanted, type Node, type Task } from '../../proto/model/index
 import { isAdoptable } from '../../proto/model/cluster/outage.ts';
 import { isStaying, mayOverlap, nextToStop } from '../../proto/model/cluster/shutdown.ts';
 import { hasFailed, isServing } from '../../proto/model/services/task-status.ts';
+import { commandToEnd, jobBlockingStop, runningJobsOf } from '../orchestrator/index.ts';
 import { tryPlacement } from '../scheduler/index.ts';
 import { dependenciesOf, takeTurn, type Transaction, type View } from '../store/index.ts';
 import { finishCopies, handOverVolumes, isStandbyOf, reasonsToStay, unfinishedTasks } from '../volumes/index.ts';
 
 export const steps: Readonly<Record<ShutdownStep, (tx: Transaction, node: Node) => string[]>> = {
-  SHUTDOWN_REPLACE_TASKS: replaceTasks,
+  SHUTDOWN_REPLACE_TASKS: (tx, node) => [...replaceTasks(tx, node), ...awaitJob(tx.view, node)],
   SHUTDOWN_MOVE_VOLUMES: (tx, node) => handOverVolumes(tx, node, tryPlacement),
   SHUTDOWN_STOP_TASKS: stopTasks,
   SHUTDOWN_COPY_VOLUMES: copyVolumes,
@@ -26,11 +27,26 @@ function replaceTasks(tx: Transaction, node: Node): string[] {
     (task) =>
       isWanted(task) &&
       isServing(task) &&
+      !isRunningJob(task, view) &&
       mayOverlap(task, view.get('SERVICE', task.serviceId)) &&
       reasonToStay(task) === '',
   );
   for (const { id, leaving } of tasks) if (!leaving) tx.patch('TASK', id, { leaving: true });
   return tasks.filter((task) => !isReplacementStuck(task, view)).map((task) => `a replacement of ${nameOf(task)}`);
+}
+
+/** The agent limits each step, so the later steps stop a job that takes longer. */
+function awaitJob(view: View, node: Node): string[] {
+  const job = jobBlockingStop(view, unfinishedTasks(node.id, view));
+  if (job === undefined) return [];
+  return [
+    `job ${job.serviceName} to end, which the shutdown interrupts if this step times out (to end the job now, run \`${commandToEnd(job)}\`)`,
+  ];
+}
+
+function isRunningJob({ id, serviceId }: Task, view: View): boolean {
+  const service = view.get('SERVICE', serviceId);
+  return service !== undefined && runningJobsOf(view, service).some((job) => job.id === id);
 }
 
 function isReplacementStuck(task: Task, view: View): boolean {

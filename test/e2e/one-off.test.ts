@@ -96,6 +96,9 @@ it('run passes signals on, and allocates a terminal on a terminal', async () => 
     shell(`script -qec 'tsctl stack run tool busybox tty' /dev/null </dev/null`),
   ]);
   assert.equal(interrupted, 'ready\ngot it\ncode 9\n');
+  const stopped = await signalled(`tsctl stack run tool ${trap.replace('INT', 'TERM')} 2>err`, 'ready', 'TERM');
+  assert.equal(stopped, 'ready\ngot it\ncode 9\n');
+  assert.match(await shell('cat err'), /stopping oneoff_tool-run-\d+ because of SIGTERM.*--detach/);
   assert.match(terminal, /\/dev\/(pts|console)/);
 });
 

@@ -213,10 +213,12 @@ function settle(context: Context, started: RestoreStatus): Promise<RestoreStatus
       if (isSettled) return 'ended';
       return phase === 'RESTORE_DONE' || phase === 'RESTORE_FAILED' ? 'cleaning' : 'running';
     },
-    progressOf: ({ phase, stoppedServices }) =>
-      phase !== 'RESTORE_STAGING' && stoppedServices.length > 0
+    progressOf({ phase, stoppedServices, jobWait }) {
+      if (jobWait !== undefined) return [`The restore is ${jobWait}.`];
+      return phase !== 'RESTORE_STAGING' && stoppedServices.length > 0
         ? [`Stopping ${stoppedServices.join(', ')} for the swap.`]
-        : [],
+        : [];
+    },
   });
 }
 

@@ -44,6 +44,7 @@ export function moveCommand(context: Context): Command {
       else if (flags.cancel) note(context.io, `cancelled the move to ${move.to}; the data stays on ${move.from}`);
       else if (detach) note(context.io, `the move has started; ${operationAdvice(move.id, { canCancel: true })}`);
       else await followMove(context, move, flags);
+      if (detach && move.jobWait !== undefined) note(context.io, move.jobWait);
       print(context.io, source);
     });
 }
@@ -124,8 +125,12 @@ function pollMove(
     // Poll with only the ID: a `moveVolume` request without a source cannot start a move.
     poll: async () => callOrRefuse(await context.control(), 'moveVolume', { id }),
     stageOf,
-    progressOf: ({ phase, services }) =>
-      phase === 'stopped' && services.length > 0 ? [`stopping ${services.join(', ')} to copy the last changes`] : [],
+    progressOf({ phase, services, jobWait }) {
+      if (jobWait !== undefined) return [jobWait];
+      return phase === 'stopped' && services.length > 0
+        ? [`stopping ${services.join(', ')} to copy the last changes`]
+        : [];
+    },
   });
 }
 

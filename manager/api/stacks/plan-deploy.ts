@@ -7,6 +7,7 @@ import { manualScaleWarnings } from '../../../proto/model/stacks/kept-scale.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import { allocationProblems, capacityProblems } from '../../allocator/index.ts';
 import { adaptedStack, deployChanges } from '../../deployments/index.ts';
+import { describeJobWait, jobBlockingStop } from '../../orchestrator/index.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import { checkPasswords, falseProtections, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
@@ -155,6 +156,7 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
     ...left.warnings,
     ...lostPolicyWarnings(before, written),
     ...policyWarnings(before, written),
+    ...changes.flatMap((change) => drainWarning(before, change) ?? []),
   ];
   if (!changes.some((change) => mayClaim(before, change))) return warnings;
   const after = rehearse(before, [(tx) => planChanges(tx, changes, options.raft.status())]);
@@ -163,6 +165,13 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
   const ingress = await checkIngressHosts(options.openTunnel, { before, after });
   refuseAll([...allocationProblems(before, after).map(invalid), ...hosts.errors, ...ingress.errors]);
   return warnings;
+}
+
+function drainWarning(view: View, change: AnyObjectChange): string | undefined {
+  if (change.kind !== 'NODE' || change.action !== 'UPDATE' || change.object.spec.availability !== 'DRAIN')
+    return undefined;
+  const job = jobBlockingStop(view, view.tasksOfNode(change.object.id));
+  return job && `the drain is ${describeJobWait(job)}`;
 }
 
 /** The services whose spec differs between the two views. Services that are missing from `after` are included with `removing` set. */

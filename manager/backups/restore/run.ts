@@ -18,7 +18,7 @@ import { describeScope } from './choose.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
 import { RepositoryReader, type ReaderPorts } from './repository.ts';
-import { suffixOf, usersOf } from './state.ts';
+import { jobBlockingSwap, suffixOf, usersOf } from './state.ts';
 import { beginSwap, endRestore, switchCopies, underway } from './transitions.ts';
 
 export interface RestorerOptions extends ReaderPorts {
@@ -29,6 +29,8 @@ export interface RestorerOptions extends ReaderPorts {
 }
 
 const inventoryTimeoutMs = 30_000;
+/** How often a waiting restore adds its images and project files again, which the cluster deletes after an hour without use. */
+const contentRenewalMs = 20 * 60_000;
 /** How long to wait for the service that loads a dump to start or stop. The time includes pulling its image. */
 const loaderTimeoutMs = 30 * 60_000;
 
@@ -73,21 +75,32 @@ export class RestoreRun {
   }
 
   async run(): Promise<void> {
-    const { store } = this.#options;
     if (this.#restore.status.phase === 'RESTORE_STAGING') {
       await this.#stage();
-      await store.update((tx) => beginSwap(tx, this.#id));
+      await this.#stopUsers();
     }
     if (this.#restore.status.phase === 'RESTORE_STOPPED') await this.#swap();
     await this.#create();
   }
 
+  /** Begins the swap once no job is in its way. */
+  async #stopUsers(): Promise<void> {
+    const { store, clock } = this.#options;
+    const isFree = (view: View): boolean => jobBlockingSwap(this.#restore, view) === undefined;
+    while (this.#restore.status.phase === 'RESTORE_STAGING') {
+      if (await untilStored(isFree, { store, clock, signal: this.#signal, timeoutMs: contentRenewalMs }))
+        await store.update((tx) => beginSwap(tx, this.#id));
+      else await this.#addContent();
+    }
+  }
+
+  async #addContent(): Promise<void> {
+    for (const { nodeId, snapshotId, digests } of this.#restore.work?.content ?? [])
+      await this.#retrying(() => this.#reader.run(nodeId, { type: 'content', snapshotId, digests }));
+  }
+
   async #stage(): Promise<void> {
     const { status, work } = this.#restore;
-    const addContent = async (): Promise<void> => {
-      for (const { nodeId, snapshotId, digests } of work?.content ?? [])
-        await this.#retrying(() => this.#reader.run(nodeId, { type: 'content', snapshotId, digests }));
-    };
     await this.#onEachNode(status.items, async (item) => {
       if (item.origin === 'ORIGIN_KEPT') await this.#call('seal', item);
       if (item.origin !== 'ORIGIN_FILES') return;
@@ -97,10 +110,10 @@ export class RestoreRun {
     });
     // Add the images and project files as late as possible, because the cluster deletes content that no service has used for an hour.
     for (const dump of work?.dumps ?? []) {
-      await addContent();
+      await this.#addContent();
       await this.#retrying(() => this.#load(dump)).catch((error: unknown) => this.#failOn(dump.spec.name, error));
     }
-    await addContent();
+    await this.#addContent();
   }
 
   /**

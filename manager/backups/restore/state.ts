@@ -8,6 +8,7 @@ import {
 } from '../../../proto/model/index.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/backups/restore.ts';
+import { describeJobWait, jobBlockingStop } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import { usesSource } from '../../volumes/inventory/data-inventory.ts';
 import { mountsOfTask } from '../../volumes/inventory/users.ts';
@@ -27,7 +28,17 @@ export function isUp(node: Node | undefined): node is Node {
 }
 
 export function statusOf({ status, unclean }: Restore, view: View): RestoreStatus {
-  return { ...status, isSettled: !isUnderway({ status }) && !unclean.some((id) => isUp(view.get('NODE', id))) };
+  const job = status.phase === 'RESTORE_STAGING' ? jobBlockingSwap({ status }, view) : undefined;
+  return {
+    ...status,
+    isSettled: !isUnderway({ status }) && !unclean.some((id) => isUp(view.get('NODE', id))),
+    ...(job && { jobWait: describeJobWait(job) }),
+  };
+}
+
+/** The job that must end before the restore stops the users of the data. */
+export function jobBlockingSwap(restore: Pick<Restore, 'status'>, view: View): Task | undefined {
+  return jobBlockingStop(view, usersOf(restore, view));
 }
 
 /** The name suffix for the data that a restore replaces, such as `before-restore-20260102-100000`. The time is in UTC. */

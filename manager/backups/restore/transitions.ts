@@ -11,7 +11,7 @@ import { requireNoHold, stopUsers } from '../../volumes/hold.ts';
 import { noteReplaced } from '../../volumes/replication/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
-import { isUp, usersOf } from './state.ts';
+import { isUp, jobBlockingSwap, usersOf } from './state.ts';
 
 export function underway(source: Pick<View, 'get'>, id: string): Restore {
   const restore = source.get('RESTORE', id);
@@ -46,9 +46,11 @@ export function recordAnonymous(tx: Transaction, { status }: Restore): void {
   }
 }
 
+/** Stops the users of the data, unless that would interrupt a job. */
 export function beginSwap(tx: Transaction, id: string): void {
   const { view } = tx;
   const restore = underway(tx, id);
+  if (jobBlockingSwap(restore, view) !== undefined) return;
   const sources = sourcesAround(restore, view);
   for (const source of sources) requireNoHold(source, view, id);
   const users = usersOf(restore, view);

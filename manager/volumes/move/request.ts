@@ -2,13 +2,14 @@ import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMove
 import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
 import { phaseNames } from '../../../proto/model/data/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { describeJobWait } from '../../orchestrator/running-jobs.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { descriptionsOf } from '../inventory/node-inventory.ts';
 import { hasCleanupOn, hostnameOf, keptSince } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
 import { isActive, isReady } from './state.ts';
-import { cancelMove } from './transitions.ts';
+import { cancelMove, jobBlockingMove } from './transitions.ts';
 
 /** Starts or cancels a move, and returns its ID. A repeated request returns the move that is already in progress. */
 export function applyMoveRequest(tx: Transaction, request: MoveOptions & { readonly cancel: boolean }): string {
@@ -34,7 +35,9 @@ export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
   const isClean = move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
   const settled = !isActive(move) && isClean && ![move.fromId, move.toId].some(isDemoting);
   const [from, to] = [hostnameOf(view, move.fromId), hostnameOf(view, move.toId)];
+  const job = jobBlockingMove(move, view);
   const names = {
+    ...(job && { jobWait: describeJobWait(job) }),
     descriptions: descriptionsOf(sources, view),
     setAside: [...keptSince(replicated, to, move.createdAtMs, view), ...move.setAside],
   };

@@ -12,13 +12,21 @@ import {
   type MoveStep,
 } from '../../../proto/model/data/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { TryPlacement } from '../../store/index.ts';
-import { retrySteps, runStep, stepLimitsMs, untilStopped, type StepCalls, type StepPorts } from '../../store/jobs.ts';
+import type { TryPlacement, View } from '../../store/index.ts';
+import {
+  retrySteps,
+  runStep,
+  stepLimitsMs,
+  untilStopped,
+  untilStored,
+  type StepCalls,
+  type StepPorts,
+} from '../../store/jobs.ts';
 import { awaitInventory, type JobContext } from '../replication/context.ts';
 import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
 import { namesToKeep } from './set-aside.ts';
 import { activeMove, involves } from './state.ts';
-import { beginFinalPass, remainingTasks, switchCopies } from './transitions.ts';
+import { beginFinalPass, jobBlockingMove, remainingTasks, switchCopies } from './transitions.ts';
 
 export interface MoverOptions extends StepPorts<MoveStep, MoveReply> {
   readonly log: Log;
@@ -28,6 +36,7 @@ export interface MoverOptions extends StepPorts<MoveStep, MoveReply> {
 
 /** While the services are stopped, a step may take at most this many times as long as all the copying took while they ran. */
 const stoppedStepFactor = 4;
+const catchUpPeriodMs = 30_000;
 
 export function callOf(move: VolumeMove, nodeId: string, action: MoveAction): StepCall<MoveStep> {
   return { nodeId, step: { ...plainDataOf(move), ...action } };
@@ -73,12 +82,24 @@ export class MoveRun {
     const startMs = clock.now();
     await retrySteps(() => this.#copyAllLive(), clock, this.#signal);
     this.#stepMsMax = Math.max(stepLimitsMs.other, stoppedStepFactor * (clock.now() - startMs));
-    await retrySteps(() => store.update((tx) => beginFinalPass(tx, this.#id, tryPlacement)), clock, this.#signal);
+    await this.#stopServices();
     await untilStopped((view) => remainingTasks(this.#move, view), { ...this.#options, signal: this.#signal });
     await this.#finishPlain();
     await handOver(this.#context, this.#move);
     await awaitInventory(this.#context, this.#move);
     await store.update((tx) => switchCopies(tx, this.#id, tryPlacement));
+  }
+
+  /** Begins the final pass once no job is in its way. Meanwhile, the target keeps getting the writes to replicated volumes. */
+  async #stopServices(): Promise<void> {
+    const { store, clock, tryPlacement } = this.#options;
+    const signal = this.#signal;
+    const isFree = (view: View): boolean => jobBlockingMove(this.#move, view) === undefined;
+    while (this.#move.phase === 'MOVE_COPYING') {
+      if (await untilStored(isFree, { store, clock, signal, timeoutMs: catchUpPeriodMs }))
+        await retrySteps(() => store.update((tx) => beginFinalPass(tx, this.#id, tryPlacement)), clock, signal);
+      else await retrySteps(() => catchUp(this.#context, this.#move), clock, signal);
+    }
   }
 
   async #finishPlain(): Promise<void> {

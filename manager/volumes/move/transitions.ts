@@ -1,6 +1,7 @@
 /** The phase transitions of a move. Each is one transaction, and rechecks what may have changed while the data was copied. */
 import { isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { jobBlockingStop } from '../../orchestrator/running-jobs.ts';
 import {
   clusterVersion,
   requireTurns,
@@ -36,8 +37,21 @@ function recheck(view: View, id: string, tryPlacement: TryPlacement): { move: Vo
   return { move: { ...move, members }, to };
 }
 
+/** Whether a host's shutdown has started the move. */
+function isHandOver({ createdAtMs, fromId }: VolumeMove, view: View): boolean {
+  return createdAtMs >= (view.get('NODE', fromId)?.status.shutdown?.startedAtMs ?? Infinity);
+}
+
+/** The job that must end before the final pass. A shutdown has waited for it already, and cannot wait any longer. */
+export function jobBlockingMove(move: VolumeMove, view: View): Task | undefined {
+  if (move.phase !== 'MOVE_COPYING' || isHandOver(move, view)) return undefined;
+  return jobBlockingStop(view, remainingTasks(move, view));
+}
+
+/** Stops the services for the final pass, unless that would interrupt a job. */
 export function beginFinalPass(tx: Transaction, id: string, tryPlacement: TryPlacement): void {
   const { move } = recheck(tx.view, id, tryPlacement);
+  if (jobBlockingMove(move, tx.view) !== undefined) return void tx.put('VOLUME_MOVE', move);
   const tasks = remainingTasks(move, tx.view);
   tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_STOPPED' });
   requireTurns(tx, tasks);
@@ -72,8 +86,7 @@ export function failMove(tx: Transaction, id: string, error: string, { isCancell
   const move = tx.get('VOLUME_MOVE', id);
   if (move === undefined || !isActive(move)) return;
   // Do not list a failed move as a problem if a host shutdown started it. Such a move is only an attempt, and the host reports its outcome.
-  const isHandOver = move.createdAtMs >= (tx.view.get('NODE', move.fromId)?.status.shutdown?.startedAtMs ?? Infinity);
-  const isProblem = !isCancelled && !isHandOver && clusterVersion(tx.view) >= 4;
+  const isProblem = !isCancelled && !isHandOver(move, tx.view) && clusterVersion(tx.view) >= 4;
   if (isProblem) clearFailures(tx, move);
   tx.put('VOLUME_MOVE', {
     ...move,

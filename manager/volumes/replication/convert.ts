@@ -5,6 +5,7 @@
 import { pastTime } from '../../../proto/base/index.ts';
 import { retry } from '../../../proto/base/retry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import { describeJobWait, jobBlockingStop } from '../../orchestrator/running-jobs.ts';
 import { requireTurns, type Transaction } from '../../store/index.ts';
 import { holdOn } from '../hold.ts';
 import { describeData } from '../inventory/node-inventory.ts';
@@ -64,11 +65,14 @@ function notePooled(tx: Transaction, source: string, pooledNodeId: string): void
   edit(tx, source, (record) => ({ ...record, pooledNodeId }));
 }
 
-async function beginConversion(
-  context: StepContext,
-  { ownerId, sources }: Group,
-  plain: readonly string[],
-): Promise<void> {
+async function beginConversion(context: StepContext, before: Group, plain: readonly string[]): Promise<void> {
+  const { ownerId, sources } = before;
+  const job = jobBlockingStop(context.store.view(), tasksOf(before));
+  if (job !== undefined) {
+    const error = `the first copy is ${describeJobWait(job)}`;
+    await update(context, (tx) => plain.forEach((source) => edit(tx, source, (record) => ({ ...record, error }))));
+    throw new AppError('unavailable', error);
+  }
   for (const source of plain) {
     const step = { type: 'convert', volume: generationOf(context, source), isFinal: false } as const;
     if ((await runStep(context, ownerId, step, copyMsMax)).isBusy !== true) continue;
@@ -81,6 +85,8 @@ async function beginConversion(
     const isHeld = sources.some((source) => holdOn(source, tx.view) !== undefined);
     if (group?.ownerId !== ownerId || group.problem !== undefined || isHeld || explainBusy(group) !== undefined)
       throw new AppError('unavailable', 'the volume changed while it was copied into the pool');
+    if (jobBlockingStop(tx.view, tasksOf(group)) !== undefined)
+      throw new AppError('unavailable', 'a job started while the volume was copied into the pool');
     for (const source of group.sources) edit(tx, source, (record) => ({ ...record, convertingNodeId: ownerId }));
     requireTurns(tx, tasksOf(group));
     stopTasks(tx, group);

@@ -62,7 +62,7 @@ async function start(t: TestContext, services = release('quick')) {
     host.containers.exit(job.status.containerId, 0);
   };
   await deploy(services);
-  return { cluster, run, deploy, sleep, running, images, until, startJob, outlast };
+  return { cluster, cli, run, deploy, sleep, running, images, until, startJob, outlast };
 }
 
 describe('a running job', { concurrency: 4 }, () => {
@@ -162,6 +162,18 @@ describe('a running job', { concurrency: 4 }, () => {
       if (run !== undefined) host.containers.exit(run.status.containerId, 0);
     }
     await until(() => images().includes('db:2'));
+  });
+
+  it('outlasts a cancelled CI job, which interrupts the deploy', async (t) => {
+    const shop = await start(t);
+    const cancelled = new AbortController();
+    const line = 'stack deploy --no-resolve-image --prune --rollback-on-failure --timeout 5m --output json -c - shop';
+    const deploying = shop.cli.tsctl(line, { services: release('slow') }, cancelled.signal);
+    await shop.until(() => shop.images().includes('slow'));
+    cancelled.abort();
+    assert.match((await deploying).err, /the deployment continues/);
+    await shop.outlast();
+    await shop.run('stack wait -p shop');
   });
 
   it('outlasts a rollback that the user asks for', async (t) => {
