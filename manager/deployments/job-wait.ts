@@ -6,8 +6,8 @@ import { isEqual, isJob, optionsOf, type Deployment, type Service, type Task } f
 import { restoredSpec } from '../../proto/model/stacks/kept-scale.ts';
 import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
-import { describeJobWait, isJobTask, mayUse, replacesTasks, runningJobs } from '../orchestrator/index.ts';
-import type { View } from '../store/index.ts';
+import { replacesTasks } from '../orchestrator/index.ts';
+import { describeJobWait, isJobTask, mayUse, runningJobs, type View } from '../store/index.ts';
 import { storedStack } from './stored-stack.ts';
 
 /** The steps that can stop tasks. The steps of `stack stop` and `stack rm` are not among them, because those commands end jobs. */

@@ -19,8 +19,7 @@ import {
 } from '../../proto/model/services/convergence.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { hasFailed, isActive } from '../../proto/model/services/task-status.ts';
-import { commandToEnd, runningJobsOf } from '../orchestrator/index.ts';
-import type { View } from '../store/index.ts';
+import { commandToEnd, runningJobsOf, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
 import { holdsOldPort } from './handover.ts';

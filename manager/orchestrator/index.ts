@@ -7,13 +7,4 @@ export { slowStartMs } from './rollout.ts';
 export { declareReplicas, scaleService } from './scale.ts';
 export { crashPeriodMsMax } from './restart.ts';
 export { startTaskDateRepair } from './task-dates.ts';
-export {
-  commandToEnd,
-  describeJobWait,
-  isJobTask,
-  jobBlockingStop,
-  mayUse,
-  runningJobs,
-  runningJobsOf,
-} from './running-jobs.ts';
 export { protectionLostBy } from './lost-protection.ts';

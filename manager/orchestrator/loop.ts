@@ -8,6 +8,8 @@ import { liveProxies, type Proxies } from '../routes/index.ts';
 import {
   claimedSlots,
   clusterVersion,
+  jobBlockingStop,
+  jobBlockingUpdate,
   memberServices,
   type Batch,
   type ChangeEvent,
@@ -20,7 +22,6 @@ import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
 import { RequestTally } from './request-tally.ts';
-import { jobBlockingStop, jobBlockingUpdate } from './running-jobs.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isGood } from './slot.ts';

@@ -16,7 +16,7 @@ import { planOutage } from './outage.ts';
 import { restorableTask } from './restorable-task.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime } from './restart.ts';
 import { mayWithdraw } from './retention.ts';
-import { describeJobWait } from './running-jobs.ts';
+import { describeJobWait } from '../store/index.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
 import {
   describeSlot,

@@ -1,6 +1,6 @@
 /** A drain waits for a running job. Until the job has ended, the node counts as paused for the services that the job needs. */
 import { isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
-import { describeJobWait } from './running-jobs.ts';
+import { describeJobWait } from '../store/index.ts';
 import type { FindNode } from './slot.ts';
 
 interface Nodes {

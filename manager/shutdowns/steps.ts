@@ -7,9 +7,16 @@ import { isFinal, isWanted, type Node, type Task } from '../../proto/model/index
 import { isAdoptable } from '../../proto/model/cluster/outage.ts';
 import { isStaying, mayOverlap, nextToStop } from '../../proto/model/cluster/shutdown.ts';
 import { hasFailed, isServing } from '../../proto/model/services/task-status.ts';
-import { commandToEnd, jobBlockingStop, runningJobsOf } from '../orchestrator/index.ts';
 import { tryPlacement } from '../scheduler/index.ts';
-import { dependenciesOf, takeTurn, type Transaction, type View } from '../store/index.ts';
+import {
+  commandToEnd,
+  dependenciesOf,
+  jobBlockingStop,
+  runningJobsOf,
+  takeTurn,
+  type Transaction,
+  type View,
+} from '../store/index.ts';
 import { finishCopies, handOverVolumes, isStandbyOf, reasonsToStay, unfinishedTasks } from '../volumes/index.ts';
 
 export const steps: Readonly<Record<ShutdownStep, (tx: Transaction, node: Node) => string[]>> = {

@@ -14,3 +14,13 @@ export type * from './placement-ports.ts';
 export { retainedContainers } from './stack-revisions.ts';
 export { previewTransaction } from './preview-transaction.ts';
 export { identityOf, restartedTaskOf, saveHostname } from './slot-identity.ts';
+export {
+  commandToEnd,
+  describeJobWait,
+  isJobTask,
+  jobBlockingStop,
+  jobBlockingUpdate,
+  mayUse,
+  runningJobs,
+  runningJobsOf,
+} from './running-jobs.ts';

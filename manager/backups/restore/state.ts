@@ -8,8 +8,7 @@ import {
 } from '../../../proto/model/index.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/backups/restore.ts';
-import { describeJobWait, jobBlockingStop } from '../../orchestrator/index.ts';
-import type { View } from '../../store/index.ts';
+import { describeJobWait, jobBlockingStop, type View } from '../../store/index.ts';
 import { usesSource } from '../../volumes/inventory/data-inventory.ts';
 import { mountsOfTask } from '../../volumes/inventory/users.ts';
 

@@ -2,8 +2,7 @@ import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMove
 import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
 import { phaseNames } from '../../../proto/model/data/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { describeJobWait } from '../../orchestrator/running-jobs.ts';
-import type { Transaction, View } from '../../store/index.ts';
+import { describeJobWait, type Transaction, type View } from '../../store/index.ts';
 import { descriptionsOf } from '../inventory/node-inventory.ts';
 import { hasCleanupOn, hostnameOf, keptSince } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';

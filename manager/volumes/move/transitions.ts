@@ -1,9 +1,9 @@
 /** The phase transitions of a move. Each is one transaction, and rechecks what may have changed while the data was copied. */
 import { isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { jobBlockingStop } from '../../orchestrator/running-jobs.ts';
 import {
   clusterVersion,
+  jobBlockingStop,
   requireTurns,
   sinceVersion5,
   type Transaction,

@@ -5,8 +5,7 @@
 import { pastTime } from '../../../proto/base/index.ts';
 import { retry } from '../../../proto/base/retry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
-import { describeJobWait, jobBlockingStop } from '../../orchestrator/running-jobs.ts';
-import { requireTurns, type Transaction } from '../../store/index.ts';
+import { describeJobWait, jobBlockingStop, requireTurns, type Transaction } from '../../store/index.ts';
 import { holdOn } from '../hold.ts';
 import { describeData } from '../inventory/node-inventory.ts';
 import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';

@@ -8,7 +8,8 @@ import type { Service, Task } from '../../proto/model/index.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { isOnNode, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
-import { dependenciesOf, namesService, type View } from '../store/index.ts';
+import { dependenciesOf, namesService } from './dependencies.ts';
+import type { View } from './view.ts';
 
 /** Whether a task is meant to run to completion, unlike a server, which runs until it is stopped. */
 export function isJobTask(view: View, service: Service, task: Task): boolean {
