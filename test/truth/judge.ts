@@ -16,11 +16,15 @@ export const comparedMs = 30_000;
 /** Two shares of harmed requests count as different if they are further apart than chance explains. */
 const shareMargin = 0.2;
 
-/** Finds harm that has lasted a minute, and that no entry names. */
-export function findMisses(record: Record, entries: readonly Entry[], nowMs: number): Finding[] {
+/**
+ * Finds harm that has lasted a minute, and that no entry names. `entries` are those of the lists at `sinceMs` and at `nowMs`. The harm must
+ * have gone on between the two, because an entry may end as soon as the harm does.
+ */
+export function findMisses(record: Record, entries: readonly Entry[], sinceMs: number, nowMs: number): Finding[] {
+  const latest = record.harmShares(sinceMs, nowMs);
   return record
     .harmedForAMinute(nowMs)
-    .filter(({ subject }) => !isNamed(entries, subject))
+    .filter(({ who, subject }) => (latest.get(who)?.share ?? 0) > 0 && !isNamed(entries, subject))
     .map(({ who, subject, share }) => ({
       rule: 'miss',
       text: `${who}: ${percent(share)} of the requests were harmed for a minute, and no entry names ${subject}`,

@@ -110,7 +110,7 @@ class Run implements Outcome {
     const isWell = (): boolean => {
       const nowMs = this.#player.now();
       const recent = this.#record.between(nowMs - 30_000, nowMs);
-      return this.#entries.length === 0 && recent.every(({ result }) => result === 'ok');
+      return this.#entries.length === 0 && recent.every(({ harmed }) => harmed === 0);
     };
     await this.#observe(30_000);
     await this.#observe(2 * lingerMs, isWell);
@@ -139,6 +139,7 @@ class Run implements Outcome {
 
   async #tick(durationMs = tickMs): Promise<void> {
     const [player, record] = [this.#player, this.#record];
+    const [sinceMs, earlier] = [player.now(), this.#entries];
     await player.wait(durationMs);
     const [visits, writes] = await Promise.all([player.visit(), player.write()]);
     const nowMs = player.now();
@@ -149,7 +150,7 @@ class Run implements Outcome {
     this.#entries = entries;
     if (this.findings.length > 0) return;
     this.findings.push(
-      ...findMisses(record, entries, nowMs),
+      ...findMisses(record, [...earlier, ...entries], sinceMs, nowMs),
       ...(this.#hasTyped ? [] : findUnlistedLapses(record, entries, nowMs)),
       ...findFalseProblems(record, entries, nowMs),
     );

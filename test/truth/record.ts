@@ -3,9 +3,15 @@ import type { Attempt, Entry } from './player.ts';
 
 export type Observer = 'visitor' | 'writer';
 
-export interface Observation extends Attempt {
-  readonly observer: Observer;
+/** One observer's requests to one subject since the last observation. */
+export interface Observation {
+  /** The observer and the subject, such as `visitor web`. */
+  readonly who: string;
+  readonly subject: Subject;
   readonly atMs: number;
+  readonly requests: number;
+  /** The number of requests that failed or were slow. */
+  readonly harmed: number;
 }
 
 export interface Planted {
@@ -23,7 +29,10 @@ export class Record {
   readonly #observations: Observation[] = [];
 
   add(observer: Observer, atMs: number, attempts: readonly Attempt[]): void {
-    for (const attempt of attempts) this.#observations.push({ ...attempt, observer, atMs });
+    for (const [subject, own] of Map.groupBy(attempts, (attempt) => attempt.subject)) {
+      const harmed = own.filter(({ result }) => result !== 'ok').length;
+      this.#observations.push({ who: `${observer} ${subject}`, subject, atMs, requests: own.length, harmed });
+    }
   }
 
   /** The observations after `fromMs`, up to and including `toMs`. */
@@ -34,13 +43,15 @@ export class Record {
 
   /** The share of failed or slow requests in a period, by observer and subject, such as `visitor web`. */
   harmShares(fromMs: number, toMs: number): Map<string, { readonly subject: Subject; readonly share: number }> {
-    const groups = Map.groupBy(this.between(fromMs, toMs), ({ observer, subject }) => `${observer} ${subject}`);
-    return new Map(
-      groups.entries().flatMap(([key, all]) => {
-        const share = all.filter(({ result }) => result !== 'ok').length / all.length;
-        return all.slice(0, 1).map(({ subject }) => [key, { subject, share }] as const);
-      }),
-    );
+    const sums = new Map<string, { subject: Subject; requests: number; harmed: number; share: number }>();
+    for (const { who, subject, requests, harmed } of this.between(fromMs, toMs)) {
+      const sum = sums.get(who) ?? { subject, requests: 0, harmed: 0, share: 0 };
+      sum.requests += requests;
+      sum.harmed += harmed;
+      sum.share = sum.harmed / sum.requests;
+      sums.set(who, sum);
+    }
+    return sums;
   }
 
   /** Who has been harmed for a minute: in the 20 s before that minute began, and in each third of it. */
@@ -48,7 +59,7 @@ export class Record {
     const parts = [80, 60, 40, 20].map((ago) => this.harmShares(nowMs - ago * 1000, nowMs - (ago - 20) * 1000));
     return [...this.harmShares(nowMs - 60_000, nowMs)]
       .filter(([who]) => parts.every((part) => (part.get(who)?.share ?? 0) >= harmedShare))
-      .map(([who, harm]) => ({ who, ...harm }));
+      .map(([who, harm]) => ({ who, subject: harm.subject, share: harm.share }));
   }
 
   /** Whether requests to the subject were harmed in some 20 s of the period. A few failures during a deploy or reboot do not count. */

@@ -89,6 +89,11 @@ export class Applications {
     return this.faults.get('disk-full')?.host === hostOf(host);
   }
 
+  /** Whether unused images fill the host's disk. Otherwise a file that is not Tallship's does. */
+  hasUnusedImages(host: SimulatedHost): boolean {
+    return this.isDiskFull(host) && (this.faults.get('disk-full')?.share ?? 0) > 0.3;
+  }
+
   /** Lets the programs crash, finish or fail their health checks. */
   step(): void {
     for (const instance of this.running()) {

@@ -51,6 +51,7 @@ export class IngressHost {
     });
     this.#silent = new Set(peers.filter((peer) => !peer.hasAgent || !this.#applications.reaches(host, peer)));
     const used = (this.#applications.isDiskFull(host) ? 1 : 0.3) * diskBytes;
+    const prunable = this.#applications.hasUnusedImages(host) && { prunableBytes: diskBytes / 2 };
     const own = this.#applications.running().filter((one) => one.host === host);
     return {
       nodeId: host.nodeId,
@@ -58,7 +59,7 @@ export class IngressHost {
       paths,
       flows: connections.filter(({ from }) => from.host === host).map(flowOf),
       requests: this.#requests.splice(0),
-      stats: { cpuCount: 4, memoryBytes: 1e9, memoryTotalBytes: 4e9, diskBytes: used, diskTotalBytes: diskBytes },
+      stats: { cpuCount: 4, memoryBytes: 1e9, memoryTotalBytes: 4e9, diskBytes: used, diskTotalBytes: diskBytes, ...prunable },
       containers: own.map(({ container, task }) => ({
         name: container.name,
         taskId: task.id,

@@ -57,6 +57,7 @@ export class Shop {
       reports: this.#flows,
       stats,
       proxies: dispatcher.ingress,
+      isHostAlive: async (address) => sim.agents.some((host) => host.address === address && host.isReachable),
       confirmTerm: async () => true,
       send: async () => (this.#alertStatus() === 200 ? undefined : { reason: 'HTTP 500', blames: 'unknown' }),
     });

@@ -22,8 +22,9 @@ import { raft } from '../control-plane/data-backups.ts';
 import { diskBytes } from './ingress-host.ts';
 import type { Shop } from './shop.ts';
 
-/** These commands examine a real kernel, or send real requests to a domain. */
-const needsHosts = /^tsctl (--node \S+ )?(doctor|network (trace|check))\b/;
+/** These commands examine a real kernel, use SSH, or send real requests to a domain. */
+const needsHosts = /^tsctl (--node \S+ )?(doctor|machine|network (trace|check))\b/;
+const restartsAgent = /^tsctl machine ssh (\S+) sudo systemctl restart tsagent$/;
 /** The simulated time that a command gets to follow what it has started. */
 const followMs = 60_000;
 /** The real time after which a command that still runs is interrupted. */
@@ -47,6 +48,12 @@ export class Terminal {
   }
 
   async type(command: string): Promise<Typed> {
+    const host = this.#shop.sim.agents.find(({ nodeId }) => nodeId === restartsAgent.exec(command)?.[1]);
+    if (host !== undefined) {
+      if (!host.isReachable) return { code: 255, output: 'ssh: connection timed out' };
+      host.restart(1000);
+      return { code: 0, output: '' };
+    }
     if (needsHosts.test(command)) return { code: 0, output: '', isSkipped: true };
     const { store, clock } = this.#shop.sim;
     const { version } = store.view();
@@ -130,11 +137,19 @@ export class Terminal {
     };
   }
 
-  /** A full disk is filled by a file that is not Tallship's. */
   #answersOf(host: SimulatedHost): Record<string, Answer> {
-    const UsedBytes = (this.#shop.applications.isDiskFull(host) ? 1 : 0.3) * diskBytes;
+    const { applications } = this.#shop;
+    const UsedBytes = (applications.isDiskFull(host) ? 1 : 0.3) * diskBytes;
     return {
       'GET /system/df': { Disks: [{ MountPoint: '/', UsedBytes, FreeBytes: diskBytes - UsedBytes, Parts: [] }] },
+      'POST /containers/prune': {},
+      'POST /networks/prune': {},
+      'POST /build/prune': {},
+      'POST /images/prune'() {
+        if (applications.hasUnusedImages(host)) applications.faults.delete('disk-full');
+        host.reportDisk();
+        return {};
+      },
     };
   }
 }
