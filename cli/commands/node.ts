@@ -12,6 +12,7 @@ import { note, print } from '../base/io.ts';
 import type { Listing } from '../output/list.ts';
 import { binarySize, labelText, pairLines, shortId, timestamp } from '../output/units.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
+import { noteListed } from './shared/problems.ts';
 import { removeObjectCommand } from './shared/remove-object.ts';
 import { repeated } from './shared/repeated-option.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
@@ -225,5 +226,9 @@ function tasksCommand(context: Context): Command {
     const nodes = await Promise.all(references.map((reference) => findNode(context, reference)));
     const nodeIds = nodes.map(({ id }) => id);
     await showTasks(context, (narrow) => control.list('TASK', { ...narrow, nodeIds }), flags);
+    // The tasks of a node that is down keep the states that it last reported, so say why they are not to be trusted.
+    const downIds = nodes.flatMap(({ id, status }) => (status.state === 'DOWN' ? id : []));
+    if (downIds.length > 0)
+      await noteListed(context, (entry) => entry.kind === 'node-down' && downIds.includes(entry.nodeIds[0] ?? ''));
   });
 }

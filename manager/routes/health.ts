@@ -37,6 +37,8 @@ export interface RouteFault {
   readonly nodeIds?: readonly string[];
   /** Whether a proxy cannot connect to the task. */
   readonly isUnreachable?: boolean;
+  /** Whether some of the route's ready tasks do not have the fault. */
+  readonly hasSoundTasks?: boolean;
   /** For each connection that fails, the nodes of the proxy and of the task. */
   readonly links?: readonly (readonly [string, string])[];
 }
@@ -248,6 +250,7 @@ function judgeRequests(
     kind: routeFaultKindOf(first.kind, first.reason),
     nodeIds,
     isUnreachable: first.isUnreachable,
+    hasSoundTasks: failing < ready,
     links: faults.flatMap(({ isUnreachable, nodeId, task }) => (isUnreachable ? [[nodeId, task.nodeId] as const] : [])),
   };
 }

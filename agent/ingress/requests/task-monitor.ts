@@ -199,5 +199,6 @@ function faultOf({ taskId, routes, health }: Watched, failure: Failure): TaskFau
 
 function kindOf({ kind, isRefused }: Failure): RouteFaultKind {
   if (kind === 'protocol') return 'ROUTE_FAULT_LABELS';
+  if (kind === 'stalled') return 'ROUTE_FAULT_STALLED';
   return isRefused === true ? 'ROUTE_FAULT_REFUSED' : 'ROUTE_FAULT_OTHER';
 }

@@ -21,8 +21,9 @@ import {
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, tsctl, type Check, type Verdict } from '../check.ts';
 import type { Denials } from './denials.ts';
+import { hangCommand } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
-import { faultOf, isCrashing, routesText, traceCommand } from './services.ts';
+import { faultOf, isCrashing, logsCommand, routesText, traceCommand } from './services.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
 const anyNode = 'any';
@@ -154,7 +155,10 @@ export function domainFailing(reports: ProxyReports, denials: Denials): Check {
       if (fault.isUnreachable === true || fault.kind === 'ROUTE_FAULT_LABELS')
         return confirmed(fault.error, traceCommand(service, fault.route));
       const denial = denials.get(id, nowMs);
-      if (denial === undefined) return confirmed(fault.error, tsctl('service', 'logs', '--tail', '50', name));
+      if (denial === undefined) {
+        const hangs = fault.kind === 'ROUTE_FAULT_STALLED';
+        return confirmed(fault.error, hangs ? hangCommand(view, service, fault) : logsCommand(name));
+      }
       const flows = tsctl('network', 'flows', '--filter', 'status=denied', '--filter', `source=${name}`);
       return { ...confirmed(`${fault.error}; ${denial.text}`, flows), expiresAtMs: denial.expiresAtMs };
     },

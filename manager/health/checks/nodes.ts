@@ -1,3 +1,4 @@
+import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
@@ -32,7 +33,11 @@ export const nodeDown: Check = {
     const cause = node.status.message || 'it sends no heartbeats';
     const command = tsctl('node', 'ps', object);
     const title = `node ${object} is down`;
-    return { state: 'failing', description: { object, title, cause, command, nodeIds: [nodeId], isCritical: true } };
+    const description = { object, title, cause, command, nodeIds: [nodeId] };
+    // A host that was shut down has handed its work over. Whatever it could not hand over is a problem of its own.
+    if (isExpectedBack(node))
+      return { state: 'failing', description: { ...description, isRisk: true }, delayMs: rebootMsMax + flapMs };
+    return { state: 'failing', description: { ...description, isCritical: true } };
   },
 };
 

@@ -17,7 +17,7 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   if (later?.status.state === 'DEPLOYMENT_RUNNING')
     return { cause, command: tsctl('stack', 'wait', stack), wait: 'a later deploy or rollback is running' };
   if (rollback !== undefined && rollback.error === undefined)
-    return { cause, command: tsctl('stack', 'history', stack) };
+    return { cause, command: tsctl('stack', 'history', '--no-trunc', stack) };
   const inspect = { cause, command: tsctl('stack', 'status', stack) };
   const target = view.get('REVISION', `${stack}/${workingRevision}`);
   const services = view.lookup('SERVICE', 'stack', stack);

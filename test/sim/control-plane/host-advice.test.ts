@@ -50,14 +50,15 @@ test('the advice for a node that is down follows how much of it still answers', 
 });
 
 test('a host that was shut down is awaited, until it is overdue', async (t) => {
-  const { cluster, agent, nodeId, entry } = await start(t);
+  const { cluster, notified, agent, nodeId, entry } = await start(t);
   agent.powerOff();
   await cluster.store.update((tx) => {
     const { status } = tx.get('NODE', nodeId) ?? assert.fail();
     tx.patch('NODE', nodeId, { status: { ...status, shutdown: { startedAtMs: Math.floor(tx.nowMs) } } });
   });
   await cluster.clock.advance(60_000);
-  for (const kind of ['node-down', 'tasks-failing']) assert.match(entry(kind).wait ?? '', /rejoins by itself/);
+  const risk = notified.risks().find(({ kind }) => kind === 'node-down');
+  for (const one of [risk, entry('tasks-failing')]) assert.match(one?.wait ?? '', /rejoins by itself/);
   await cluster.clock.advance(300_000);
   for (const kind of ['node-down', 'tasks-failing']) assert.equal(entry(kind).wait, undefined);
 });

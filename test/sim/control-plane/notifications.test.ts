@@ -60,7 +60,7 @@ test('a failed deploy lasts until one succeeds or the stack is removed, and its 
     notified.last.cause,
     /^the previous version \(revision 1\) serves, .* deploy clears this problem; .*web/,
   );
-  assert.match(notified.last.command, /stack history s$/);
+  assert.match(notified.last.command, /stack history --no-trunc s$/);
   await notified.elect();
   await deploy('bad');
   await notified.expect(5000, []);

@@ -59,7 +59,14 @@ export class IngressHost {
       paths,
       flows: connections.filter(({ from }) => from.host === host).map(flowOf),
       requests: this.#requests.splice(0),
-      stats: { cpuCount: 4, memoryBytes: 1e9, memoryTotalBytes: 4e9, diskBytes: used, diskTotalBytes: diskBytes, ...prunable },
+      stats: {
+        cpuCount: 4,
+        memoryBytes: 1e9,
+        memoryTotalBytes: 4e9,
+        diskBytes: used,
+        diskTotalBytes: diskBytes,
+        ...prunable,
+      },
       containers: own.map(({ container, task }) => ({
         name: container.name,
         taskId: task.id,

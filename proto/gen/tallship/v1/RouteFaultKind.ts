@@ -14,6 +14,10 @@ export const RouteFaultKind = {
    * The task refuses connections to the route's port.
    */
   ROUTE_FAULT_REFUSED: 'ROUTE_FAULT_REFUSED',
+  /**
+   * The task accepts connections, but does not answer requests.
+   */
+  ROUTE_FAULT_STALLED: 'ROUTE_FAULT_STALLED',
 } as const;
 
 /**
@@ -32,6 +36,11 @@ export type RouteFaultKindInput =
    */
   | 'ROUTE_FAULT_REFUSED'
   | 2
+  /**
+   * The task accepts connections, but does not answer requests.
+   */
+  | 'ROUTE_FAULT_STALLED'
+  | 3
 
 /**
  * The faults of a route that have a remedy of their own.

@@ -1,0 +1,29 @@
+import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { isUpToDate, type Service } from '../../../proto/model/index.ts';
+import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import type { RouteFault } from '../../routes/index.ts';
+import type { View } from '../../store/index.ts';
+import { tsctl } from '../check.ts';
+import { logsCommand } from './services.ts';
+
+/**
+ * The command for a task that accepts requests and never answers. Such a task seldom logs anything, and a restart repairs it. The restart
+ * is suggested only if other tasks show that the same version works, and if it can neither spread a release nor interrupt a writer of data.
+ */
+export function hangCommand(
+  view: View,
+  service: Service,
+  { hasSoundTasks }: Pick<RouteFault, 'hasSoundTasks'>,
+): string {
+  const { name } = service.spec;
+  const stack = stackOf(service.spec);
+  const tasks = view.tasksOfService(service.id).filter((task) => isActive(task) && task.desiredState === 'RUNNING');
+  const isSettled = tasks.every((task) => isServing(task) && isUpToDate(task, service));
+  const isDeploying = view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack);
+  const writes = tasks.some((task) => writableMountsOf(task).length > 0);
+  if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return logsCommand(name);
+  return stack === undefined
+    ? tsctl('service', 'update', '--force', name)
+    : tsctl('stack', 'restart', '--no-deps', '-p', stack, name);
+}
