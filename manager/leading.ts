@@ -46,7 +46,7 @@ import {
   type LatestReports,
   volumeLeaseMsOf,
 } from './volumes/index.ts';
-import { startSettingsFollower } from './volumes/settings/index.ts';
+import { restoreMountLabels, startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {
   readonly store: Store;
@@ -140,7 +140,12 @@ export function startLeading({
     shutdowns,
     floating,
     allocator,
-    startOrchestrator({ ...common('orchestrator'), proxies: dispatcher.ingress, ...(stats && { stats }) }),
+    startOrchestrator({
+      ...common('orchestrator'),
+      proxies: dispatcher.ingress,
+      restoreLabels: restoreMountLabels,
+      ...(stats && { stats }),
+    }),
     startAutoscaler({ ...common('autoscaler'), ...(stats && { stats }) }),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startDeployer({ ...common('deployer'), proxies: dispatcher.ingress, writer: stackWriter(raft) }),

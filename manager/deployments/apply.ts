@@ -13,9 +13,10 @@ import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
-import { acceptRelease, declareReplicas, protectionLostBy, retainSettings, rollBack } from '../orchestrator/index.ts';
+import { acceptRelease, declareReplicas, retainSettings, rollBack } from '../orchestrator/index.ts';
 import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
+import { restoreMountLabels } from '../volumes/settings/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { forgetPreview } from './preview-removal.ts';
@@ -72,6 +73,7 @@ export class DeploymentUpdate {
         return this.#warn(decision.warnings);
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
+        this.#warnOfRollbacks(decision.error);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error, decision.isUnchanged);
       case 'report':
@@ -278,12 +280,22 @@ export class DeploymentUpdate {
       completedAtMs: 0,
       specVersion: 0,
     } as const;
-    rollBack(this.#tx, service, update, this.#tx.nowMs);
+    const losses = rollBack(this.#tx, service, update, this.#tx.nowMs, restoreMountLabels);
     if (this.#tx.get('SERVICE', id)?.update.state === 'ROLLING_BACK')
       this.#warn([
         `service ${service.spec.name} is being rolled back, because its failure_action is rollback`,
-        ...protectionLostBy(this.#tx.view, service, service.previousSpec ?? service.spec),
+        ...losses,
       ]);
+  }
+
+  /** Names the services that have rolled themselves back and that `error` leaves out, with the protection that each has lost. */
+  #warnOfRollbacks(error: DeploymentError): void {
+    const { services, failedServices } = this.#deployment;
+    for (const { id, name, specVersion } of services.filter((one) => !failedServices.includes(one.name))) {
+      const { update, specVersion: current } = { ...this.#tx.view.get('SERVICE', id) };
+      if (update?.failure !== undefined && current !== specVersion && !error.message.includes(update.failure))
+        this.#warn([`the update of ${name} failed too, and was rolled back (${update.failure})`]);
+    }
   }
 
   /** Fails a deploy without a rollback after an unchanged dependency did not become ready. A rollback could not repair that service. */

@@ -27,11 +27,20 @@ import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { isAssigned } from './slot.ts';
 
+/** Gives volumes the labels that a service declares after its rollback, and returns one line for each effect on a volume. */
+export type RestoreLabels = (tx: Transaction, restored: Service) => string[];
+
 /**
  * Applies one action to the latest state. The plan was made on an older state, so each action checks its precondition again. If the check
  * fails, the change that invalidated the action triggers a new plan.
  */
-export function applyAction(tx: Transaction, planned: Service, action: Action, nowMs: number): void {
+export function applyAction(
+  tx: Transaction,
+  planned: Service,
+  action: Action,
+  nowMs: number,
+  restoreLabels: RestoreLabels = () => [],
+): void {
   switch (action.type) {
     case 'start':
       return startTask(tx, planned, action, nowMs);
@@ -77,12 +86,12 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
       const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
       const isOver = action.update.state.endsWith('_COMPLETED');
       tx.update('SERVICE', { ...service, update: action.update, ...(baseline && !isOver && { baseline }) });
-      if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs);
+      if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
       return;
     }
     case 'rollBack':
-      rollBack(tx, planned, action.update, nowMs);
-      return failGroup(tx, planned, action.update, nowMs);
+      rollBack(tx, planned, action.update, nowMs, restoreLabels);
+      return failGroup(tx, planned, action.update, nowMs, restoreLabels);
     case 'withdraw': {
       const { retained } = expectSameSpec(tx, planned);
       tx.patch('SERVICE', planned.id, { retained: retained.filter(({ awaitsDeploy }) => awaitsDeploy) });
@@ -188,7 +197,13 @@ function startTask(tx: Transaction, planned: Service, action: StartAction, nowMs
  * After one service's update has failed, pauses or rolls back the updates of its group's other services that still have outdated tasks.
  * Their new specs probably contain the same mistake.
  */
-function failGroup(tx: Transaction, failed: Service, cause: Service['update'], nowMs: number): void {
+function failGroup(
+  tx: Transaction,
+  failed: Service,
+  cause: Service['update'],
+  nowMs: number,
+  restoreLabels: RestoreLabels,
+): void {
   const failure = `${failed.spec.name}, a member of the same group, failed (${cause.failure ?? cause.message})`;
   for (const service of memberServices(tx.view, failed).flatMap(({ id }) => tx.get('SERVICE', id) ?? [])) {
     const { id, spec, update } = service;
@@ -196,15 +211,22 @@ function failGroup(tx: Transaction, failed: Service, cause: Service['update'], n
     if (update.state !== 'UPDATING' || !isWaiting) continue;
     if (spec.update.failureAction === 'FAILURE_ROLLBACK' && service.previousSpec !== undefined) {
       const message = `update failed, rolling back: ${failure}`;
-      rollBack(tx, service, { ...update, state: 'ROLLING_BACK', message, failure }, nowMs);
+      rollBack(tx, service, { ...update, state: 'ROLLING_BACK', message, failure }, nowMs, restoreLabels);
     } else
       tx.patch('SERVICE', id, { update: { ...update, state: 'UPDATE_PAUSED', message: `update paused: ${failure}` } });
   }
 }
 
-export function rollBack(tx: Transaction, planned: Service, update: Service['update'], nowMs: number): void {
+/** Rolls a service back after a failed update, or pauses the update if it cannot. Returns the protection that the rollback changes. */
+export function rollBack(
+  tx: Transaction,
+  planned: Service,
+  update: Service['update'],
+  nowMs: number,
+  restoreLabels: RestoreLabels,
+): string[] {
   const { previousSpec, ...service } = expectSameSpec(tx, planned);
-  if (previousSpec === undefined) return;
+  if (previousSpec === undefined) return [];
   const restored = [{ ...service, spec: previousSpec }];
   const obstacle =
     findRollbackConflict(tx, service.id, previousSpec) ??
@@ -213,16 +235,17 @@ export function rollBack(tx: Transaction, planned: Service, update: Service['upd
   if (obstacle !== undefined) {
     const message = `update paused: it failed and cannot be rolled back, because ${obstacle}`;
     tx.patch('SERVICE', service.id, { update: { ...update, state: 'UPDATE_PAUSED', message } });
-    return;
+    return [];
   }
+  const losses = [
+    ...protectionLostBy(tx.view, service, previousSpec),
+    ...restored.flatMap((one) => restoreLabels(tx, one)),
+  ];
   // Give the restored spec a new version, so that the tasks of the failed spec do not appear newer than their service.
-  const begun = {
-    ...withLosses(update, protectionLostBy(tx.view, service, previousSpec)),
-    startedAtMs: nowMs,
-    specVersion: 0,
-  };
+  const begun = { ...withLosses(update, losses), startedAtMs: nowMs, specVersion: 0 };
   tx.update('SERVICE', { ...service, spec: previousSpec, specVersion: 0, update: begun });
   retainSettings(tx, service);
+  return losses;
 }
 
 /** Adds the protection that an automatic rollback removes to the update's status, which is the only output that such a rollback has. */

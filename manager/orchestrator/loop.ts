@@ -17,7 +17,7 @@ import {
   type View,
 } from '../store/index.ts';
 import type { Action } from './action.ts';
-import { applyAction } from './apply.ts';
+import { applyAction, type RestoreLabels } from './apply.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
@@ -49,10 +49,11 @@ export interface OrchestratorOptions {
   /** The nodes' statistics, by which canaries and updates are judged. */
   readonly stats?: { subscribe(onReport: (report: NodeReport) => void): () => void };
   readonly proxies?: Proxies;
+  readonly restoreLabels?: RestoreLabels;
 }
 
 /** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
-export function startOrchestrator({ store, clock, log, stats, proxies }: OrchestratorOptions): Running {
+export function startOrchestrator({ store, clock, log, stats, proxies, restoreLabels }: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
   services.addAll(watcher.view);
@@ -70,7 +71,7 @@ export function startOrchestrator({ store, clock, log, stats, proxies }: Orchest
         const due = withGroups(services.takeDue(nowMs), view);
         try {
           await store.updateMany(planAll(due, view, clock, services, requests, proxies), (tx, { service, action }) =>
-            applyAction(tx, service, action, clock.now()),
+            applyAction(tx, service, action, clock.now(), restoreLabels),
           );
         } catch (error) {
           for (const id of due) services.add(id);

@@ -335,7 +335,9 @@ function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reas
     return stopped;
   }
   const isRollback = update.state === 'ROLLING_BACK';
-  const message = `${isRollback ? 'rollback' : 'update'} paused: ${reason}`;
+  // Repeat why an automatic rollback began, because that text also names the protection that the rollback has removed.
+  const origin = isRollback && update.failure !== undefined ? ` (the update had failed: ${update.failure})` : '';
+  const message = `${isRollback ? 'rollback' : 'update'} paused: ${reason}${origin}`;
   plan.add({
     type: 'progress',
     update: { ...update, state: isRollback ? 'ROLLBACK_PAUSED' : 'UPDATE_PAUSED', message },

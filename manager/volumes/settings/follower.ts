@@ -1,11 +1,9 @@
 import { follow, type Clock, type Log, type Running } from '../../../proto/base/index.ts';
-import { isEqual, type Service } from '../../../proto/model/index.ts';
 import type { Labels } from '../../../proto/model/data/replication-options.ts';
 import { isBeingRestored } from '../../../proto/model/backups/restore.ts';
 import { clusterVersion, type ChangeEvent, type Store, type Transaction, type View } from '../../store/index.ts';
-import { changedDeclarations, declarationsOf, namedMountsOf, noSettings, withDeclaration } from './labels.ts';
+import { declarationsOf, namedMountsOf } from './labels.ts';
 import { isKnownVolume, liveServices } from './presence.ts';
-import { afterRollback } from './update.ts';
 
 export interface SettingsFollowerOptions {
   readonly store: Store;
@@ -16,14 +14,13 @@ export interface SettingsFollowerOptions {
 type Write = (tx: Transaction) => void;
 
 /**
- * Starts the component that updates `VolumeSettings` for changes that come from no request: labels that nodes report, automatic rollbacks,
- * and deleted volumes.
+ * Starts the component that updates `VolumeSettings` for changes that come from no request: labels that nodes report, and deleted
+ * volumes.
  */
 export function startSettingsFollower({ store, clock, log }: SettingsFollowerOptions): Running {
   let isAllDirty = true;
   let mayBeUnused = true;
   const dirtyNodes = new Set<string>();
-  const rollbacks: [Service, Service][] = [];
   const note = ({ kind, action, object, previous }: ChangeEvent): void => {
     if (kind === 'NODE_STORAGE') dirtyNodes.add(object.id);
     if (kind === 'CLUSTER') isAllDirty ||= object.formatVersion !== previous?.formatVersion;
@@ -31,8 +28,6 @@ export function startSettingsFollower({ store, clock, log }: SettingsFollowerOpt
       mayBeUnused = true;
     if (kind === 'RESTORE') mayBeUnused ||= object.work === undefined;
     if (kind === 'DEPLOYMENT') mayBeUnused ||= object.status.state !== 'DEPLOYMENT_RUNNING';
-    if (kind === 'SERVICE' && previous !== undefined && isRolledBack(object, previous))
-      rollbacks.push([object, previous]);
   };
   const work = async (): Promise<undefined> => {
     const view = store.view();
@@ -41,14 +36,12 @@ export function startSettingsFollower({ store, clock, log }: SettingsFollowerOpt
       const writes = [
         ...(isAllDirty ? seedsOfServices(view) : []),
         ...nodeIds.flatMap((id) => seedsOfNode(id, view)),
-        ...rollbacks.flatMap(([service, previous]) => changedDeclarations(service, previous, view)).map(redeclare),
         ...(mayBeUnused ? removals(view) : []),
       ];
       if (writes.length > 0) await store.updateMany(writes, (tx, write) => write(tx));
     }
     isAllDirty = mayBeUnused = false;
     dirtyNodes.clear();
-    rollbacks.length = 0;
     return undefined;
   };
   return follow({
@@ -63,10 +56,6 @@ export function startSettingsFollower({ store, clock, log }: SettingsFollowerOpt
       work,
     },
   });
-}
-
-function isRolledBack(service: Service, previous: Service): boolean {
-  return service.specVersion !== previous.specVersion && isEqual(service.spec, previous.previousSpec);
 }
 
 /**
@@ -86,15 +75,6 @@ function seedsOfServices(view: View): Write[] {
 function seedsOfNode(nodeId: string, view: View): Write[] {
   const entries = view.get('NODE_STORAGE', nodeId)?.entries ?? [];
   return entries.flatMap(({ source, labels }) => seed(view, source, labels?.byKey ?? {}, {}));
-}
-
-function redeclare([id, declared]: [string, Labels]): Write {
-  return (tx) => {
-    const before = tx.get('VOLUME_SETTINGS', id) ?? noSettings;
-    if (isEqual(before.declared, declared)) return;
-    const settings = afterRollback(tx.view, id, withDeclaration(before, declared), liveServices(tx.view));
-    tx.put('VOLUME_SETTINGS', { id, ...settings });
-  };
 }
 
 /** Whether a restore is about to bring the volume back, or a service that mounts it is about to be created. */

@@ -5,6 +5,7 @@ export {
   describeSettingsChanges,
   describeVolumeRollback,
   previewSettings,
+  restoreMountLabels,
   updateVolumeLabels,
 } from './update.ts';
 export { addReplicationMetrics, protectionOf, withProtection } from './protection.ts';

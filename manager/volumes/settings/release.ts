@@ -32,8 +32,7 @@ export function copiesInForce(view: View, source: string): number {
   };
   const earlier = liveServices(view).map((service) => {
     const { spec, previousSpec = spec, update } = service;
-    // After an automatic rollback, the volume's labels follow the restored spec only in a later transaction.
-    if (update.state === 'ROLLING_BACK') return declaredBy(service, spec);
+    if (update.state === 'ROLLING_BACK') return 1;
     const before = declaredBy(service, previousSpec);
     return before > declaredBy(service, spec) && isOnTrial(view, service) ? before : 1;
   });

@@ -83,8 +83,19 @@ export function previewSettings(
   };
 }
 
+/**
+ * Gives volumes the labels of a service that has rolled itself back, and describes the effect. Unlike a request, such a rollback cannot be
+ * refused. `restored` is the service in its state after the rollback.
+ */
+export function restoreMountLabels(tx: Transaction, restored: Service): string[] {
+  if (clusterVersion(tx.view) < 3) return [];
+  const preview = previewWritten(tx.view, [restored], true);
+  for (const [id, settings] of preview.changed) tx.put('VOLUME_SETTINGS', { id, ...settings });
+  return [...describeSettingsChanges(tx.view, preview), ...preview.kept];
+}
+
 /** The settings that a rollback gives a volume, if its specs declare `restored`. `users` are all services after the rollback. */
-export function afterRollback(view: View, name: string, restored: Settings, users: readonly VolumeUser[]): Settings {
+function afterRollback(view: View, name: string, restored: Settings, users: readonly VolumeUser[]): Settings {
   const works = (labels: Labels): boolean => {
     const labelsOf = (other: string): Labels => (other === name ? labels : labelsOfVolume(view, other));
     return checkSettings(name, { view, users, labelsOf }).errors.length === 0;

@@ -20,7 +20,7 @@ import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.t
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes, volumeLeaseMsOf } from '../../../manager/volumes/index.ts';
-import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
+import { restoreMountLabels, startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
 import { untilAborted } from '../../../proto/base/abort.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { MoveStep } from '../../../proto/model/data/volume-move.ts';
@@ -175,7 +175,7 @@ export class SimulatedCluster {
       shutdowns,
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
-      startOrchestrator({ store, clock, log, proxies, stats: this.stats }),
+      startOrchestrator({ store, clock, log, proxies, stats: this.stats, restoreLabels: restoreMountLabels }),
       startAutoscaler({ store, clock, log, stats: this.stats }),
       startSweeper({ store, clock, log }),
       startPreviewExpiry({

@@ -113,6 +113,18 @@ describe('a rollback', { concurrency: 4 }, () => {
       assert.match(said, /service shop_web loses its tallship.allow-from/);
       assert.match(said, /tallship.backup: \(none\) -> false/);
     });
+
+  const update_config = { failure_action: 'rollback' };
+
+  it('that is paused still names the protection that it has removed', async (t) => {
+    const { cluster, deploy, run, sleep } = await start(t);
+    await deploy(web('v1', 1, { labels: open, update_config }));
+    cluster.fate = () => 'FAILED';
+    await deploy(web('v2', 1, { labels: guarded, update_config }), '', 1);
+    await sleep(20_000);
+    const message = await run('service inspect --format {{.update.message}} shop_web');
+    assert.match(message, /^rollback paused: .*route shop.test: opens to any address/);
+  });
 });
 
 describe('a standby copy', { concurrency: 4 }, () => {
@@ -162,6 +174,24 @@ describe('a standby copy', { concurrency: 4 }, () => {
     await deploy({ image: 'v2', volumes: ['data:/data'] }, '', 0, { volumes: { data: { labels: two } } });
     assert.deepEqual(await state(), [two, 1, false]);
     assert.match(await run('service rollback shop_web'), /volume shop_data: tallship.copies: 2 -> unset/);
+  });
+
+  it("is deleted with the plan's line by an automatic rollback too", async (t) => {
+    const { release, state } = await replicated(t);
+    await release('v1', {}, '', 0, { labels: { 'tallship.disposable': 'true' } });
+    const said = await release('crashes', two, '', 1, { update_config: { failure_action: 'rollback' } });
+    assert.match(said, /with the rollback, .*volume shop_data: tallship.copies: 2 -> unset/);
+    assert.deepEqual((await state()).slice(0, 2), [{}, 0]);
+  });
+
+  it('gets its label back in the transaction of an automatic rollback, so that no leader can lose it', async (t) => {
+    const { cluster, release, state } = await replicated(t);
+    await release('v1', two);
+    assert.deepEqual(await state(), [two, 1, false]);
+    await release('crashes', {}, '', 1, { update_config: { failure_action: 'rollback' } });
+    const view = cluster.store.view();
+    assert.equal(view.get('VOLUME_SETTINGS', 'shop_data')?.version, view.byName('SERVICE', 'shop_web')?.specVersion);
+    assert.deepEqual(await state(), [two, 1, false]);
   });
 
   it('stays until the release that removes it is accepted', async (t) => {
