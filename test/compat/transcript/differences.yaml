@@ -131,3 +131,8 @@
   upgrading: and can reach their `--timeout` meanwhile
   differences:
     - 2-deploy-job | tsctl stack deploy --timeout 15s -c app.yaml -c migrate.yaml migrating | .exit was 0, is 5 | b18d9c5f
+
+- reason: 0.3.0 took an app's redirect to HTTPS for a working page, and accepted a release that answered every visitor with 500.
+  upgrading: with 500 behind a redirect
+  differences:
+    - 5-deploy-answers | STATUS=500 tsctl stack deploy -c app.yaml -c site.yaml site | .exit was 0, is 1 | b18d9c5f
