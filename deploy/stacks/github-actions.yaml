@@ -55,7 +55,7 @@ jobs:
         run: |
           set -o pipefail
           tsctl stack deploy --preview "pr-$PULL_REQUEST" --data-from "$STACK" --ttl 3d \
-            --password-secret preview-password --prune --timeout 5m --output json "$STACK" |
+            --password-secret preview-password --prune --rollback-on-failure --timeout 5m --output json "$STACK" |
             sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
 
   deploy:

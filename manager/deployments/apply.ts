@@ -75,7 +75,10 @@ export class DeploymentUpdate {
         this.#setStatus({ progress: [...decision.progress] });
         this.#warnOfRollbacks(decision.error);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
-        return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error, decision.isUnchanged);
+        if (decision.hasOldRouteDown) this.#set({ hasRouteDown: true });
+        return decision.blamesUnchanged || decision.hasOldRouteDown
+          ? this.#halt(decision.error)
+          : this.#fail(decision.error, decision.isUnchanged);
       case 'report':
         this.#report(decision.results);
         this.#warn(decision.warnings);
@@ -235,7 +238,7 @@ export class DeploymentUpdate {
     };
     const history = this.#writer.record(this.#tx, request, own.actor, {
       awaitsUnchanged,
-      hasRouteDown: isUnproven,
+      hasRouteDown: status !== 'failed' && this.#deployment.hasRouteDown,
       amends: recorded === 'unverified' ? own.revision : 0,
       isEarly:
         own.changes.length > 0 &&
@@ -298,7 +301,7 @@ export class DeploymentUpdate {
     }
   }
 
-  /** Fails a deploy without a rollback after an unchanged dependency did not become ready. A rollback could not repair that service. */
+  /** Fails a deploy without a rollback for a fault that is older than the deploy, such as an unchanged dependency that is down. */
   #halt(error: DeploymentError): void {
     this.#setError(error);
     this.#record('unverified', error.message);

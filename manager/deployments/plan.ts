@@ -13,7 +13,7 @@ import { describeJobWait, type View } from '../store/index.ts';
 import { awaitedJob } from './job-wait.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
-import { disprovedRevision, routesBefore, routesDown, successorDeadline } from './routes.ts';
+import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes.ts';
 import { isRunningCheck } from './steps.ts';
 
 const defaultTimeoutMs = 600_000;
@@ -66,6 +66,8 @@ export type Decision =
       readonly isUnchanged?: boolean;
       /** The changed services whose update has completed, but whose routes are down. */
       readonly brokenIds?: readonly string[];
+      /** Whether the routes that fail the deploy were down before it, so that a rollback would not repair them. */
+      readonly hasOldRouteDown?: boolean;
     }
   | {
       readonly type: 'report';
@@ -174,21 +176,36 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     if (!isReported && nowMs < reportedMs) return poll;
     if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, all), moment.proxies()))
       return poll;
-    const broken = down?.filter(({ isBlamed }) => isBlamed) ?? [];
+    const isRollback = deployment.status.rollback !== undefined;
+    // With `--rollback-on-failure`, every route has to work once all services are written. Without the flag, a script
+    // may deploy an app that works only after a later step.
+    const isStrict =
+      deployment.options.rollbackOnFailure &&
+      !isRollback &&
+      !deployment.steps.some(({ action }) => action === 'STEP_APPLY');
+    const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
+    const broken = isStrict && blamed.length === 0 ? (down ?? []) : blamed;
     if (broken.length > 0) {
       const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
       if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs)) return poll;
       const culprits = broken.map(({ assessment }) => assessment);
       const decision = giveUp(deployment, culprits, failureCode, progress);
       const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
-      return decision.type === 'fail' ? { ...decision, brokenIds: [...new Set(brokenIds)] } : decision;
+      const isOld = blamed.length === 0 && (brokenIds.length === 0 || hasOldRouteDown(view, deployment.status.stack));
+      return decision.type === 'fail'
+        ? { ...decision, brokenIds: [...new Set(brokenIds)], hasOldRouteDown: isOld }
+        : decision;
     }
     const unwell = all.filter(({ state }) => state !== 'done');
     return {
       type: 'pass',
       progress,
       hasRouteDown: down !== undefined && down.length > 0,
-      warnings: unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
+      warnings: [
+        ...unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
+        // After a deploy, the client lists the routes that are down.
+        ...(isRollback ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
+      ],
     };
   }
   // A timeout while waiting for old tasks is only a warning, because the new version already works.

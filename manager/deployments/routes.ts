@@ -6,20 +6,20 @@ import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import { formatRoute, matchRoute } from '../../proto/model/routes/domain-name.ts';
 import { optionsOf, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
+import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
+import { isVerified } from '../../proto/model/stacks/revisions.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { activeRoutes, awaitsOtherPort, claimedRoutes, domainOf } from '../../proto/model/routes/routes.ts';
+import { activeRoutes, awaitsOtherPort, claimedRoutes, domainOf, ownerOf } from '../../proto/model/routes/routes.ts';
 import { isActive, isFailingCheck } from '../../proto/model/services/task-status.ts';
 import { slowStartMs } from '../orchestrator/index.ts';
-import { checkRoutes, recoveryMs, type RouteCheck } from '../routes/index.ts';
-import { clusterVersion, type View } from '../store/index.ts';
+import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../routes/index.ts';
+import { clusterVersion, mayUse, type View } from '../store/index.ts';
 import type { Assessment } from './progress.ts';
 
 type LiveProxies = () => readonly IngressNodeState[];
 
 /** How long after a deploy a route failure is blamed on its revision. A later failure likely has another cause. */
 export const probationMs = 600_000;
-/** Docker's default health check interval and retries. */
-const checkDefaults = { intervalMs: 30_000, retries: 3 };
 
 export interface RouteDown {
   readonly assessment: Assessment;
@@ -145,44 +145,68 @@ export function routesDown(
   return routed.flatMap(({ one, service }) => {
     const condition = { ...one.condition, id: service.id };
     return checkRoutes(view, service, live).flatMap((check) => {
-      const { route, cause, isDoubtful, isUnreachable } = check;
+      const { route, cause } = check;
       const newFlaw = newFlawOf(check, deployment);
-      const isNewFlaw = newFlaw !== undefined;
-      if (!isDoubtful && !isNewFlaw) return [];
-      const state = cause === undefined ? (newFlaw ?? `fails in part: ${check.flaw}`) : `is down: ${cause}`;
+      const state = cause === undefined ? (newFlaw ?? describeDoubt(check)) : `is down: ${cause}`;
+      if (state === undefined) return [];
+      const startEndMs = (): number => startEndOf(view, deployment, suspectsOf(view, service, check, live), live);
       return {
         assessment: { ...one, condition, problem: `${condition.name}: ${route} ${state}` },
-        isBlamed: isNewFlaw || (cause !== undefined && deployment.workingRoutes?.names.includes(route) === true),
-        startedAtMs: condition.unchanged ? Infinity : startEndOf(view, deployment, isUnreachable ? service : undefined),
+        isBlamed:
+          newFlaw !== undefined || (cause !== undefined && deployment.workingRoutes?.names.includes(route) === true),
+        startedAtMs: condition.unchanged ? Infinity : startEndMs(),
       };
     });
   });
 }
 
+/** Describes why a route is not known to serve its visitors, as the predicate of a sentence. Undefined if it is. */
+function describeDoubt({ isDoubtful, doubt, serverError }: RouteCheck): string | undefined {
+  if (isDoubtful) return `is not known to work: ${doubt}`;
+  return serverError && `is down: ${serverError}`;
+}
+
 /**
- * When the startup time of the tasks ends, for one service or else for the whole stack. The whole stack matters because an application may
- * answer with errors while a service that it needs is starting.
+ * Whether the stack has been deployed with a route down since its last verified revision. A rollback for that route would then undo more
+ * than the current deploy.
  */
-function startEndOf(view: View, deployment: Deployment, service: Service | undefined): number {
-  return (service ? [service] : view.lookup('SERVICE', 'stack', deployment.status.stack))
+export function hasOldRouteDown(view: View, stack: string): boolean {
+  const revisions = view.lookup('REVISION', 'stack', stack).map(({ summary }) => summary);
+  return revisions.slice(revisions.findLastIndex(isVerified) + 1).some(hadRouteDown);
+}
+
+/**
+ * The services whose start may explain a route's fault. That is usually the whole stack, because an application may answer with errors while
+ * a service that it needs is starting. For an overdue task, only the services that it may be using count.
+ */
+function suspectsOf(
+  view: View,
+  service: Service,
+  { isUnreachable }: RouteCheck,
+  proxies: readonly IngressNodeState[],
+): readonly Service[] {
+  if (isUnreachable) return [service];
+  const stack = view.lookup('SERVICE', 'stack', ownerOf(service.spec));
+  const overdue = view.tasksOfService(service.id).find((task) => isActive(task) && isOverdue(task, proxies));
+  return overdue === undefined ? stack : [service, ...stack.filter((other) => mayUse(view, overdue, other))];
+}
+
+/** When the startup time of the services' tasks ends. */
+function startEndOf(
+  view: View,
+  deployment: Deployment,
+  services: readonly Service[],
+  proxies: readonly IngressNodeState[],
+): number {
+  return services
     .flatMap(({ id }) => view.tasksOfService(id).filter(isActive))
     .map((task) => {
       const { goodSinceMs } = task.status;
       const mayHaveReloaded = task.reload !== undefined && task.version > deployment.startVersion;
       if (goodSinceMs === 0 || mayHaveReloaded) return Infinity;
-      return goodSinceMs < deployment.createdAtMs ? 0 : goodSinceMs + startMsOf(task);
+      return goodSinceMs < deployment.createdAtMs ? 0 : goodSinceMs + startMsOf(task, proxies);
     })
     .reduce((latest, atMs) => Math.max(latest, atMs), 0);
-}
-
-/**
- * How long a task may take to start. A health check may pass before the application works, so only a declared `start_period` changes the
- * default.
- */
-function startMsOf({ spec }: Task): number {
-  const { startPeriodMs = 0, intervalMs, retries } = spec.container.healthCheck ?? {};
-  if (startPeriodMs === 0) return recoveryMs;
-  return startPeriodMs + (retries || checkDefaults.retries) * (intervalMs || checkDefaults.intervalMs);
 }
 
 /**

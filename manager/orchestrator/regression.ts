@@ -1,11 +1,11 @@
 /** Finds the new tasks of an update that serve visitors worse than the release before them. */
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { formatRoute } from '../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
-import { awaitsVerdict, hasReported, isAnswered, recoveryMs, regressionOf, serves } from '../routes/index.ts';
+import { awaitsVerdict, hasReported, isAnswered, regressionOf, serves, startMsOf } from '../routes/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
@@ -30,6 +30,8 @@ export interface RegressionContext {
 const pollMs = 1000;
 /** How long a new leader waits for the first report of a proxy, before it starts an update and before it accepts a new task. */
 const firstReportMs = { start: 10_000, accept: 30_000 };
+/** How long a change of the routes takes to reach the proxies' configuration. Until then, their reports count as current although they are not. */
+const rerouteMs = 2000;
 
 /**
  * Records how the service's routes work before an update replaces any task. Returns whether the update has to wait for that. A service
@@ -46,10 +48,17 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
     plan.wakeAt(nowMs + pollMs);
     return true;
   }
-  const old = isKnown ? slots.flatMap(({ runners }) => runners.filter(isDirty)) : [];
+  const running = isKnown ? slots.flatMap(({ runners }) => runners) : [];
+  const outdated = running.filter(isDirty);
+  // If only labels have changed, the same tasks stand for the previous release, because the proxies have yet to probe them again.
+  const [old, earlier] =
+    outdated.length > 0 ? [outdated, service.spec] : [running, service.previousSpec ?? service.spec];
   const routes = domainOf(service)?.routes.map(formatRoute) ?? [];
+  const known = optionsOf(earlier).domain?.routes.map(formatRoute) ?? [];
   const baseline: ReleaseBaseline = {
-    workingRoutes: routes.filter((route) => old.some((task) => serves(service, task, route, proxies))),
+    workingRoutes: routes.filter(
+      (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
+    ),
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
     requests: requests.total(service.id),
     specVersion: service.specVersion,
@@ -60,25 +69,32 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
 
 export function regressionCheck(slots: readonly Slot[], context: RegressionContext): RegressionCheck {
   const { service, isDirty, proxies, requests, isDeploying, nowMs, plan } = context;
-  if (
-    proxies === undefined ||
-    domainOf(service) === undefined ||
-    currentUpdate(service, slots, isDirty, nowMs).state !== 'UPDATING'
-  )
-    return () => undefined;
+  if (proxies === undefined || domainOf(service) === undefined) return () => undefined;
+  const { state, startedAtMs } = currentUpdate(service, slots, isDirty, nowMs);
+  if (state !== 'UPDATING') return () => undefined;
   const old = slots.flatMap(({ runners }) => runners.filter(isDirty));
   // Once no old task is left to protect, a deployment judges the probes itself, for all services of its stack together.
   const baseline = old.length > 0 || !isDeploying ? service.baseline : undefined;
-  const graceMs = Math.max(recoveryMs, monitorOf(service.spec.update));
-  const visitors = visitorCheck(slots, context, graceMs);
+  // A task that the previous release already ran needs no time to start.
+  const startEndOf = (task: Task): number =>
+    task.specVersion < (service.baseline?.specVersion ?? 0)
+      ? 0
+      : task.status.goodSinceMs + Math.max(startMsOf(task, proxies()), monitorOf(service.spec.update));
+  const visitors = visitorCheck(slots, context, startEndOf);
+  // The proxies' findings about a task that is older than the update may still be those for the previous labels.
+  const isRerouting = (task: Task): boolean =>
+    baseline !== undefined &&
+    task.status.goodSinceMs < startedAtMs &&
+    nowMs < startedAtMs + (proxies().every(hasReported) ? rerouteMs : firstReportMs.accept);
   const isUnheard = (): boolean =>
     baseline !== undefined &&
     nowMs < (requests?.startedAtMs ?? 0) + firstReportMs.accept &&
     proxies().length > 0 &&
     !proxies().some(hasReported);
   const check = (task: Task): ReturnType<RegressionCheck> => {
+    if (isRerouting(task)) return { isFinal: false };
     const cause = regressionOf(service, task, { old, baseline }, proxies());
-    if (cause !== undefined) return { cause, isFinal: plan.isDue(task.status.goodSinceMs + graceMs, nowMs) };
+    if (cause !== undefined) return { cause, isFinal: plan.isDue(startEndOf(task), nowMs) };
     const isProbing = (old.length > 0 || baseline !== undefined) && awaitsVerdict([task], proxies());
     return visitors(task) ?? (isProbing || isUnheard() ? { isFinal: false } : undefined);
   };

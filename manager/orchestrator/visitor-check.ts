@@ -30,14 +30,25 @@ const latestMs = 2 * reportPeriodMs;
 /** If the service has visitors, the update waits for this many requests to its new tasks, but for no longer than `msMax`. */
 const sample = { requests: 2 * requestsMin, msMax: 3 * reportPeriodMs };
 
-/** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose `graceMs` have then run out. */
-export function visitorCheck(slots: readonly Slot[], context: Context, graceMs: number): RegressionCheck {
+/** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
+export function visitorCheck(
+  slots: readonly Slot[],
+  context: Context,
+  startEndOf: (task: Task) => number,
+): RegressionCheck {
   const { service, isDirty, requests, nowMs } = context;
   const { requests: before, specVersion = 0 } = service.baseline ?? {};
   if (before === undefined || requests === undefined) return () => undefined;
+  const { startedAtMs } = currentUpdate(service, slots, isDirty, nowMs);
   const count = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
-    const reported = requests.between(service.id, sinceMs, untilMs);
+    // A task that the update keeps has served other labels before, and its first report may still include those requests.
+    const isKept = tasks.some((task) => !isDirty(task) && task.status.goodSinceMs < startedAtMs);
+    const reported = requests.between(
+      service.id,
+      Math.max(sinceMs, isKept ? startedAtMs + reportPeriodMs : 0),
+      untilMs,
+    );
     return reported.reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
   };
   // Leave out canaries, which `judgeCanary` compares with the old tasks.
@@ -58,13 +69,13 @@ export function visitorCheck(slots: readonly Slot[], context: Context, graceMs: 
     const isShared = old.requests >= requestsMin && errorShare(old) >= errorShare(all) / 2 && isElevated(old, before);
     return all.errors > 1 && isElevated(all, reference) && !hasRecovered && !isShared;
   };
-  const isStarted = (task: Task): boolean => nowMs >= task.status.goodSinceMs + graceMs;
+  const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   const started = fresh.filter(isStarted);
   const counts = count(started);
   const cause = isClearlyWorse(counts, reference) && isSuspect(started) ? compareErrors(counts, reference) : undefined;
   const isInDoubt = isSuspect(fresh);
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
-  const countedSinceMs = Math.max(requests.startedAtMs, currentUpdate(service, slots, isDirty, nowMs).startedAtMs);
+  const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
   const isSampling =
     count(fresh).requests < sample.requests && nowMs < Math.max(firstMs, countedSinceMs) + sample.msMax;

@@ -16,6 +16,8 @@ export function rollbackTarget(view: View, service: Service, nowMs: number): Ser
   const runsSameTasks = isEqual(spec.task, previousSpec.task) && isEqual(spec.ports, previousSpec.ports);
   const wasRestored = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_COMPLETED';
   const neverRuns = isScaledToZero(spec) && isScaledToZero(previousSpec) && service.declaredReplicas === undefined;
+  // A failed change of only the domain's labels leaves the tasks running, although its spec does not work.
+  if (runsSameTasks && update.state === 'UPDATE_PAUSED' && service.baseline !== undefined) return previousSpec;
   if (runsSameTasks || wasRestored || neverRuns) return spec;
   return hasWorked(view, service, nowMs) ? spec : previousSpec;
 }

@@ -2,10 +2,31 @@
 import type { Service, Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
+import { failingStatuses } from '../../proto/model/routes/request-stats.ts';
 
 /** Whether some task answers the probe of a route with a page, or with a redirect that leaves the route. */
 export function isAnswered(route: string, proxies: readonly IngressNodeState[]): boolean {
   return proxies.some(({ status }) => status.tasks?.answers?.goodRoutes.includes(route));
+}
+
+/** Why a route's visitors get only server errors, if each of the `tasks` answers its probe with one and no visitor is served. */
+export function serverErrorOf(
+  { spec }: Service,
+  tasks: readonly Task[],
+  route: string,
+  proxies: readonly IngressNodeState[],
+): string | undefined {
+  if (proxies.some(({ status }) => status.tasks?.servedRoutes.includes(route))) return undefined;
+  const errors = proxies
+    .flatMap(({ status }) => status.tasks?.answers?.bad ?? [])
+    .filter(
+      (one) =>
+        one.route === route &&
+        failingStatuses.has(one.status) &&
+        one.status !== readLabel(spec.labels, label.expectStatus),
+    );
+  const found = tasks.map(({ id }) => errors.find(({ taskId }) => taskId === id));
+  return found.every(Boolean) ? found[0]?.reason : undefined;
 }
 
 /**

@@ -11,12 +11,9 @@ import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { activeRoutes, releaseOf } from '../../proto/model/routes/routes.ts';
 import { isServing } from '../../proto/model/services/task-status.ts';
 import type { View } from '../store/index.ts';
-import { badAnswerOf, isAnswered } from './answers.ts';
+import { badAnswerOf, isAnswered, serverErrorOf } from './answers.ts';
 import { countTasks, judgeReports } from './health.ts';
 import { isStandby } from './served.ts';
-
-/** How long an application may answer with errors while it starts. The agents wait the same time for it to listen on its port. */
-export const recoveryMs = 90_000;
 
 export interface Proxies {
   nodes(): readonly IngressNodeState[];
@@ -68,6 +65,10 @@ export interface RouteCheck {
   /** What one of the route's tasks answers instead of a page, if one does. */
   readonly badAnswer: string | undefined;
   readonly isUnreachable: boolean;
+  /** Why the route `isDoubtful`. */
+  readonly doubt: string;
+  /** The server error that all tasks answer, if it is no fault of theirs, as on a route that is not their first. */
+  readonly serverError: string | undefined;
 }
 
 /** Checks each route that the service's tasks answer, or will answer after maintenance or after taking it over from another service. */
@@ -101,6 +102,8 @@ export function checkRoutes(view: View, service: Service, proxies: readonly Ingr
         isAnswered: isAnswered(name, proxies),
         badAnswer,
         isUnreachable,
+        doubt: fault?.error ?? proxies.map(({ status }) => status.error).find(Boolean) ?? 'no proxy has tested it',
+        serverError: serverErrorOf(service, tasks, name, proxies),
       };
     });
 }

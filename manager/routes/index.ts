@@ -16,7 +16,6 @@ export {
   checkRoutes,
   hasReported,
   liveProxies,
-  recoveryMs,
   regressionOf,
   serves,
   type Proxies,
@@ -24,6 +23,7 @@ export {
 } from './failures.ts';
 export { ingressOverview } from './overview.ts';
 export { isStandby, servedRoutes, standbyRoutes } from './served.ts';
+export { isOverdue, recoveryMs, startMsOf } from './start-time.ts';
 export { configureIngress, settingsAfter, warningsOfSettings } from './settings.ts';
 export { findSideEffects } from './side-effects.ts';
 export { falseProtections } from './false-protections.ts';

@@ -163,3 +163,36 @@ test('a task that begins to reject its visitors is probed again', async (t) => {
   await after(13, 4, 0, { rejected: 4 });
   assert.equal(health.answers[0]?.status, 401);
 });
+
+test('a task is overdue once it has answered 500 for much longer than earlier tasks needed', async (t) => {
+  for (const [status, usualMs, expected] of [
+    [500, 0, [false, true, true]],
+    [500, 30_000, [false, false, true]],
+    [500, undefined, [false, false, false]],
+    [503, 0, [false, false, false]],
+  ] as const) {
+    const clock = new VirtualClock();
+    let result: ProbeResult = { failure: { kind: 'errors', reason: 'errors', status } };
+    const started: number[] = [];
+    const health = new TaskHealth({
+      clock,
+      probe: async () => result,
+      onChange: () => undefined,
+      usualStartMs: () => usualMs,
+      onStarted: (durationMs) => started.push(durationMs),
+    });
+    t.after(() => health.stop());
+    const overdueAfter = (ms: number): Promise<boolean> => clock.advance(ms).then(() => health.isOverdue);
+    assert.deepEqual([await overdueAfter(25_000), await overdueAfter(10_000), await overdueAfter(30_000)], expected);
+    result = {};
+    assert.deepEqual([await overdueAfter(5000), started], [false, [67_000]]);
+  }
+});
+
+test('a route that answers with a server error is probed every minute', async (t) => {
+  const { task, health, after } = await start(t, undefined, 0, 500);
+  await after(1000);
+  task.status = 200;
+  await after(12);
+  assert.deepEqual(health.answers, [{ route: 'shop.test', status: 200 }]);
+});

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../proto/base/index.ts';
 import { isEqual } from '../../../proto/model/index.ts';
+import { failingStatuses } from '../../../proto/model/routes/request-stats.ts';
 import type { Answer, Failure, ProbeResult } from './task-probe.ts';
 import type { Member } from './task-rotation.ts';
 import { isWorking, VisitorRecord, type Traffic } from './visitor-record.ts';
@@ -8,6 +9,10 @@ export interface TaskHealthOptions {
   readonly clock: Clock;
   readonly probe: (options: { triesOthers: boolean; signal: AbortSignal }) => Promise<ProbeResult>;
   readonly onChange: () => void;
+  /** The longest time that earlier tasks of the service needed to pass a probe. Undefined if the proxy has seen none of them start. */
+  readonly usualStartMs?: () => number | undefined;
+  /** Called when the task first passes a probe, with the time that it needed. A task that needed more than `startMs` is left out. */
+  readonly onStarted?: (durationMs: number) => void;
 }
 
 /**
@@ -23,6 +28,11 @@ const reprobeMsMax = 24 * 3600_000;
  */
 const overruledReprobeMs = 60_000;
 const startMs = 90_000;
+/**
+ * A task is overdue once it has answered HTTP 500 for `factor` times the usual start time, and for at least `msMin`. The statuses 502, 503
+ * and 504 never count, because servers use them to say that the app behind them is not ready yet.
+ */
+const overdue = { status: 500, factor: 2, msMin: 30_000 };
 /** The shortest time between probes of a task that passed its probe, but has begun to answer most visitors with a 4xx status. */
 const rejectingReprobeMs = 60_000;
 /** A deploy waits this long at most for more requests to a new task that has failed its first ones. */
@@ -46,10 +56,15 @@ export class TaskHealth {
   hasBaseline = false;
   /** Where the last probe without a failure has ended, for each route. */
   answers: readonly Answer[] = [];
+  /** Whether the task fails for a reason other than a slow start; see `overdue`. */
+  isOverdue = false;
   readonly #options: TaskHealthOptions;
   readonly #stop = new AbortController();
   #addedAtMs: number;
   #probedAtMs = 0;
+  #hasStarted = false;
+  /** Since when every probe has been answered with HTTP 500. */
+  #errorsSinceMs: number | undefined;
   #isUnprobed = true;
   #isInDoubt = false;
   #probed: Failure | undefined;
@@ -145,16 +160,28 @@ export class TaskHealth {
       if (failure === undefined || (isCertain && !isSameFault(this.#probed, failure))) this.#probed = failure;
       this.#unconfirmed = failure;
       this.#isUnprobed &&= failure !== undefined && this.#probed === undefined;
+      this.#timeStart(failure);
     });
     if (failure === undefined) {
       // Repeat a probe that got no page, because some servers answer 404 while the app starts. After that, back off: it may never get one.
       const delayMs = this.#ageMs < startMs ? reprobeMs : this.#ageMs / 2;
+      // A server error marks its route as down, so that answer must stay current.
+      const delayMsMax = answers.some(({ status }) => failingStatuses.has(status)) ? overruledReprobeMs : reprobeMsMax;
       if (answers.some(({ reason }) => reason !== undefined))
-        this.#cancelProbe = clock.after(Math.min(delayMs, reprobeMsMax), () => void this.#probe());
+        this.#cancelProbe = clock.after(Math.min(delayMs, delayMsMax), () => void this.#probe());
       return;
     }
     const periodMs = this.#isOverruled && this.#ageMs >= startMs ? overruledReprobeMs : reprobeMs;
     this.#cancelProbe = clock.after(this.#probed === undefined ? confirmMs : periodMs, () => void this.#probe());
+  }
+
+  #timeStart(failure: Failure | undefined): void {
+    const { usualStartMs, onStarted } = this.#options;
+    if (failure === undefined && !this.#hasStarted && this.#ageMs <= startMs) onStarted?.(this.#ageMs);
+    this.#hasStarted ||= failure === undefined;
+    this.#errorsSinceMs = failure?.status === overdue.status ? (this.#errorsSinceMs ?? this.#probedAtMs) : undefined;
+    const limitMs = Math.max(overdue.msMin, overdue.factor * (usualStartMs?.() ?? Infinity));
+    this.isOverdue = this.#errorsSinceMs !== undefined && this.#probedAtMs - this.#errorsSinceMs >= limitMs;
   }
 
   #change(apply: () => void): void {
@@ -163,6 +190,7 @@ export class TaskHealth {
       this.failure,
       this.flaw,
       this.isNew,
+      this.isOverdue,
       this.answers,
       visitors.failedRequests,
       visitors.droppedRequests,

@@ -45,6 +45,8 @@ export class TaskMonitor {
   /** The monitored tasks, by `<backend>/<task>`. */
   #watched = new Map<string, Watched>();
   #rotations = new Map<string, { readonly rotation: TaskRotation; readonly isCompared: boolean }>();
+  /** For each backend, the longest time that a task needed to pass its first probe. */
+  readonly #startsMs = new Map<string, number>();
 
   constructor(options: TaskMonitorOptions) {
     this.#options = options;
@@ -56,6 +58,7 @@ export class TaskMonitor {
     const backends = new Map(services.map((service) => [service.id, service]));
     const before = new Map(this.#watched.values().map((one) => [identityOf(one.taskId, one.target), one]));
     const unused = new Set(this.#watched.values().map(({ health }) => health));
+    const knownIds = new Set(this.#watched.values().map(({ taskId }) => taskId));
     this.#watched = new Map();
     for (const { id: taskId, serviceId, address, port } of servers) {
       const {
@@ -77,7 +80,9 @@ export class TaskMonitor {
       const known = found !== undefined && unused.delete(found.health) ? found : undefined;
       if (known !== undefined) Object.assign(known.target, { isInMaintenance, site });
       if (known !== undefined && known.role !== role) known.health.renew();
-      const probed = known ?? { target, health: this.#watch(target) };
+      // A task of a backend that is new to this proxy may have been running for long, so its first probe says nothing about its start.
+      const isStarting = this.#rotations.has(serviceId) && !knownIds.has(taskId);
+      const probed = known ?? { target, health: this.#watch(target, serviceId, isStarting) };
       this.#watched.set(`${serviceId}/${taskId}`, {
         ...probed,
         taskId,
@@ -87,6 +92,7 @@ export class TaskMonitor {
       });
     }
     for (const health of unused) health.stop();
+    for (const id of this.#startsMs.keys()) if (!backends.has(id)) this.#startsMs.delete(id);
     const rotationOf = (id: string): TaskRotation => this.#rotations.get(id)?.rotation ?? new TaskRotation();
     this.#rotations = new Map(services.map(({ id, canary }) => [id, { rotation: rotationOf(id), isCompared: canary }]));
   }
@@ -167,7 +173,7 @@ export class TaskMonitor {
     return { faults, suspects, flaws, drops, servedRoutes: [...served], newTaskIds, answers: { goodRoutes, bad } };
   }
 
-  #watch(target: ProbeTarget): TaskHealth {
+  #watch(target: ProbeTarget, backendId: string, isStarting: boolean): TaskHealth {
     const { clock, log, onChange, probe = probeTask } = this.#options;
     // Ignore a probe that throws, because a fault of this node, such as a lack of file descriptors, says nothing about the task.
     const ignore = (err: unknown): ProbeResult => {
@@ -177,6 +183,10 @@ export class TaskMonitor {
     return new TaskHealth({
       clock,
       onChange,
+      usualStartMs: () => this.#startsMs.get(backendId),
+      onStarted: (durationMs) => {
+        if (isStarting) this.#startsMs.set(backendId, Math.max(durationMs, this.#startsMs.get(backendId) ?? 0));
+      },
       probe: (options) => probe(target, { ...options, clock }).catch(ignore),
     });
   }
@@ -194,7 +204,8 @@ function identityOf(taskId: string, { address, port, protocol, site }: ProbeTarg
 function faultOf({ taskId, routes, health }: Watched, failure: Failure): TaskFault {
   const isUnreachable = failure.kind === 'unreachable';
   const failedRequests = isUnreachable ? 0 : health.visitors.failedRequests;
-  return { taskId, routes, reason: failure.reason, kind: kindOf(failure), isUnreachable, failedRequests };
+  const fault = { taskId, routes, reason: failure.reason, kind: kindOf(failure), isUnreachable, failedRequests };
+  return health.isOverdue ? { ...fault, isOverdue: true } : fault;
 }
 
 function kindOf({ kind, isRefused }: Failure): RouteFaultKind {

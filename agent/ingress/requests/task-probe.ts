@@ -6,6 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import type { Clock } from '../../../proto/base/index.ts';
 import type { TaskProtocol } from '../../../proto/gen/tallship/v1/TaskProtocol.ts';
 import { label } from '../../../proto/model/labels/table.ts';
+import { failingStatuses } from '../../../proto/model/routes/request-stats.ts';
 import { markAsProbe, openSocket } from '../../host/index.ts';
 import { redirectStatuses, RouteVisit, type ProbeRequest, type ProbeResponse, type Site } from './route-visit.ts';
 
@@ -25,6 +26,8 @@ export interface Failure {
   readonly reason: string;
   /** Set if the task is `unreachable` because it refused the connection. */
   readonly isRefused?: boolean;
+  /** The HTTP status, if the task answered the probe with one. */
+  readonly status?: number;
 }
 
 /** What a visitor of a route gets last. */
@@ -69,7 +72,6 @@ const headerBytesMax = 64 * 1024;
 const tooManyRequests = 429;
 const settingsFrame = 4;
 const frameHeaderBytes = 9;
-const failingStatuses = new Set([500, 502, 503, 504]);
 const connectErrors: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   EHOSTUNREACH: 'no route to the task',
@@ -95,7 +97,7 @@ export async function probeTask(target: ProbeTarget, options: ProbeOptions): Pro
     // Neither status says anything about the release. The probes of many proxies arrive together, and can exceed a rate limit.
     if (status === tooManyRequests || (target.isInMaintenance === true && status === 503)) continue;
     const reason = `the task responds with HTTP ${status}${where}`;
-    if (at === 0 && failingStatuses.has(status)) return { failure: { kind: 'errors', reason } };
+    if (at === 0 && failingStatuses.has(status)) return { failure: { kind: 'errors', reason, status } };
     answers.push({ route: visit.route, status, ...(status >= 400 && { reason }), ...endingOf(visit) });
   }
   return { answers };

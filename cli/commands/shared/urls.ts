@@ -23,8 +23,23 @@ export function urlOf(route: RouteStatus): string {
   return `${route.certificate?.expiresAtMs ? 'https' : 'http'}://${formatRoute(route)}`;
 }
 
-/** Waits briefly for the proxies and for first certificates, prints the services' URLs and returns them. Never fails. */
-export async function reportUrls(context: Context, specs: readonly ServiceSpec[], isQuiet = false): Promise<string[]> {
+export function isDown({ health }: RouteStatus): boolean {
+  return health === 'down';
+}
+
+export function describeDown(routes: readonly RouteStatus[]): string {
+  return `visitors of ${routes.map(formatRoute).join(', ')} get errors; see \`tsctl ingress ls\``;
+}
+
+/**
+ * Waits briefly for the proxies and for first certificates, prints the services' URLs and returns their routes. If a route is down, the last
+ * line says so. Never fails.
+ */
+export async function reportUrls(
+  context: Context,
+  specs: readonly ServiceSpec[],
+  isQuiet = false,
+): Promise<RouteStatus[]> {
   const { io } = context;
   const names = specs.filter((spec) => optionsOf(spec).domain !== undefined).map(({ name }) => name);
   if (names.length === 0) return [];
@@ -36,7 +51,8 @@ export async function reportUrls(context: Context, specs: readonly ServiceSpec[]
     }
     if (!isQuiet)
       for (const route of routes) printMessage(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
-    return routes.map(urlOf);
+    if (routes.some(isDown)) note(io, `warning: ${describeDown(routes.filter(isDown))}`);
+    return routes;
   } catch (error) {
     note(io, `note: the domains were not checked: ${toAppError(error).message}; see \`tsctl ingress ls\``);
     return [];

@@ -1,13 +1,16 @@
 import { Command } from 'commander';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
 import { isUpToDate, isWanted, type Task } from '../../../proto/model/index.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Project } from '../../compose/project.ts';
 import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { checkPorts } from '../service/listeners.ts';
-import { reportUrls } from '../shared/urls.ts';
+import { describeDown, isDown, reportUrls, urlOf } from '../shared/urls.ts';
 import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { loadWithTasks } from './deploy/changes.ts';
 import { withFileFlags } from './deploy/content.ts';
@@ -45,7 +48,10 @@ export function deployCommand(context: Context): Command {
     .option('--no-build', 'do not build images; use the deployed or existing ones')
     .option('--force-recreate', 'replace tasks even if their spec is unchanged')
     .option('--dry-run', 'print the plan without changing anything')
-    .option('--rollback-on-failure', 'if the deploy fails, restore the last healthy revision of the stack');
+    .option(
+      '--rollback-on-failure',
+      'if the deploy fails, restore the last healthy revision of the stack; any domain that is down fails it',
+    );
   return withResolveFlags(
     withAuthFlag(withRevisionFlags(withComposeFlags(withFileFlags(withServiceFlags(withPreviewFlags(command)))))),
   ).action((stack: string | undefined, flags: DeployFlags) =>
@@ -89,8 +95,22 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   const isNews = ({ kind }: OpenProblem): boolean =>
     !['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow', 'certificate-failed'].includes(kind);
   warnOfProblems(context, problems.filter(isNews));
-  const urls = await reportUrls(context, specs.services, flags.quiet);
-  if (urls.length > 0) report.urls = urls;
+  reportRoutes(await reportUrls(context, specs.services, flags.quiet), flags, report);
+}
+
+/**
+ * Adds the routes to the report. With `--rollback-on-failure`, it throws if one is down although the leader has accepted the deploy, as a
+ * leader does if no node runs a proxy, or if it is of an earlier release. A service that is scaled to 0 is down on purpose.
+ */
+function reportRoutes(routes: readonly RouteStatus[], { rollbackOnFailure }: DeployFlags, report: Report): void {
+  if (routes.length > 0) report.urls = routes.map(urlOf);
+  const down = routes.filter(isDown);
+  if (down.length > 0)
+    report.failingRoutes = down.map((one) => ({ route: formatRoute(one), service: one.service, error: one.error }));
+  const unintended = down.filter(({ desiredTasks }) => desiredTasks > 0);
+  if (!rollbackOnFailure || unintended.length === 0) return;
+  report.outcome = 'failed';
+  throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(unintended)}`);
 }
 
 interface Findings {

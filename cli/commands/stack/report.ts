@@ -31,6 +31,7 @@ export interface Report {
   preview?: { expiresAt?: string; user?: string; password?: string };
   variables?: readonly VariableSource[];
   urls?: readonly string[];
+  failingRoutes?: readonly { route: string; service: string; error: string }[];
   blockedFlows?: readonly BlockedFlow[];
   unresolvedImages?: readonly UnresolvedImage[];
 }

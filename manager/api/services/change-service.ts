@@ -4,6 +4,7 @@ import { hasBandwidthLimit, problemsOfLimitedNetwork } from '../../../proto/mode
 import {
   isEqual,
   isJob,
+  isUpToDate,
   optionsOf,
   problemsOfService,
   type Network,
@@ -15,9 +16,11 @@ import { label } from '../../../proto/model/labels/table.ts';
 import { problemsOfAutoscale } from '../../../proto/model/services/validate-autoscale.ts';
 import { dockerHub, registryOf } from '../../../proto/model/images/registry.ts';
 import { problemsOfSecretVariables } from '../../../proto/model/stacks/secret-variables.ts';
+import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
   declareReplicas,
+  replacesTasks,
   retainSettings,
   problemsOfSchedule,
   protectionLostBy,
@@ -159,7 +162,22 @@ export function updateService(
   keepProjectData(tx, spec, service.spec);
   // Keep the status of a running update if the task spec is unchanged, so that the update is still monitored.
   const continues = service.update.state === 'UPDATING' && isEqual(spec.task, service.spec.task);
-  replaceSpec(tx, service, { spec, update: continues ? { ...service.update, specVersion: 0 } : noUpdate });
+  const fresh: UpdateStatus = reroutesTasks(tx.view, service, spec)
+    ? { ...noUpdate, state: 'UPDATING', startedAtMs: tx.nowMs }
+    : noUpdate;
+  replaceSpec(tx, service, { spec, update: continues ? { ...service.update, specVersion: 0 } : fresh });
+}
+
+/**
+ * Whether a spec changes how visitors reach the service's working tasks, and replaces none of them. The orchestrator finds no outdated task
+ * then, so it has to be told to compare the result with the release before it.
+ */
+function reroutesTasks(view: View, service: Service, spec: ServiceSpec): boolean {
+  const [before, after] = [service.spec, spec].map((one) => optionsOf(one).domain);
+  if (clusterVersion(view) < 5 || before === undefined || after === undefined || isEqual(before, after)) return false;
+  if (service.stopped || isJob(spec.mode) || replacesTasks(service.spec, spec)) return false;
+  const tasks = view.tasksOfService(service.id).filter(isActive);
+  return tasks.length > 0 && tasks.every((task) => isServing(task) && isUpToDate(task, service));
 }
 
 function scale(tx: Transaction, service: Service, replicas: number): void {

@@ -81,3 +81,6 @@ function sumOf(counts: readonly number[]): number {
 
 /** The smallest number of failed requests that says anything about the health of a task or a route. */
 export const failedRequestsMin = 5;
+
+/** The statuses with which a task fails a probe. They leave out 501, with which some working servers refuse the method `GET`. */
+export const failingStatuses: ReadonlySet<number> = new Set([500, 502, 503, 504]);

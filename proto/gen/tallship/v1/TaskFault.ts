@@ -25,6 +25,10 @@ export interface TaskFaultInput {
    * The kind of fault that `reason` describes.
    */
   'kind'?: (_tallship_v1_RouteFaultKindInput);
+  /**
+   * True if the task has answered the probe with HTTP 500 for much longer than earlier tasks of its service needed to start.
+   */
+  'isOverdue'?: (boolean);
 }
 
 /**
@@ -49,4 +53,8 @@ export interface TaskFault {
    * The kind of fault that `reason` describes.
    */
   'kind'?: (_tallship_v1_RouteFaultKind);
+  /**
+   * True if the task has answered the probe with HTTP 500 for much longer than earlier tasks of its service needed to start.
+   */
+  'isOverdue'?: (boolean);
 }

@@ -1,0 +1,188 @@
+/** What `tsctl` reports when visitors get errors, and how soon. */
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { ProxyFeed } from '../../../manager/dispatcher/routes/proxy-feed.ts';
+import { ingressOverview } from '../../../manager/routes/index.ts';
+import { formatCapabilities, formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import { ingressCapability, type IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { attachCli } from './cli-cluster.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+const patient = ' --rollback-on-failure';
+/** The timeout ends the time to start early, which keeps the tests short. */
+const strict = `${patient} --timeout 15s`;
+
+function site(image: string, labels: object = {}, more: object = {}): object {
+  const domain = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
+  return { image, labels: { ...domain, ...labels }, ...more };
+}
+
+/**
+ * The stack `shop`, whose images listen on port 80. `errors` always answers 500, `overdue` too and the proxies notice that after 30 seconds,
+ * and `slow` for its first 60 seconds. All images answer 500 on the path `/broken`.
+ */
+async function start(t: TestContext, { hasProxy = true } = {}) {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+  const { store, clock } = cluster;
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  await clock.advance(5000);
+  await store.update((tx) => {
+    for (const { id, description } of tx.view.list('NODE')) {
+      const more = ['vxlan', ...formatCapabilities, ...(hasProxy ? [ingressCapability] : [])];
+      tx.patch('NODE', id, { description: { ...description, capabilities: [...description.capabilities, ...more] } });
+    }
+  });
+  const proxy = { error: '' };
+  /** The proxy gets each configuration a second late, and until then reports on the one before. */
+  let { feed } = ProxyFeed.build(store.view());
+  const reconfigure = (): void => {
+    if (feed.version !== store.view().version) ({ feed } = ProxyFeed.build(store.view()));
+    clock.after(1000, reconfigure);
+  };
+  reconfigure();
+  const proxies = (): IngressNodeState[] => {
+    const probes = feed.list('ingressServers').flatMap(({ id, serviceId, port }) => {
+      const task = store.view().get('TASK', id);
+      if (task === undefined) return [];
+      const backend = feed.list('ingressServices').find((one) => one.id === serviceId);
+      const [{ image }, ageMs] = [task.spec.container, clock.now() - task.status.goodSinceMs];
+      const isUnreachable = port !== 80;
+      return {
+        taskId: id,
+        routes: backend?.routes.map(formatRoute) ?? [],
+        fails: isUnreachable || /^(errors|overdue)/.test(image) || (image === 'slow' && ageMs < 60_000),
+        reason: isUnreachable ? 'connection refused' : 'HTTP 500',
+        isUnreachable,
+        isOverdue: image.startsWith('overdue') && ageMs >= 30_000,
+      };
+    });
+    const faults = probes.filter(({ fails }) => fails);
+    const bad = probes.flatMap(({ taskId, routes }) =>
+      routes
+        .filter((one) => one.endsWith('/broken'))
+        .map((route) => ({ taskId, route, status: 500, reason: 'HTTP 500' })),
+    );
+    const tasks = { faults, flaws: faults.filter(({ isUnreachable }) => !isUnreachable), answers: { bad } };
+    const status = decode('ProxyStatus', encode('ProxyStatus', proxy.error ? proxy : { serving: true, tasks }));
+    return hasProxy ? cluster.agents.map(({ nodeId }) => ({ nodeId, connected: true, current: true, status })) : [];
+  };
+  cluster.proxies = proxies;
+  const GetIngress = async () => ingressOverview(store.view(), proxies(), clock.now());
+  const cli = await attachCli(cluster, { Ingress: { GetIngress } });
+  t.after(() => cli.stop().then(() => cluster.stop()));
+  const run = async (line: string, status: number, file?: object) => {
+    const startMs = clock.now();
+    const { code, out, err } = await cli.tsctl(line, file);
+    assert.equal(code, status, `${line}: ${out}${err}`);
+    return { out, err, last: err.trimEnd().split('\n').at(-1), seconds: (clock.now() - startMs) / 1000 };
+  };
+  const deploy = async (services: object, flags = '', status = 0) => {
+    const result = await run(`stack deploy --no-resolve-image -o json${flags} -c - shop`, status, { services });
+    return { ...result, report: JSON.parse(result.out) };
+  };
+  const web = () => store.view().byName('SERVICE', 'shop_web') ?? assert.fail();
+  const image = (): string => web().spec.task.container.image;
+  return { proxy, run, deploy, web, image };
+}
+
+describe('a domain that did not work before', { concurrency: 4 }, () => {
+  const second = { 'tallship.domain': 'shop.test shop.test/broken' };
+
+  for (const [route, web] of [
+    ['shop.test', site('errors')],
+    ['shop.test/broken', site('v1', second)],
+  ] as const) {
+    it(`${route} is named in the last line and in the JSON`, async (t) => {
+      const { last, report } = await (await start(t)).deploy({ web });
+      assert.equal(last, `warning: visitors of ${route} get errors; see \`tsctl ingress ls\``);
+      assert.deepEqual(report.failingRoutes, [{ route, service: 'shop_web', error: 'HTTP 500' }]);
+    });
+
+    it(`${route} fails a first deploy with --rollback-on-failure, and its repetition`, async (t) => {
+      const { deploy } = await start(t);
+      for (let attempts = 0; attempts < 2; attempts += 1) {
+        const { outcome, error } = (await deploy({ web }, strict, 1)).report;
+        assert.deepEqual([outcome, error], ['failed', `shop_web: ${route} is down: HTTP 500`]);
+      }
+    });
+  }
+
+  it('has time to start, and may be scaled to 0', async (t) => {
+    const { deploy } = await start(t);
+    assert.equal((await deploy({ web: site('slow') }, patient)).report.failingRoutes, undefined);
+    await deploy({ web: site('slow', {}, { deploy: { replicas: 0 } }) }, strict);
+  });
+
+  it('is rolled back if the deploy added it, but never past a deploy that was accepted with it', async (t) => {
+    const { deploy, image } = await start(t);
+    const admin = (name: string): object => site(name, { 'tallship.domain': 'admin.test' });
+    await deploy({ web: site('v1') }, strict);
+    await deploy({ web: site('v2'), admin: admin('errors') }, strict, 6);
+    assert.equal(image(), 'v1');
+    await deploy({ web: site('v2'), admin: admin('errors') });
+    for (const name of ['errors2', 'errors3']) await deploy({ web: site('v3'), admin: admin(name) }, strict, 1);
+    assert.equal(image(), 'v3');
+    await deploy({ web: site('v3'), admin: admin('v3') }, strict);
+  });
+
+  it('fails with --rollback-on-failure if no proxy can serve it', async (t) => {
+    const { deploy, proxy } = await start(t);
+    proxy.error = 'port 80 is in use';
+    assert.match((await deploy({ web: site('v1') }, strict, 1)).report.error, /not known to work: port 80 is in use/);
+    const { report } = await (await start(t, { hasProxy: false })).deploy({ web: site('v1') }, strict, 1);
+    assert.deepEqual([report.outcome, report.failingRoutes.length], ['failed', 1]);
+  });
+});
+
+describe('a change of only the labels', { concurrency: 4 }, () => {
+  const setPort = (port: number): string => `service update --label-add tallship.domain.port=${port} shop_web`;
+
+  it('fails at once if it breaks the domain, and its correction succeeds', async (t) => {
+    const { deploy, run, web } = await start(t);
+    await deploy({ web: site('v1') });
+    for (const port of [8080, 8081]) {
+      const { err, seconds } = await run(setPort(port), 1);
+      assert.match(err, /update paused: .*shop.test: connection refused/);
+      assert.ok(seconds < 30, `${seconds} s`);
+    }
+    assert.equal(web().previousSpec?.labels['tallship.domain.port'], '80');
+    await run(setPort(80), 0);
+    assert.deepEqual([web().update.state, web().baseline], ['UPDATE_COMPLETED', undefined]);
+  });
+
+  it('follows failure_action', async (t) => {
+    const { deploy, run, web } = await start(t);
+    await deploy({ web: site('v1', {}, { deploy: { update_config: { failure_action: 'rollback' } } }) });
+    assert.match((await run(setPort(8080), 1)).err, /rolled back .*connection refused/);
+    assert.equal(web().spec.labels['tallship.domain.port'], '80');
+  });
+
+  it('passes if the domain was down before', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('errors') });
+    for (const label of ['tallship.domain.port=8080', 'tallship.domain=other.test'])
+      assert.match((await run(`service update --label-add ${label} shop_web`, 0)).last ?? '', /get errors/);
+  });
+});
+
+describe('a release whose tasks are overdue', { concurrency: 4 }, () => {
+  const healthcheck = { test: 'true', interval: '1s', start_period: '2m' };
+  const release = (image: string, version: string, more: object = {}): object => ({
+    web: site(image, {}, more),
+    other: { image: version },
+  });
+  for (const [what, more, isEarly] of [
+    ['with one replica', {}, true],
+    ['with three replicas', { deploy: { replicas: 3, update_config: { parallelism: 1 } } }, true],
+    ['with a start period', { healthcheck }, false],
+    ['whose dependency has restarted too', { depends_on: ['other'] }, false],
+  ] as const)
+    it(`${what} is rolled back ${isEarly ? 'early' : 'only after 90 seconds'}`, async (t) => {
+      const { deploy, image } = await start(t);
+      await deploy(release('v1', 'v1', more));
+      const { seconds } = await deploy(release('overdue', 'v2', more), patient, 6);
+      assert.deepEqual([seconds < 90, image()], [isEarly, 'v1'], `${seconds} s`);
+    });
+});
