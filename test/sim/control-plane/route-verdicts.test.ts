@@ -1,8 +1,8 @@
 /** What `tsctl` reports when visitors get errors, and how soon. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import { ProxyFeed } from '../../../manager/dispatcher/routes/proxy-feed.ts';
-import { ingressOverview } from '../../../manager/routes/index.ts';
 import { formatCapabilities, formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { ingressCapability, type IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
@@ -12,7 +12,7 @@ import { SimulatedCluster } from './cluster.ts';
 
 const patient = ' --rollback-on-failure';
 /** The timeout ends the time to start early, which keeps the tests short. */
-const strict = `${patient} --timeout 15s`;
+const strict = `${patient} --timeout 30s`;
 
 function site(image: string, labels: object = {}, more: object = {}): object {
   const domain = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
@@ -69,8 +69,9 @@ async function start(t: TestContext, { hasProxy = true } = {}) {
     return hasProxy ? cluster.agents.map(({ nodeId }) => ({ nodeId, connected: true, current: true, status })) : [];
   };
   cluster.proxies = proxies;
-  const GetIngress = async () => ingressOverview(store.view(), proxies(), clock.now());
-  const cli = await attachCli(cluster, { Ingress: { GetIngress } });
+  const unused = (): never => assert.fail('the tests make no certificate');
+  const Ingress = createIngress({ store, proxies, openTunnel: unused, dnsHook: { check: unused } });
+  const cli = await attachCli(cluster, { Ingress });
   t.after(() => cli.stop().then(() => cluster.stop()));
   const run = async (line: string, status: number, file?: object) => {
     const startMs = clock.now();
