@@ -13,10 +13,10 @@ import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
-import { acceptRelease, declareReplicas, retainSettings, rollBack } from '../orchestrator/index.ts';
+import { acceptRelease, declareReplicas, protectionLostBy, retainSettings, rollBack } from '../orchestrator/index.ts';
 import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
-import { restoreMountLabels } from '../volumes/settings/index.ts';
+import { describeVolumeRollback, restoreMountLabels } from '../volumes/settings/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { forgetPreview } from './preview-removal.ts';
@@ -73,7 +73,7 @@ export class DeploymentUpdate {
         return this.#warn(decision.warnings);
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
-        this.#warnOfRollbacks(decision.error);
+        this.#warnOfRollbacks(decision.names ?? []);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         if (decision.hasOldRouteDown) this.#set({ hasRouteDown: true });
         return decision.blamesUnchanged || decision.hasOldRouteDown
@@ -291,13 +291,29 @@ export class DeploymentUpdate {
       ]);
   }
 
-  /** Names the services that have rolled themselves back and that `error` leaves out, with the protection that each has lost. */
-  #warnOfRollbacks(error: DeploymentError): void {
-    const { services, failedServices } = this.#deployment;
-    for (const { id, name, specVersion } of services.filter((one) => !failedServices.includes(one.name))) {
-      const { update, specVersion: current } = { ...this.#tx.view.get('SERVICE', id) };
-      if (update?.failure !== undefined && current !== specVersion && !error.message.includes(update.failure))
+  /**
+   * Names the protection that the services lose by their own rollbacks, except those that the error has `reported`. A service that is still
+   * updating may roll back after the deployment has ended, when no client is left to print the loss.
+   */
+  #warnOfRollbacks(reported: readonly string[]): void {
+    const { services, failedServices, options } = this.#deployment;
+    const { view } = this.#tx;
+    for (const { id, name, specVersion } of services) {
+      const service = view.get('SERVICE', id);
+      if (service === undefined || [...reported, ...failedServices].includes(name)) continue;
+      const { spec, previousSpec = spec, update } = service;
+      if (update.failure !== undefined && isRolledBack(service, specVersion))
         this.#warn([`the update of ${name} failed too, and was rolled back (${update.failure})`]);
+      const isUpdating = update.state === 'UPDATING' && spec.update.failureAction === 'FAILURE_ROLLBACK';
+      if (!isUpdating || options.rollbackOnFailure) continue;
+      const losses = [
+        ...protectionLostBy(view, service, previousSpec),
+        ...describeVolumeRollback(view, [{ ...service, spec: previousSpec }]),
+      ];
+      if (losses.length > 0)
+        this.#warn([
+          `${name} is still updating, and rolls back if that fails; with the rollback, ${losses.join('; ')}`,
+        ]);
     }
   }
 

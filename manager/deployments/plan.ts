@@ -60,6 +60,8 @@ export type Decision =
       readonly type: 'fail';
       readonly error: DeploymentError;
       readonly progress: readonly WaitProgress[];
+      /** The services whose problems `error` describes. */
+      readonly names?: readonly string[];
       /** Whether only dependencies that the deploy did not change have failed. */
       readonly blamesUnchanged?: boolean;
       /** Whether the deployment has not written any service, so that there is nothing to record or to roll back. */
@@ -277,6 +279,7 @@ function giveUp(
   return {
     type: 'fail',
     progress,
+    names: required.map(({ condition }) => condition.name),
     blamesUnchanged,
     error: task ? { ...error, taskId: task.id, serviceName: task.serviceName } : error,
   };

@@ -116,6 +116,22 @@ describe('a rollback', { concurrency: 4 }, () => {
 
   const update_config = { failure_action: 'rollback' };
 
+  it('of two services at once names the protection that each loses', async (t) => {
+    const { cluster, deploy, sleep } = await start(t);
+    const release = (image: string, labels: object, status: number): Promise<string> => {
+      const service = web(image, 1, { labels, update_config });
+      return deploy(service, '', status, { services: { web: service, api: service } });
+    };
+    await release('v1', { 'tallship.backup': 'false' }, 0);
+    const said = await release('crashes', {}, 1);
+    await sleep(20_000);
+    for (const name of ['shop_web', 'shop_api']) {
+      const loss = new RegExp(`service ${name}: .*tallship.backup`);
+      assert.match(cluster.store.view().byName('SERVICE', name)?.update.failure ?? '', loss);
+      assert.match(said, loss);
+    }
+  });
+
   it('that is paused still names the protection that it has removed', async (t) => {
     const { cluster, deploy, run, sleep } = await start(t);
     await deploy(web('v1', 1, { labels: open, update_config }));
