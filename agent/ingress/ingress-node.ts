@@ -21,7 +21,8 @@ export interface IngressNodeOptions extends SavedConfigOptions {
   readonly onChange: () => void;
 }
 
-const repairPeriodMs = 60_000;
+/** How often the configuration is applied again, which also finds a proxy that hangs. */
+const repairPeriodMs = 30_000;
 const retryMs = 5000;
 
 /**

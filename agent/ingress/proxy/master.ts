@@ -7,6 +7,7 @@ import {
   hasIpv6,
   inNamespace,
   KernelError,
+  killGroup,
   Netlink,
   openSocket,
   processEnd,
@@ -118,8 +119,8 @@ export class Master {
     if (this.#hasEnded) return;
     signalProcess(this.pid, 'SIGTERM');
     if (await settlesWithin(clock, this.ended, terminateTimeoutMs)) return;
-    // Kill only the master process, because the workers exit when their master is gone.
-    signalProcess(this.pid, 'SIGKILL');
+    // Kill the whole process group, because a worker that hangs would outlive its master and keep the public ports.
+    killGroup(this.pid, 'SIGKILL');
     await settlesWithin(clock, this.ended, terminateTimeoutMs);
   }
 }

@@ -28,7 +28,7 @@ export interface ProxyOptions {
   readonly onWorker?: () => Promise<void>;
 }
 
-const workerStart = { periodMs: 20, timeoutMs: 60_000 };
+const workerStart = { periodMs: 20, hungMs: 9000, timeoutMs: 60_000 };
 /**
  * How long to wait for the open requests to removed servers to finish. The timeout is shorter than the time that the leader waits for this
  * node to report that they have.
@@ -244,9 +244,13 @@ export class Proxy {
       return accepts ? { pid, fingerprint } : undefined;
     };
     const { clock } = this.#options;
-    for (const endMs = clock.now() + workerStart.timeoutMs; !master.hasEnded && clock.now() < endMs;) {
+    const startMs = clock.now();
+    while (!master.hasEnded && clock.now() < startMs + workerStart.timeoutMs) {
       const worker = await read().catch(() => undefined);
       if (worker !== undefined) return worker;
+      // Report a proxy that hangs without waiting for its restart, because the kernel still accepts its connections.
+      if (previous === undefined && this.#status.serving && clock.now() >= startMs + workerStart.hungMs)
+        this.#report({ ...this.#status, error: 'HAProxy does not answer, and is restarted if that lasts a minute' });
       await sleep(clock, workerStart.periodMs);
     }
     return undefined;
