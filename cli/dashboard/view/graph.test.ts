@@ -43,6 +43,22 @@ test('a service has the severity of the worst problem that names it', () => {
   );
 });
 
+test("only the leader's list makes a link or a connection faulty", () => {
+  const demo = demoCluster({ services: 25, cuts: ['h1 h2'] });
+  const snapshot = { ...demo, flows: demo.flows.map((flow) => ({ ...flow, refused: flow.connections + 1 })) };
+  const faultsOf = (problems: Parameters<typeof modelOf>[1]): string[] => {
+    const { links, connections } = modelOf(snapshot, problems);
+    return [...links, ...connections].filter(isFaulty).map(({ from, to }) => `${from.id} ${to.id}`);
+  };
+  const common = { id: '', object: '', title: '', cause: '', command: '', health: 'failed', sinceMs: 0 } as const;
+  assert.ok(faultsOf(undefined).includes('h1 h2'));
+  assert.deepEqual(faultsOf([]), []);
+  const ofLink = faultsOf([{ ...common, kind: 'link-down', serviceIds: [], nodeIds: ['h2', 'h3'] }]);
+  assert.deepEqual([ofLink.includes('h2 h3'), ofLink.includes('h1 h2')], [true, false]);
+  const ofService = faultsOf([{ ...common, kind: 'connections-failing', serviceIds: ['blog_web'], nodeIds: [] }]);
+  assert.ok(ofService.length > 0 && ofService.every((ends) => ends.includes('blog_web')), ofService.join());
+});
+
 test("only the leader's list makes a service or a host faulty, and a host is not blamed for its links or services", () => {
   const demo = demoCluster({ services: 25, faults: true });
   const snapshot = { ...demo, hosts: demo.hosts.map((host) => ({ ...host, health: 'failed' as const })) };

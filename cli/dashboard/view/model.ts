@@ -2,7 +2,7 @@ import type { Flow, Health, Host, Peer, Problem, Snapshot, Task, Traffic, Tunnel
 import type { Domain } from '../tables-api.ts';
 import type { Denial } from './graph.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
-import { ofHost, ofService, rated } from './problems.ts';
+import { ofFlow, ofHost, ofLink, ofService, rated } from './problems.ts';
 import { byName, byteRate, latency } from './text.ts';
 
 export interface RatedFlow extends Flow {
@@ -44,7 +44,7 @@ export interface Model extends Snapshot {
 /** Below this share of failed attempts, a flow counts as degraded. */
 const failedShareMin = 0.1;
 
-/** Builds the display model. If the leader's `problems` are known, they alone decide which services and hosts are faulty. */
+/** Builds the display model. If the leader's `problems` are known, they alone decide which services, hosts, links and flows are faulty. */
 export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domains: readonly Domain[] = []): Model {
   const services = snapshot.services.map((one) => rated(one, problems && ofService(problems, one.id)));
   const hosts = snapshot.hosts.map((one) => rated(one, problems && ofHost(problems, one)));
@@ -60,7 +60,9 @@ export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domai
   const flows = worstFirst(
     snapshot.flows
       .toSorted((a, b) => denialRank(b) - denialRank(a))
-      .map((flow) => ({ ...flow, health: flowHealth(flow, tunnels.get(hostPairOf(flow))) })),
+      .map((flow) => ({ ...flow, health: flowHealth(flow, tunnels.get(hostPairOf(flow))) }))
+      // A flow without failures stays healthy, whatever else is wrong with its services.
+      .map((flow) => (isFaulty(flow) && problems && ofFlow(problems, flow).length === 0 ? rated(flow, []) : flow)),
   );
   const flowsByHosts = Map.groupBy(flows, hostPairOf);
   const links = [...new Set([...tunnels.keys(), ...flowsByHosts.keys()])].flatMap((key): Link[] => {
@@ -70,7 +72,10 @@ export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domai
       .sort(byName);
     if (from === undefined || to === undefined || from === to) return [];
     const own = { tunnels: tunnels.get(key) ?? [], flows: flowsByHosts.get(key) ?? [] };
-    return [{ from, to, name: `${from.name} ↔ ${to.name}`, health: worstHealth(own.tunnels), ...own }];
+    const link = { from, to, name: `${from.name} ↔ ${to.name}`, health: worstHealth(own.tunnels), ...own };
+    const listed = problems && ofLink(problems, from.id, to.id);
+    // An entry about a host leaves a link alone while its probes pass, because the host may have lost only its agent.
+    return [rated(link, isFaulty(link) ? listed : listed?.filter(({ kind }) => kind.startsWith('link-')))];
   });
   return {
     ...snapshot,

@@ -1,6 +1,6 @@
 /** Filters of the leader's list of problems and risks. None of them judges anything. */
 import { quorumLostKind } from '../../../proto/model/health/quorum.ts';
-import type { Health, Named, Problem, ProblemList } from '../api.ts';
+import type { Flow, Health, Named, Problem, ProblemList } from '../api.ts';
 import type { Selection } from './graph.ts';
 import { isFaulty, worstHealth } from './health.ts';
 import { counted } from './text.ts';
@@ -25,6 +25,25 @@ export function ofHost(entries: readonly Problem[], { id, name }: Named): Proble
   const isOfHost = (entry: Problem): boolean =>
     entry.object === name || entry.kind === quorumLostKind || selectionOf(entry)?.kind === 'host';
   return entries.filter((entry) => entry.nodeIds.includes(id) && isOfHost(entry));
+}
+
+/** The entries that say that the link between two hosts fails. A host that is down takes its links with it. */
+export function ofLink(entries: readonly Problem[], from: string, to: string): Problem[] {
+  return entries.filter(({ kind, nodeIds }) =>
+    kind.startsWith('link-')
+      ? nodeIds.includes(from) && nodeIds.includes(to)
+      : (kind === 'node-down' || kind === quorumLostKind) && (nodeIds.includes(from) || nodeIds.includes(to)),
+  );
+}
+
+/** The entries that can account for the failures of a flow: those of the services and the hosts at its ends, and of the link between them. */
+export function ofFlow(entries: readonly Problem[], { from, to }: Pick<Flow, 'from' | 'to'>): Problem[] {
+  const isOfEnd = ({ kind, serviceIds, nodeIds }: Problem): boolean =>
+    [from, to].some(
+      ({ id, hostId }) =>
+        serviceIds.includes(id) || (/^(network-fault|kernel-table-)/.test(kind) && nodeIds.includes(hostId)),
+    );
+  return [...entries.filter(isOfEnd), ...ofLink(entries, from.hostId, to.hostId)];
 }
 
 /** Gives an object the severity of the worst of its problems, and no fault if it has none. It stays as it is if they are unknown. */
