@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PathHealth } from '../../proto/model/index.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Host } from './model.ts';
-import { drawTopology } from './picture.ts';
+import { drawTopology, type PictureOptions } from './picture.ts';
 
 const numbers = Array.from({ length: 20 }, (_, index) => index + 1);
 const backends = numbers.map((number) => `10.0.1.${number}`);
@@ -27,10 +28,10 @@ function hostOf(number: number, cut: number): Host {
   return { name: `h${number}`, nodeId: seen.nodeId, address: seen.vtep, seen };
 }
 
-function draw({ cut = 0, isWide = false }): string {
+function draw({ cut = 0, isWide = false }, listed?: PictureOptions['listed']): string {
   const hosts = numbers.map((number) => hostOf(number, cut)).toSorted((a, b) => a.name.localeCompare(b.name));
   const topology = { hosts, services: { '10.0.1.200': 'shop_web' } };
-  const lines = drawTopology(topology, { columns: 80, paint: (_color, text) => text, traffic: [], isWide });
+  const lines = drawTopology(topology, { columns: 80, paint: (_color, text) => text, traffic: [], isWide, listed });
   assert.deepEqual(
     lines.filter(({ length }) => length > 80),
     [],
@@ -65,4 +66,14 @@ test('the wide picture has every container and problem', () => {
   assert.equal(text.match(/└ shop_web\.\d+ 10\.0\.1\.\d+/g)?.length, 20);
   assert.equal(text.match(/no reply from/g)?.length, 38);
   assert.match(text, /→ shop_web.1, shop_web.2, .*\n {4}shop_web/);
+});
+
+test("the problems are those of the leader's list, and a fault that is not on it yet is shown as a measurement", () => {
+  const faults = [decode('OpenProblem', encode('OpenProblem', { title: 'h3 drifts', nodeIds: ['n3'] }))];
+  const listed = draw({}, { entries: ['! h3 drifts'], faults });
+  assert.deepEqual(listed.match(/^✗ h\d+/gm), ['✗ h3']);
+  assert.match(listed, /\nproblems:\n! h3 drifts$/);
+  const measured = draw({ cut: 7 }, { entries: [], faults: [] });
+  assert.doesNotMatch(measured, /^(no )?problems/m);
+  assert.match(measured, /^measured just now .*:\n {2}✗ h1, h2, h3 and 16 more: no reply from h7/m);
 });

@@ -1,3 +1,4 @@
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import { hang } from '../base/wrap.ts';
 import { pad, visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
@@ -14,7 +15,7 @@ import {
   type Topology,
 } from './model.ts';
 import { pathsOf, summarizePaths } from './paths.ts';
-import { problemsOf, reducedMtuPathsOf } from './problems.ts';
+import { listedProblemsOf, problemsOf, reducedMtuPathsOf } from './problems.ts';
 import { describeBackends, drawHostTable, drawProblemSummary } from './summary.ts';
 
 export interface PictureOptions {
@@ -23,17 +24,25 @@ export interface PictureOptions {
   readonly traffic: readonly string[];
   /** Whether to draw everything instead of a summary, however many hosts there are. */
   readonly isWide: boolean;
+  /** The network's part of the leader's list: its drawn entries, and those that are faults of hosts. Undefined if there is no leader to ask. */
+  readonly listed?: { readonly entries: readonly string[]; readonly faults: readonly OpenProblem[] } | undefined;
 }
 
 /** The most hosts that are drawn as boxes. More boxes would fill several screens, so a larger cluster is summarized. */
 const boxesMax = 8;
 
 /** Draws hosts as boxes joined by the underlay, followed by the networks, the lines of `traffic` and the problems. */
-export function drawTopology(topology: Topology, { paint, traffic, isWide, ...options }: PictureOptions): string[] {
+export function drawTopology(
+  topology: Topology,
+  { paint, traffic, isWide, listed, ...options }: PictureOptions,
+): string[] {
   const columns = Math.max(40, options.columns || 80);
   const layout = { columns, paint, isSummary: !isWide && topology.hosts.length > boxesMax };
   const networks = networksOf(topology);
-  const problems = problemsOf(topology);
+  const measured = problemsOf(topology);
+  const ofList = listedProblemsOf(topology, listed?.faults ?? []);
+  // Count a host's measured faults only if the list has none for it, because both usually describe the same fault.
+  const problems = [...ofList, ...measured.filter(({ host }) => !ofList.some((one) => one.host === host))];
   const boxOf = (host: Host): Box =>
     drawHost(host, problems.filter((problem) => problem.host === host.name).length, networks, paint);
   const hosts = topology.hosts.toSorted((a, b) => byNumber(a.name, b.name));
@@ -51,7 +60,7 @@ export function drawTopology(topology: Topology, { paint, traffic, isWide, ...op
     ...notes.flatMap((text) => hang(text, columns)),
     ...(topology.atMs !== undefined && problems.length === 0
       ? ['no outage was recorded for this time']
-      : drawProblems(problems, layout)),
+      : drawProblems(listed, measured, layout)),
   ];
 }
 
@@ -185,10 +194,23 @@ function drawPaths(topology: Topology): string[] {
   ];
 }
 
-function drawProblems(problems: ReturnType<typeof problemsOf>, { columns, paint, isSummary }: Layout): string[] {
-  if (problems.length === 0) return [paint('green', 'no problems found in kernel state or on the tested paths')];
+/** Draws the list's entries, and then the faults that this command has measured, which the list has only once they have lasted. */
+function drawProblems(
+  listed: PictureOptions['listed'],
+  measured: ReturnType<typeof problemsOf>,
+  { columns, paint, isSummary }: Layout,
+): string[] {
+  const { entries = [] } = listed ?? {};
+  if (entries.length + measured.length === 0)
+    return [paint('green', 'no problems found in kernel state or on the tested paths')];
   const lines = isSummary
-    ? drawProblemSummary(problems, columns, paint)
-    : problems.map(({ host, problem }) => paint('red', `  ✗ ${host}: ${problem}`));
-  return [paint('red', 'problems:'), ...lines];
+    ? drawProblemSummary(measured, columns, paint)
+    : measured.map(({ host, problem }) => paint('red', `  ✗ ${host}: ${problem}`));
+  if (listed === undefined) return [paint('red', 'problems:'), ...lines];
+  return [
+    ...(entries.length === 0 ? [] : [paint('red', 'problems:'), ...entries]),
+    ...(lines.length === 0
+      ? []
+      : [paint('red', 'measured just now (`tsctl status` lists a fault once it has lasted):'), ...lines]),
+  ];
 }

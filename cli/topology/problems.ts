@@ -1,4 +1,5 @@
-import { faultsOfObservation } from '../../proto/model/health/network-fault.ts';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import { faultsOfObservation, foreignAddresses } from '../../proto/model/health/network-fault.ts';
 import { observationOf, shortName, withoutPrefix, type Topology } from './model.ts';
 import { pathProblem, pathsOf } from './paths.ts';
 
@@ -16,6 +17,13 @@ export function problemsOf(topology: Topology): Problem[] {
     return problem === undefined ? [] : [{ host: path.from, problem }];
   });
   return [...paths, ...hostProblemsOf(topology)];
+}
+
+/** Gives each host the entries of the leader's list that name its node. */
+export function listedProblemsOf({ hosts }: Topology, entries: readonly OpenProblem[]): Problem[] {
+  return hosts.flatMap(({ name, nodeId = '' }) =>
+    entries.filter(({ nodeIds }) => nodeIds.includes(nodeId)).map(({ title }) => ({ host: name, problem: title })),
+  );
 }
 
 /** All problems except those of the paths between hosts. */
@@ -39,11 +47,11 @@ export function duplicatesOf(topology: Topology): Duplicate[] {
 function duplicateNodeAddresses({ hosts }: Topology): Duplicate[] {
   const owners = new Map(hosts.map((host) => [observationOf(host)?.vtep, host.name]));
   return hosts.flatMap((host) =>
-    (observationOf(host)?.addresses ?? []).flatMap((address) => {
-      const owner = owners.get(address) ?? host.name;
-      const problem = `duplicate address ${address}: it belongs to node ${owner}, but ${host.name} has it too`;
-      return owner === host.name ? [] : [{ host: host.name, problem, address, containerIds: [] }];
-    }),
+    foreignAddresses(host.name, observationOf(host)?.addresses ?? [], owners).map((found) => ({
+      ...found,
+      host: host.name,
+      containerIds: [],
+    })),
   );
 }
 

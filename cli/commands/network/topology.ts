@@ -8,7 +8,8 @@ import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
 import { collectTopology } from '../../topology/collect.ts';
 import { Schedule } from '../../topology/schedule.ts';
-import { isOfNetwork, noteListed } from '../shared/problems.ts';
+import { drawEntries } from '../shared/draw-status.ts';
+import { isOfNetwork, isOfUnderlay, listIfKnown, noteEntries } from '../shared/problems.ts';
 import { readPastTopology } from './past-topology.ts';
 import { drawTraffic, readTraffic } from './topology-traffic.ts';
 
@@ -32,18 +33,31 @@ export function topologyCommand(context: Context): Command {
         past?.topology ?? collectTopology(context, schedule),
         readTraffic(context, past?.snapshot),
       ]).finally(() => schedule[Symbol.dispose]());
-      if (output === 'json') print(io, JSON.stringify({ ...topology, traffic }, undefined, 2));
-      else if (output === 'yaml') print(io, await yamlOf({ ...topology, traffic }));
-      else if (output === 'dot') print(io, dotOf(topology, traffic));
+      const hasList = past === undefined && topology.hosts.some(({ nodeId }) => nodeId !== undefined);
+      const list = hasList ? await listIfKnown(context) : undefined;
+      const problems = list?.problems.filter(isOfNetwork) ?? [];
+      const faults = problems.filter(isOfUnderlay);
+      const document = { ...topology, traffic, ...(list && { problems }) };
+      if (output === 'json') print(io, JSON.stringify(document, undefined, 2));
+      else if (output === 'yaml') print(io, await yamlOf(document));
+      else if (output === 'dot') print(io, dotOf(topology, traffic, faults));
       else {
         const columns = columnsOf(io.stdout);
         const lines = drawTraffic(traffic, past !== undefined, columns);
-        printDrawing(io, topology, (shown, paint) =>
-          drawTopology(shown, { columns, paint, traffic: lines, isWide: output === 'wide' || !isTerminal(io.stdout) }),
-        );
+        printDrawing(io, { topology, problems }, (shown, paint) => {
+          const entries = drawEntries(shown.problems, { paint, width: columns || 80, all: false }).slice(0, -1);
+          const isWide = output === 'wide' || !isTerminal(io.stdout);
+          return drawTopology(shown.topology, {
+            columns,
+            paint,
+            traffic: lines,
+            isWide,
+            listed: list && { entries, faults },
+          });
+        });
       }
-      if (past === undefined && topology.hosts.some(({ nodeId }) => nodeId !== undefined))
-        await noteListed(context, isOfNetwork);
-      context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;
+      noteEntries(context, [...(output === 'dot' ? problems : []), ...(list?.risks.filter(isOfNetwork) ?? [])]);
+      // A fault that was measured just now fails the command too, because scripts run it right after a change, and without a leader.
+      context.exitCode = faults.length + problemsOf(topology).length === 0 ? 0 : 1;
     });
 }

@@ -49,6 +49,11 @@ export function isOfNetwork({ kind }: OpenProblem): boolean {
   return /^(node-down|link-|network-|kernel-table-|connections-|lookups-|port-|proxy-blocked)/.test(kind);
 }
 
+/** Whether an entry is about the nodes' own networks and links, and not about the traffic on them. */
+export function isOfUnderlay({ kind }: OpenProblem): boolean {
+  return /^(node-down|link-|network-fault)/.test(kind);
+}
+
 export function warnOfProblems({ io }: Context, problems: readonly OpenProblem[]): void {
   for (const { title, cause, command, wait } of problems)
     note(io, `warning: ${title}: ${cause}; ${wait === undefined ? `run \`${command}\`` : `wait: ${wait}`}`);
