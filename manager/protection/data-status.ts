@@ -1,6 +1,6 @@
 import type { DataStatus } from '../../proto/gen/tallship/v1/DataStatus.ts';
 import { isRestorable, isSaved, itemsBySource, newestFirst } from '../../proto/model/backups/backups.ts';
-import type { Service } from '../../proto/model/index.ts';
+import type { Node, Service } from '../../proto/model/index.ts';
 import { divergedAdvice } from '../../proto/model/data/recovery-advice.ts';
 import { dataCopiesOf, dumpCandidates, type DataCopy } from '../backups/index.ts';
 import { membersOn } from '../scheduler/index.ts';
@@ -107,11 +107,17 @@ function describeOtherData(source: string, view: View): string[] {
       ? `it failed over from ${hostname}, which may have later writes`
       : `${hostname} keeps diverged data in volume ${name}; ${divergedAdvice(name, hostname)}`,
   );
-  const separate = currentNodes(view).filter((node) => hasUnrecordedData(view, node, source));
+  const separate = separateHoldersOf(source, view);
   return [
     ...diverged,
     ...separate.map(({ description }) => `${description.hostname} has a separate volume of this name`),
   ];
+}
+
+/** The nodes that have a volume with a replicated volume's name, which is not one of its copies. There are none during an operation. */
+export function separateHoldersOf(source: string, view: View): Node[] {
+  if (view.get('REPLICATION', source) === undefined || holdOn(source, view) !== undefined) return [];
+  return currentNodes(view).filter((node) => hasUnrecordedData(view, node, source));
 }
 
 export interface DivergedVolume {

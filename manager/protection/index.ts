@@ -1,2 +1,2 @@
-export { divergedVolumesOf, explainSharedNode, listData, newestBackupOf } from './data-status.ts';
+export { divergedVolumesOf, explainSharedNode, listData, newestBackupOf, separateHoldersOf } from './data-status.ts';
 export { listShortfalls, repositoryHostOf, shortfallsOfLeaving } from './shortfalls.ts';

@@ -4,6 +4,7 @@ import { clockSkew } from './clocks.ts';
 import { caExpiring, credentialExpiring, nodeCertificateExpiring } from './expiry.ts';
 import { memoryLimit, memoryLow } from './memory.ts';
 import { failoverUnready, lostWrites, membersShareHost } from './replication.ts';
+import { separateVolume } from './separate-volumes.ts';
 import { singleHost } from './single-host.ts';
 import { diskFilling, poolFilling } from './space.ts';
 
@@ -13,6 +14,7 @@ export function createRiskChecks(): Check[] {
     backupPaused,
     backupUnreachable,
     lostWrites(),
+    separateVolume,
     diskFilling(),
     poolFilling(),
     memoryLow(),

@@ -177,6 +177,14 @@ test('lost writes are listed from the failover until their diverged volume is de
   assert.deepEqual(await listed(), []);
 });
 
+test('a separate volume with the name of a replicated one is a risk', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '2', 'tallship.backup': 'false' } });
+  const { listed, entry } = await watch(t, cluster);
+  await cluster.setDisk(3, 'data', 'STORAGE_USED');
+  assert.deepEqual(await listed(70), ['risk separate-volume data']);
+  assert.equal(entry('separate-volume').command, 'tsctl --node node3 volume inspect data');
+});
+
 test('an automatic failover without enough managers is a risk, in the words of the notes of stack status', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, 'tallship.backup': 'false' } });
   const { store } = cluster.sim;
