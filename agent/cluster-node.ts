@@ -137,7 +137,7 @@ export class ClusterNode {
       ...this.#diskMonitor.poolUsage(),
       ...certificateStats(credentials().certificate),
     });
-    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, otherStats, takeRequests });
+    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, managers, otherStats, takeRequests });
   }
 
   get nodeId(): string {

@@ -49,7 +49,7 @@ export { NeighbourDiscoverySocket } from './network/neighbour-discovery.ts';
 export { ownInterfaces } from './network/own-interfaces.ts';
 export type { BurstOptions, BurstResult } from './network/burst.ts';
 export { EchoProbe } from './network/echo-probe.ts';
-export { echoPacket, markAsProbe, notePathMtu, sendEchoes } from './network/echo.ts';
+export { deferHandshakeAck, echoPacket, markAsProbe, notePathMtu, sendEchoes } from './network/echo.ts';
 export { HandshakeReader, sendKeepAlives, type TcpConnection, type TcpEnd } from './network/tcp-probe.ts';
 export { VxlanProbe, type VxlanSource, type VxlanTarget } from './network/vxlan-probe.ts';
 export { processEnd } from './processes/process-end.ts';

@@ -5,7 +5,7 @@ export const openNetwork = (options: NetworkOptions): Promise<HostNetwork> => Ho
 export type { HostNetwork, NetworkInfo } from './host-network.ts';
 export type { NetworkRequest } from './networks.ts';
 export { findMissingPolicySupport } from './policy/support.ts';
-export { listenersIn, probeAll } from './diagnostics/probe.ts';
+export { listenersIn, probeAll, probeHalfOpen } from './diagnostics/probe.ts';
 export { gatewayNetworkName, isGatewayName } from './records.ts';
 export type { NetworkRecord } from './records.ts';
 export { repairCounts } from './namespaces/repair-counts.ts';

@@ -169,10 +169,12 @@ export class FlowCollector {
     for (const [family, table] of watched.tables) {
       const result = await table.read(last).catch(() => undefined);
       this.#dropped += result?.dropped ?? 1;
-      for (const { side, key, counts } of result?.flows ?? []) {
+      for (const { side, key, counts, isHalfOpen } of result?.flows ?? []) {
         const current = names.name(watched, side, key);
         const named = current?.destination.nodeId === '' ? (this.#lastNamed.get(key) ?? current) : current;
         if (named === undefined) continue;
+        // Leave out the probes with which the agents test published ports.
+        if (isHalfOpen && named.source.kind === 'node' && named.via === 'published') continue;
         if (side === 'outbound' && named.destination.nodeId !== '') this.#lastNamed.set(key, named);
         this.#totals.addFlow({ ...named, ...counts });
       }

@@ -20,6 +20,8 @@ export interface CountedFlow {
   /** The flow's key, which is the same object for as long as the flow stays in the table. */
   readonly key: FlowKey;
   readonly counts: FlowCounts;
+  /** Set if every connection was answered, but none finished its handshake. */
+  readonly isHalfOpen?: true;
 }
 
 interface Entry {
@@ -105,9 +107,10 @@ export class FlowTable implements Disposable {
     for (const side of sides) {
       const incomplete = dropped > 0 && this.#mayHaveOverflowed(side);
       for (const entry of this.#entries[side].values()) {
+        const { isHalfOpen } = entry.tracker;
         const counts = entry.tracker.endInterval({ last, incomplete });
         entry.idleReads = counts === undefined ? entry.idleReads + 1 : 0;
-        if (counts !== undefined) flows.push({ side, key: entry.key, counts });
+        if (counts !== undefined) flows.push({ side, key: entry.key, counts, ...(isHalfOpen && { isHalfOpen }) });
       }
     }
     this.#hadFlows = flows.length > 0;

@@ -55,6 +55,12 @@ export class FlowTracker {
     if (!has('assured')) interval[has('dying') || !has('seenReply') ? 'refusals' : 'answers'] += packets;
   }
 
+  /** Whether every attempt of the current interval was answered, but none finished its handshake. */
+  get isHalfOpen(): boolean {
+    const { attempts, answers, established } = this.#interval;
+    return this.#protocol === 'tcp' && established === 0 && attempts > 0 && answers >= attempts;
+  }
+
   /**
    * Ends the interval and returns its counts, or undefined if there is nothing to report. `incomplete` means that some packets went
    * uncounted, so a missing reply proves nothing.

@@ -20,6 +20,9 @@ function start(host: Partial<AuditedHost>) {
     networkFaults: async () => [],
     publishers: () => [],
     probeProxy: () => assert.fail('a node without a proxy probes nothing'),
+    publishedPorts: () => [],
+    answers: () => assert.fail('a node without published ports probes nothing'),
+    examine: async () => [],
   };
   const auditor = new HostAuditor({ ...defaults, ...host }, clock);
   return async (periods: number, report = quiet, runsProxy = false): Promise<NodeAudit | undefined> => {
@@ -73,6 +76,11 @@ test('only an error that repeats is reported', async () => {
   const wait = start({ kernelTables: () => assert.fail('unreadable') });
   assert.equal((await wait(1))?.error, '');
   assert.match((await wait(1))?.error ?? '', /unreadable/);
+});
+
+test('flows that cannot be recorded are an error, because their failures would go unnoticed', async () => {
+  const audit = await start({})(2, reportOf({ flowWarning: 'the kernel lacks nft_ct' }));
+  assert.equal(audit?.error, 'it cannot record flows: the kernel lacks nft_ct');
 });
 
 test('an address that was added inside a container is a fault only if another container has it', () => {

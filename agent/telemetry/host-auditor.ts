@@ -5,14 +5,17 @@ import type { ClosedPorts } from '../../proto/gen/tallship/v1/ClosedPorts.ts';
 import type { CrowdedTable } from '../../proto/gen/tallship/v1/CrowdedTable.ts';
 import type { NodeAudit } from '../../proto/gen/tallship/v1/NodeAudit.ts';
 import type { ProxyProbe } from '../../proto/gen/tallship/v1/ProxyProbe.ts';
-import { faultsOfObservation } from '../../proto/model/health/network-fault.ts';
+import type { Finding } from '../../proto/model/health/host-checks.ts';
+import { faultsOfObservation, foreignAddresses } from '../../proto/model/health/network-fault.ts';
 import { failureCount, type Flow, type PathSample } from '../../proto/model/health/telemetry.ts';
 import type { Listener, Observation } from '../../proto/model/index.ts';
 import { isCrowded, isFull, readKernelTables, type KernelTable } from '../../proto/model/network/kernel-tables.ts';
 import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
-import { listenersIn, probeAll, type HostNetwork } from '../network/index.ts';
+import { listenersIn, probeHalfOpen, type HostNetwork } from '../network/index.ts';
 import { withoutPrefixLength } from '../network/records.ts';
+import { examineHost, HostFindings } from './host-findings.ts';
+import { PortProber, publishedTargets, type PortTarget } from './port-prober.ts';
 
 /** What the auditor reads from its host. */
 export interface AuditedHost {
@@ -25,6 +28,12 @@ export interface AuditedHost {
   readonly publishers: () => Publisher[];
   /** Connects to a node's proxy ports, and returns those that do not accept the connection. */
   readonly probeProxy: (nodeId: string) => Promise<number[]>;
+  /** The published TCP ports to probe on this node and on the node `peerId`. */
+  readonly publishedPorts: (peerId: string | undefined) => PortTarget[];
+  /** Returns for each target whether it answers. */
+  readonly answers: (targets: readonly PortTarget[]) => Promise<boolean[]>;
+  /** Runs the checks of `doctor`. It starts programs, so it is expensive. */
+  readonly examine: (paths: readonly PathSample[], peerId: string | undefined) => Promise<Finding[]>;
 }
 
 /** A task's container with published TCP ports. */
@@ -38,6 +47,8 @@ interface Publisher {
 /** What the node saw during one report's interval. */
 export interface Interval {
   readonly flows?: readonly Flow[];
+  /** Why flows are missing. It counts only together with `flows`, which is absent if the user has turned them off. */
+  readonly flowWarning?: string;
   readonly paths: readonly PathSample[];
   readonly runsProxy: boolean;
 }
@@ -51,6 +62,8 @@ const faultsMax = 20;
 export class HostAuditor {
   readonly #host: AuditedHost;
   readonly #clock: Clock;
+  readonly #findings: HostFindings;
+  readonly #ports: PortProber;
   #audit: NodeAudit | undefined;
   #isRunning = false;
   #hasFailed = false;
@@ -69,6 +82,8 @@ export class HostAuditor {
   constructor(host: AuditedHost, clock: Clock) {
     this.#host = host;
     this.#clock = clock;
+    this.#findings = new HostFindings(clock);
+    this.#ports = new PortProber(host.answers);
     this.#checkedAtMs = this.#examinedAtMs = clock.now();
   }
 
@@ -84,7 +99,7 @@ export class HostAuditor {
   async #run(interval: Interval): Promise<void> {
     this.#isRunning = true;
     this.#checkedAtMs = this.#clock.now();
-    let error = '';
+    let error = interval.flows && interval.flowWarning ? `it cannot record flows: ${interval.flowWarning}` : '';
     const attempt = <T>(check: () => T[] | Promise<T[]>): Promise<T[]> =>
       Promise.try(check).catch((cause: unknown) => {
         error = toAppError(cause).message;
@@ -93,9 +108,22 @@ export class HostAuditor {
     const networkFaults = await attempt(() => this.#checkNetwork());
     const tables = await attempt(() => this.#checkTables());
     const closedPorts = await attempt(() => this.#checkPorts());
-    const proxyProbes = await attempt(() => this.#checkProxy(interval));
+    const peerId = this.#nextPeer(interval);
+    const proxyProbes = await attempt(() => this.#checkProxy(interval.runsProxy ? peerId : undefined));
+    const portProbes = await attempt(() => this.#ports.probe(this.#host.publishedPorts(peerId)));
+    const hostFindings = await this.#findings.next(this.#host.examinations(), () =>
+      this.#host.examine(interval.paths, peerId),
+    );
     // Report only an error that repeats, because a read fails if its container stops in the middle of it.
-    this.#audit = { networkFaults, tables, closedPorts, proxyProbes, error: this.#hasFailed ? error : '' };
+    this.#audit = {
+      networkFaults,
+      tables,
+      closedPorts,
+      proxyProbes,
+      portProbes,
+      hostFindings,
+      error: this.#hasFailed ? error : '',
+    };
     this.#hasFailed = error !== '';
     this.#isRunning = false;
   }
@@ -141,11 +169,14 @@ export class HostAuditor {
     return [...found.values()];
   }
 
-  /** Probes the next reachable node in the order of IDs, so that each node is probed by one other. */
-  async #checkProxy({ paths, runsProxy }: Interval): Promise<ProxyProbe[]> {
-    const peers = (runsProxy ? paths : []).filter(({ state }) => state === 'up').map(({ peerNodeId }) => peerNodeId);
+  /** Chooses the next reachable node in the order of IDs, so that each node is probed by one other. */
+  #nextPeer({ paths }: Interval): string | undefined {
+    const peers = paths.filter(({ state }) => state === 'up').map(({ peerNodeId }) => peerNodeId);
     peers.sort();
-    const nodeId = peers.find((id) => id > this.#host.nodeId()) ?? peers[0];
+    return peers.find((id) => id > this.#host.nodeId()) ?? peers[0];
+  }
+
+  async #checkProxy(nodeId: string | undefined): Promise<ProxyProbe[]> {
     const last = this.#lastProbe;
     this.#lastProbe = undefined;
     if (nodeId === undefined) return [];
@@ -159,7 +190,7 @@ export class HostAuditor {
 export function auditedHost(
   network: HostNetwork,
   serviceOf: (containerId: string) => string,
-  clock: Clock,
+  { clock, managers }: { readonly clock: Clock; readonly managers: () => readonly string[] },
 ): AuditedHost {
   const { model } = network;
   return {
@@ -169,7 +200,15 @@ export function auditedHost(
     async networkFaults() {
       const observation = await network.observeKernel();
       const audited = await (await network.diagnostics()).audit('');
-      return [...faultsOfObservation(observation), ...takenAddresses(observation), ...audited.map(({ text }) => text)];
+      const owners = new Map(model.nodes.map((node) => [node.network.vtepAddress, node.hostname]));
+      const self = model.nodes.find(({ nodeId }) => nodeId === model.nodeId);
+      const foreign = self === undefined ? [] : foreignAddresses(self.hostname, model.uplinks.addresses, owners);
+      return [
+        ...faultsOfObservation(observation),
+        ...takenAddresses(observation),
+        ...foreign.map(({ problem }) => problem),
+        ...audited.map(({ text }) => text),
+      ];
     },
     publishers() {
       const published = new Map(model.published.map(({ serviceId, ports }) => [serviceId, ports]));
@@ -190,9 +229,12 @@ export function auditedHost(
       const address = model.nodes.find((node) => node.nodeId === nodeId)?.network.vtepAddress;
       if (!address) return [];
       const targets = ingressPorts.map((port) => ({ address, port }));
-      const results = await probeAll(clock, undefined, targets);
-      return ingressPorts.filter((_, index) => results[index]?.outcome !== 'answered');
+      const results = await probeHalfOpen(clock, targets);
+      return ingressPorts.filter((_, index) => results[index] !== 'answered');
     },
+    publishedPorts: (peerId) => publishedTargets(model, peerId),
+    answers: async (targets) => (await probeHalfOpen(clock, targets)).map((outcome) => outcome === 'answered'),
+    examine: (paths, peerId) => examineHost({ model, managers: managers(), paths, peerId, clock }),
   };
 }
 

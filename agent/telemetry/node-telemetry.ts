@@ -33,6 +33,8 @@ export interface TelemetryOptions {
   readonly takeRequests?: () => Promise<RequestStats[]> | undefined;
   /** The node's statistics besides CPU and memory. */
   readonly otherStats?: () => Partial<NodeStats>;
+  /** The managers' addresses, as `HOST:PORT`. */
+  readonly managers?: () => readonly string[];
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -61,7 +63,7 @@ export class NodeTelemetry {
   #running: Promise<Publishers> | undefined;
 
   constructor(nodeId: string, bus: Bus, options: TelemetryOptions) {
-    const { flows, network, runtime, clock, log } = options;
+    const { flows, network, runtime, clock, log, managers = () => [] } = options;
     const serviceOf = (containerId: string): string =>
       serviceNameOf(runtime.list().find(({ id }) => id === containerId));
     this.#nodeId = nodeId;
@@ -72,7 +74,7 @@ export class NodeTelemetry {
       ? new FlowCollector({ view: network.model, serviceOf, takeDenials, clock, log })
       : undefined;
     this.#sampler = new StatsSampler(runtime);
-    this.#auditor = new HostAuditor(auditedHost(network, serviceOf, clock), clock);
+    this.#auditor = new HostAuditor(auditedHost(network, serviceOf, { clock, managers }), clock);
   }
 
   start(): void {

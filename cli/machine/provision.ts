@@ -5,7 +5,7 @@ import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { note, type Io } from '../base/io.ts';
 import type { EngineOf } from './checks/inbound.ts';
 import type { Control } from '../client/control.ts';
-import { checkFeatures } from './checks/checks.ts';
+import { checkFeatures } from '../../proto/model/health/host-checks.ts';
 import { privateAddressOf } from './destination.ts';
 import { checkDomainPorts } from './checks/domain-ports.ts';
 import { examine, loadLayout, type Examination, type Intent, type Layout } from './checks/examine.ts';

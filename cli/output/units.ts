@@ -28,21 +28,7 @@ export function ago(atMs: number, nowMs: number): string {
   return `${spanOf(nowMs - atMs)} ago`;
 }
 
-/** Formats a size in powers of 1000, such as `12.3MB`, as `docker images` does. */
-export function decimalSize(bytes: number): string {
-  return scaled(bytes, 1000, ['B', 'kB', 'MB', 'GB', 'TB', 'PB']);
-}
-
-/** Formats a size in powers of 1024, such as `12.3MiB`, as `docker stats` does for memory. */
-export function binarySize(bytes: number): string {
-  return scaled(bytes, 1024, ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']);
-}
-
-function scaled(value: number, base: number, units: readonly string[]): string {
-  const exponent = value < base ? 0 : Math.min(units.length - 1, Math.floor(Math.log(value) / Math.log(base)));
-  const number = value / base ** exponent;
-  return `${Number(number.toPrecision(number >= 1000 ? 4 : 3))}${units[exponent]}`;
-}
+export { binarySize, decimalSize } from '../../proto/base/text/size.ts';
 
 /** Truncates text with `…`. */
 export function shorten(text: string, length: number, full = false): string {

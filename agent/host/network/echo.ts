@@ -77,6 +77,15 @@ export function markAsProbe(socket: number): void {
 }
 
 /**
+ * Sets TCP_DEFER_ACCEPT on a client's socket. Linux then holds back the last ACK of the handshake for about 200 ms, and the server accepts
+ * no connection if the client resets it before that.
+ */
+export function deferHandshakeAck(socket: number): void {
+  const [level, deferAccept] = [6, 9];
+  setOption(socket, level, deferAccept, 1);
+}
+
+/**
  * Lowers the kernel's path MTU from the local address `from` to `to`, by sending this host the ICMP error that a router should have
  * sent (RFC 1191, RFC 8201). The kernel caches the value for ten minutes.
  */

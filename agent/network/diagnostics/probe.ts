@@ -3,7 +3,15 @@ import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from '../../../proto/base/index.ts';
 import type { Listener, PathQuality, ProbeResult, ProbeTarget } from '../../../proto/model/index.ts';
-import { EchoProbe, inNamespace, markAsProbe, openSocket, pathMtu, sendEchoes } from '../../host/index.ts';
+import {
+  deferHandshakeAck,
+  EchoProbe,
+  inNamespace,
+  markAsProbe,
+  openSocket,
+  pathMtu,
+  sendEchoes,
+} from '../../host/index.ts';
 import { familyOf } from '../ip.ts';
 import { isRelayPort } from '../ports/ipv6-fallback.ts';
 import { mapPaced } from './map-paced.ts';
@@ -14,6 +22,8 @@ import { findMtu, type SendBurst } from '../paths/mtu-search.ts';
 export interface ProbeRequest extends ProbeTarget {
   /** Path of the container's network namespace; the host's when absent. */
   readonly namespace?: string | undefined;
+  /** Whether to leave the TCP handshake unfinished. The caller must reset the connection at once. */
+  readonly isHalfOpen?: boolean;
 }
 
 const waitLimitMs = 2000;
@@ -126,12 +136,26 @@ async function connect(request: ProbeRequest): Promise<ProbeResult> {
   }
 }
 
+/**
+ * Tests from the host whether TCP ports answer, without finishing the handshake. The servers therefore log nothing, and MySQL, which blocks
+ * a client after many aborted connections, counts none.
+ */
+export function probeHalfOpen(clock: Clock, targets: readonly ProbeTarget[]): Promise<ProbeResult['outcome'][]> {
+  return mapPaced(clock, targets, pace, async (target) => {
+    const { socket, outcome } = await openConnection({ ...target, isHalfOpen: true });
+    if (outcome === 'answered') socket.resetAndDestroy();
+    else socket.destroy();
+    return outcome;
+  });
+}
+
 /** Opens a TCP connection and reports the outcome. The caller must destroy the returned socket, even if the connection failed. */
 export async function openConnection({
   namespace,
   address,
   port,
   token = 0,
+  isHalfOpen = false,
 }: ProbeRequest): Promise<ProbeResult & { socket: Socket }> {
   const any = familyOf(address) === 'ipv6' ? '::' : '0.0.0.0';
   const own = openSocket({
@@ -141,6 +165,7 @@ export async function openConnection({
     port: token,
   });
   markAsProbe(own.descriptor);
+  if (isHalfOpen) deferHandshakeAck(own.descriptor);
   const start = performance.now();
   const socket = new Socket({ fd: own.descriptor, readable: true, writable: true, allowHalfOpen: true });
   const ended = Promise.withResolvers<ProbeResult['outcome']>();

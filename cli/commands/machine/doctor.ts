@@ -3,7 +3,7 @@ import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts'
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { checkFeatures, unchecked, type Finding, type Verdict } from '../../machine/checks/checks.ts';
+import { checkFeatures, unchecked, type Finding, type Verdict } from '../../../proto/model/health/host-checks.ts';
 import { checkDomainPorts } from '../../machine/checks/domain-ports.ts';
 import { emptyLayout, examine, loadLayout, type Layout } from '../../machine/checks/examine.ts';
 import { collectFacts, isMember, nodeIdOf, type Facts } from '../../machine/checks/facts.ts';

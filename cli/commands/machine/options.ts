@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseDuration } from '../../values/quantity.ts';
-import { checkNames } from '../../machine/checks/checks.ts';
+import { checkNames } from '../../../proto/model/health/host-checks.ts';
 import { take } from '../shared/flags.ts';
 
 /** Creates an option that takes a duration such as `10s`, and parses it to milliseconds. */

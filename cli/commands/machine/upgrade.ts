@@ -7,7 +7,7 @@ import type { Node, Service, Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, type Io } from '../../base/io.ts';
-import { isOlder } from '../../machine/checks/checks.ts';
+import { isOlder } from '../../../proto/model/health/host-checks.ts';
 import { clientPath } from '../../machine/client-path.ts';
 import { collectFacts, nodeIdOf, requireUnlocked, type Facts } from '../../machine/checks/facts.ts';
 import { Fleet, throwFailures, withProgress } from '../../machine/fleet.ts';

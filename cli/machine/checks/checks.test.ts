@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runChecks, type Subject } from './checks.ts';
+import { runChecks, type Subject } from '../../../proto/model/health/host-checks.ts';
 import { defaultLink, resolveAddress } from './examine.ts';
 import { parseFacts, type Facts } from './facts.ts';
 

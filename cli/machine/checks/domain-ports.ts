@@ -1,5 +1,5 @@
 import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
-import { unchecked, type Finding, type Verdict } from './checks.ts';
+import { unchecked, type Finding, type Verdict } from '../../../proto/model/health/host-checks.ts';
 import type { Layout } from './examine.ts';
 import { probeFrom, type EngineOf } from './inbound.ts';
 

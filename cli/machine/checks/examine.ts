@@ -4,11 +4,18 @@ import { defaultDataPathPort } from '../../../proto/model/network/address-plan.t
 import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/network/cidr.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { isShuttingDown } from '../../../proto/model/cluster/shutdown.ts';
-import { transferPort } from '../../../proto/model/data/transfer-port.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { getIngress } from '../../client/ingress.ts';
-import { isContainerDevice, runChecks, type Finding, type PeerProbe, type Subject } from './checks.ts';
+import {
+  clusterPorts as ports,
+  isContainerDevice,
+  probesOfPeer,
+  runChecks,
+  type Finding,
+  type PeerProbe,
+  type Subject,
+} from '../../../proto/model/health/host-checks.ts';
 import { nodeIdOf, type Facts, type HostAddress } from './facts.ts';
 import type { Host } from '../host.ts';
 import type { InboundProbe } from './inbound.ts';
@@ -36,7 +43,6 @@ export interface Examination {
 }
 
 export const emptyLayout: Layout = { nodes: [], ranges: [], dataPathPort: defaultDataPathPort };
-const ports = { manager: 2377, bus: 4222, busRoute: 6222 };
 /**
  * The NAT address that QEMU and VirtualBox give to every guest. It is the last choice for a host's address, because it does not identify
  * the host.
@@ -108,13 +114,8 @@ function probesOf(
   fromManager: boolean,
   fromMember: boolean,
 ): PeerProbe[] {
-  const services =
-    manager === undefined
-      ? []
-      : [Number(manager.address.split(':').at(-1)), ports.bus, ...(fromManager ? [ports.busRoute] : [])];
-  const probes = services.map((port): PeerProbe => ({ kind: 'service', hostname, address, port }));
-  if (manager === undefined && fromManager) probes.push({ kind: 'liveness', hostname, address, port: ports.manager });
-  probes.push({ kind: 'transfer', hostname, address, port: transferPort });
+  const managerPort = manager && Number(manager.address.split(':').at(-1));
+  const probes = probesOfPeer({ hostname, address, managerPort }, fromManager);
   // Test the tunnel by connecting to the peer's mesh address, which is reachable only through the tunnel.
   if (fromMember) probes.push({ kind: 'vxlan', hostname, address: network.ingressIpv4, port: ports.manager });
   return probes;

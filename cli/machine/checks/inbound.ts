@@ -1,16 +1,7 @@
+import type { InboundResult } from '../../../proto/model/health/host-checks.ts';
 import type { Node, ProbeResult } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Engine } from '../../client/engine.ts';
-
-/** What a node found when it connected to a host. */
-export interface InboundResult {
-  /** The hostname of the node that connected. */
-  readonly from: string;
-  readonly address: string;
-  readonly blockedPorts: readonly number[];
-  /** Why the node could not run the probe. */
-  readonly failure?: string;
-}
 
 export type EngineOf = (nodeId: string) => Promise<Engine>;
 export type InboundProbe = (address: string, ports: readonly number[]) => Promise<InboundResult>;

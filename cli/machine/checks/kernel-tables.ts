@@ -5,7 +5,7 @@ import {
   readKernelTables,
   type KernelTable,
 } from '../../../proto/model/network/kernel-tables.ts';
-import type { Verdict } from './checks.ts';
+import type { Verdict } from '../../../proto/model/health/host-checks.ts';
 
 /** A shell command that prints the files of the kernel tables as lines of `path:text`. */
 export const kernelTablesScript = `grep -sH . ${kernelTableFiles.join(' ')} || true`;

@@ -1,17 +1,7 @@
 import { isIP } from 'node:net';
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
+import type { Probe, ProbeResult } from '../../../proto/model/health/host-checks.ts';
 import type { Host } from '../host.ts';
-
-export interface Probe {
-  readonly address: string;
-  readonly port: number;
-}
-
-export interface ProbeResult {
-  readonly state: 'open' | 'refused' | 'unreachable';
-  /** The address from which the host connects. */
-  readonly source: string | undefined;
-}
 
 const parallelProbesMax = 32;
 

@@ -117,6 +117,7 @@ export class IngressState {
       nodeIds,
       ...(groups.length > 0 && { retained: { groups } }),
       ...(spread && { spread }),
+      ...(policyInForce(service)?.allowFrom && { hasPolicy: true }),
     };
   }
 }

@@ -13,9 +13,9 @@ import { memberOf } from '../checks/nodes.ts';
 import { logsCommand, serviceOf, serviceRemoved } from '../checks/services.ts';
 
 /** How long an audit counts. Every flow report repeats the latest one. */
-const freshMs = 60_000;
+export const freshMs = 60_000;
 /** How long a fault must be reported to be listed. Two audits must have seen it, because the agent repairs most drift by itself. */
-const confirmMs = 45_000;
+export const confirmMs = 45_000;
 /** For how long a request that a proxy has served shows that its ports are reachable. */
 const servedMs = 10 * 60_000;
 const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
@@ -24,7 +24,7 @@ const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer i
 function nodeCheck(
   kind: string,
   isFaulty: (audit: NodeAudit) => boolean,
-  describe: (audit: NodeAudit, node: string) => Omit<Description, 'object'> | string,
+  describe: (audit: NodeAudit, node: string, view: View) => Omit<Description, 'object'> | string,
 ): Check {
   const reports = new Map<string, { readonly audit: NodeAudit; readonly atMs: number }>();
   return {
@@ -46,7 +46,7 @@ function nodeCheck(
       if (report === undefined || node.status.state !== 'READY' || nowMs >= report.atMs + freshMs) return covered;
       if (!isFaulty(report.audit)) return { state: 'ok', cause: 'the node no longer reports it' };
       const [object, expiresAtMs] = [nameOf(node), report.atMs + freshMs];
-      const found = describe(report.audit, object);
+      const found = describe(report.audit, object, view);
       if (typeof found === 'string') return { state: 'unknown', unchecked: found, expiresAtMs };
       return {
         state: 'failing',
@@ -87,6 +87,30 @@ export function kernelTableFull(): Check {
         cause: `${usage.join(', ')}, and a full table drops packets; on ${node}, run \`sysctl -w ${settings}\``,
         command: tsctl('doctor'),
         isRisk: full.length === 0,
+      };
+    },
+  );
+}
+
+/** Lists what the checks of `doctor` find on a node. They are risks, because any harm that they cause is listed by its symptom. */
+export function hostUnfit(): Check {
+  return nodeCheck(
+    'host-unfit',
+    ({ hostFindings }) => hostFindings.length > 0,
+    ({ hostFindings }, node, view) => {
+      const found = hostFindings.filter(({ status }) => status !== 'unchecked');
+      const details = (found.length > 0 ? found : hostFindings).map(({ check, detail }) => `${check}: ${detail}`);
+      if (found.length === 0) return `node ${node} could not check its host: ${details.join('; ')}`;
+      const managers = found.some(({ check }) => check === 'reachability')
+        ? view.list('NODE').filter(({ manager }) => manager)
+        : [];
+      return {
+        title: `node ${node} fails a check of its host`,
+        cause: details.join('; '),
+        command: tsctl('doctor'),
+        isRisk: true,
+        grade: found.length + 10 * found.filter(({ status }) => status === 'error').length,
+        causedBy: managers.map(({ id }) => `manager-unreachable/${id}`),
       };
     },
   );

@@ -1,6 +1,7 @@
 import type { Check } from '../check.ts';
 import type { ProxyReports } from '../checks/domains.ts';
-import { kernelTableFull, networkFault, portClosed, proxyBlocked } from './audit-checks.ts';
+import { hostUnfit, kernelTableFull, networkFault, portClosed, proxyBlocked } from './audit-checks.ts';
+import { portBlocked } from './port-blocked.ts';
 import { connectionsFailing, lookupsFailing } from './traffic-checks.ts';
 import { serviceIdOf, Traffic } from './traffic.ts';
 
@@ -29,6 +30,8 @@ export function withNetworkChecks(checks: readonly Check[], proxies: ProxyReport
       connectionsFailing(traffic),
       lookupsFailing(traffic),
       portClosed(),
+      portBlocked(),
+      hostUnfit(),
     );
 }
 

@@ -4,6 +4,8 @@
 import type { CrowdedTableInput as _tallship_v1_CrowdedTableInput, CrowdedTable as _tallship_v1_CrowdedTable } from '../../tallship/v1/CrowdedTable.ts';
 import type { ClosedPortsInput as _tallship_v1_ClosedPortsInput, ClosedPorts as _tallship_v1_ClosedPorts } from '../../tallship/v1/ClosedPorts.ts';
 import type { ProxyProbeInput as _tallship_v1_ProxyProbeInput, ProxyProbe as _tallship_v1_ProxyProbe } from '../../tallship/v1/ProxyProbe.ts';
+import type { HostFindingInput as _tallship_v1_HostFindingInput, HostFinding as _tallship_v1_HostFinding } from '../../tallship/v1/HostFinding.ts';
+import type { PortProbeInput as _tallship_v1_PortProbeInput, PortProbe as _tallship_v1_PortProbe } from '../../tallship/v1/PortProbe.ts';
 
 /**
  * What an agent found when it last checked its host.
@@ -29,6 +31,14 @@ export interface NodeAuditInput {
    * Why a check could not run.
    */
   'error'?: (string);
+  /**
+   * What the checks of `doctor` have found on the host twice in a row.
+   */
+  'hostFindings'?: (_tallship_v1_HostFindingInput)[];
+  /**
+   * The results of connecting to the published TCP ports of the node itself and of one other node.
+   */
+  'portProbes'?: (_tallship_v1_PortProbeInput)[];
 }
 
 /**
@@ -55,4 +65,12 @@ export interface NodeAudit {
    * Why a check could not run.
    */
   'error': (string);
+  /**
+   * What the checks of `doctor` have found on the host twice in a row.
+   */
+  'hostFindings': (_tallship_v1_HostFinding)[];
+  /**
+   * The results of connecting to the published TCP ports of the node itself and of one other node.
+   */
+  'portProbes': (_tallship_v1_PortProbe)[];
 }

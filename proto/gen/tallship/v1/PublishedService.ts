@@ -24,6 +24,10 @@ export interface PublishedServiceInput {
    * Set for an autoscaled service. A node then spreads connections over all of the service's tasks, instead of preferring its local tasks.
    */
   'spread'?: (_tallship_v1_PortSpreadInput);
+  /**
+   * True if the service has an `allow-from` policy. Agents do not probe its ports, because the policy would count the probes as denials.
+   */
+  'hasPolicy'?: (boolean);
 }
 
 export interface PublishedService {
@@ -45,4 +49,8 @@ export interface PublishedService {
    * Set for an autoscaled service. A node then spreads connections over all of the service's tasks, instead of preferring its local tasks.
    */
   'spread'?: (_tallship_v1_PortSpread);
+  /**
+   * True if the service has an `allow-from` policy. Agents do not probe its ports, because the policy would count the probes as denials.
+   */
+  'hasPolicy'?: (boolean);
 }

@@ -1,11 +1,10 @@
-import { containsAddress, overlaps, parseAddress, parseCidr } from '../../../proto/model/network/cidr.ts';
-import { wireguardPortOf } from '../../../proto/model/network/encryption.ts';
-import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
-import { transferPort } from '../../../proto/model/data/transfer-port.ts';
-import { binarySize } from '../../output/units.ts';
-import { architectureOf, isMember, type Facts, type HostAddress } from './facts.ts';
-import type { InboundResult } from './inbound.ts';
-import type { Probe, ProbeResult } from './probes.ts';
+/** The checks of a host. `doctor` and `machine` run them on facts from SSH, and each agent runs them on its own host for the leader's list. */
+import { binarySize } from '../../base/text/size.ts';
+import { transferPort } from '../data/transfer-port.ts';
+import { containsAddress, overlaps, parseAddress, parseCidr } from '../network/cidr.ts';
+import { wireguardPortOf } from '../network/encryption.ts';
+import { ingressPorts } from '../routes/ingress-settings.ts';
+import { architectureOf, isMember, type Facts, type HostAddress } from './host-facts.ts';
 
 export const checkNames = ['system', 'kernel', 'disk', 'ports', 'clock', 'mtu', 'addresses', 'reachability'] as const;
 
@@ -14,10 +13,33 @@ export interface Verdict {
   readonly detail: string;
   /** Set if the check applies to the host, but could not run. `doctor` then fails, because the host may have the fault. */
   readonly isUnchecked?: true;
+  /** Set for a warning about a host that works, and that neither time nor a failure makes worse. The leader's list leaves it out. */
+  readonly isAdvice?: true;
 }
 
 export interface Finding extends Verdict {
   readonly check: string;
+}
+
+export interface Probe {
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface ProbeResult {
+  readonly state: 'open' | 'refused' | 'unreachable';
+  /** The address from which the host connects. */
+  readonly source: string | undefined;
+}
+
+/** What a node found when it connected to a host. */
+export interface InboundResult {
+  /** The hostname of the node that connected. */
+  readonly from: string;
+  readonly address: string;
+  readonly blockedPorts: readonly number[];
+  /** Why the node could not run the probe. */
+  readonly failure?: string;
 }
 
 export interface PeerProbe extends Probe {
@@ -55,6 +77,7 @@ export interface Subject {
 
 const ok = (detail: string): Verdict => ({ status: 'ok', detail });
 const warning = (detail: string): Verdict => ({ status: 'warning', detail });
+const advice = (detail: string): Verdict => ({ ...warning(detail), isAdvice: true });
 const error = (detail: string): Verdict => ({ status: 'error', detail });
 
 export function unchecked(reason: string): Verdict {
@@ -98,7 +121,29 @@ export function runChecks(subject: Subject): Finding[] {
  * result is complete only after the installation.
  */
 export function checkFeatures({ missingFeatures }: Facts): Finding {
-  return { check: 'features', ...combine(missingFeatures.map(warning), 'nothing is missing') };
+  const verdict = combine(missingFeatures.map(warning), 'nothing is missing');
+  // An optional feature that is missing harms nothing until it is used, and then its failure is a problem of its own.
+  const isOptional = verdict.status !== 'ok' && !verdict.detail.includes('cannot work as a node');
+  return { check: 'features', ...(isOptional ? advice(verdict.detail) : verdict) };
+}
+
+/** Another node, as far as the probes need it. */
+export interface Peer {
+  readonly hostname: string;
+  readonly address: string;
+  /** Undefined for a worker. */
+  readonly managerPort: number | undefined;
+}
+
+export const clusterPorts = { manager: 2377, bus: 4222, busRoute: 6222 } as const;
+
+/** The TCP ports of a peer that a host must be able to reach. */
+export function probesOfPeer({ hostname, address, managerPort }: Peer, fromManager: boolean): PeerProbe[] {
+  const { manager, bus, busRoute } = clusterPorts;
+  const services = managerPort === undefined ? [] : [managerPort, bus, ...(fromManager ? [busRoute] : [])];
+  const probes = services.map((port): PeerProbe => ({ kind: 'service', hostname, address, port }));
+  if (managerPort === undefined && fromManager) probes.push({ kind: 'liveness', hostname, address, port: manager });
+  return [...probes, { kind: 'transfer', hostname, address, port: transferPort }];
 }
 
 export function isOlder(version: string, than: string): boolean {
@@ -111,7 +156,7 @@ function checkSystem({ facts }: Subject): Verdict {
   if (facts.missingPrograms.length > 0)
     return error(`install the missing programs: ${facts.missingPrograms.join(', ')}`);
   if (facts.hasSystemd) return ok(`${architectureOf(facts)} with systemd`);
-  return (facts.agent === undefined ? error : warning)('systemd is not running');
+  return (facts.agent === undefined ? error : advice)('systemd is not running');
 }
 
 function checkKernel({ facts }: Subject): Verdict {
@@ -128,7 +173,7 @@ function checkKernel({ facts }: Subject): Verdict {
     const remedy = 'boot without cgroup_disable, or on a Raspberry Pi with cgroup_enable=memory';
     return warning(`tasks with ${missingControllers.join(' or ')} limits cannot start; ${remedy}`);
   }
-  return isOlder(kernel, '6.1') ? warning(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
+  return isOlder(kernel, '6.1') ? advice(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
 }
 
 function checkDisk({ facts: { freeBytes } }: Subject): Verdict {
