@@ -135,6 +135,8 @@ export class LabPlayer implements Player {
       this.#subjects.set(id, hosts.find((host) => host === description.hostname) ?? assert.fail());
     for (const { id, spec } of await listServices(cluster))
       this.#subjects.set(id, services.find((name) => spec.name === `${stack}_${name}`) ?? assert.fail());
+    // On a busy machine, the visitor would otherwise get slow responses that no fault explains.
+    await lab.prioritize(cluster.lab);
     await this.#useProxy('h1', true);
     await this.#put('attempts', '');
     const visitor = [process.execPath, join(import.meta.dirname, 'lab-visitor.ts'), this.#control];
