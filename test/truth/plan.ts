@@ -118,7 +118,7 @@ const table = {
   /** A deploy of `web` with an image that exits at its start. */
   'crashing-release': ofWeb(new RegExp(logLines.crash)),
   /** A deploy of `web` with an image that starts, and answers 500 to `share` of the requests. */
-  'failing-release': ofWeb(appError),
+  'failing-release': ofWeb(new RegExp(`${logLines.error}|requests .* failed on the new version`)),
   /** `db` exits at each start. */
   'database-down': ofDatabase(new RegExp(logLines.crash)),
   /** A user scales `db` to 0. */

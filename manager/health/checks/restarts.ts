@@ -8,7 +8,7 @@ import { failureCommand, isCrashing, ofServiceTasks, serviceOf, serviceRemoved }
 const restartsMin = 3;
 const windowMs = 2 * 3_600_000;
 /** The problem ends after twice the longest time between those restarts has passed without another, but no sooner than this. */
-const quietMsMin = 300_000;
+const quietMsMin = 120_000;
 /** Exits with code 0 count only if an earlier task ran this many times as long, because some workers exit regularly by design. */
 const shorteningMin = 10;
 

@@ -113,6 +113,9 @@ class SimulatedPlayer implements Player {
       case 'backups-fail':
         // The owner repeats the backup once the other repairs have taken effect.
         return void sim.clock.after(30_000, () => void this.#backUp());
+      case 'alerts-fail':
+        // The entry tells the owner to test a repaired target, which ends the wait for the next attempt.
+        return void (await this.type('tsctl cluster notify test chat'));
       case 'drain':
         return this.#setAvailability(this.#shop.hosts, 'ACTIVE');
       default:
