@@ -3,6 +3,7 @@ import { replicatedMutations } from './cluster/replicated/mutations.ts';
 import { dataMutations } from './control-plane/data-mutations.ts';
 import type { Edit } from './machine/hooks.ts';
 import type { FaultName } from './raft/faults.ts';
+import { truthMutations } from './truth/mutations.ts';
 
 /** One planted fault: a mistake that somebody could make, as one change of the sources. */
 export interface Mutation extends Edit {
@@ -552,5 +553,6 @@ export const mutations: readonly Mutation[] = [
     replace: '',
   },
   ...dataMutations,
+  ...truthMutations,
   ...replicatedMutations,
 ];

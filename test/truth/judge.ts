@@ -4,7 +4,7 @@ import type { Entry, Typed } from './player.ts';
 import { describeEntry, type Planted, type Record } from './record.ts';
 
 export interface Finding {
-  readonly rule: 'miss' | 'false problem' | 'useless advice' | 'harmful advice' | 'no recovery';
+  readonly rule: 'miss' | 'false problem' | 'flapping' | 'useless advice' | 'harmful advice' | 'no recovery';
   readonly text: string;
 }
 
@@ -53,6 +53,12 @@ export function findFalseProblems(record: Record, entries: readonly Entry[], now
   return entries
     .filter(({ subjects }) => !subjects.some(isTrue))
     .map((entry) => ({ rule: 'false problem', text: describeEntry(entry) }));
+}
+
+/** Finds an entry that has just been listed for the third time within three minutes. `startsMs` are the times at which it was listed. */
+export function findFlapping(entry: Entry, startsMs: readonly number[], nowMs: number): Finding[] {
+  const isFlapping = startsMs.filter((atMs) => nowMs - atMs < 180_000).length >= 3;
+  return isFlapping ? [{ rule: 'flapping', text: describeEntry(entry) }] : [];
 }
 
 export interface Advice {

@@ -3,6 +3,7 @@ import {
   adviceMs,
   comparedMs,
   findFalseProblems,
+  findFlapping,
   findMisses,
   findUnlistedLapses,
   judgeAdvice,
@@ -47,6 +48,8 @@ class Run implements Outcome {
   readonly #tally: Tally;
   readonly #record = new Record();
   readonly #startMs: number;
+  /** When each entry was listed after not being listed, by its ID. */
+  readonly #starts = new Map<string, number[]>();
   #entries: readonly Entry[] = [];
   #harmed = '';
   #hasTyped = false;
@@ -149,6 +152,11 @@ class Run implements Outcome {
     this.#noteChanges(entries, nowMs);
     this.#entries = entries;
     if (this.findings.length > 0) return;
+    for (const entry of entries.filter(({ id }) => !earlier.some((old) => old.id === id))) {
+      const startsMs = [...(this.#starts.get(entry.id) ?? []), nowMs];
+      this.#starts.set(entry.id, startsMs);
+      this.findings.push(...findFlapping(entry, startsMs, nowMs));
+    }
     this.findings.push(
       ...findMisses(record, [...earlier, ...entries], sinceMs, nowMs),
       ...(this.#hasTyped ? [] : findUnlistedLapses(record, entries, nowMs)),

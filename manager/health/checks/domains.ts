@@ -1,5 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEqual, isGlobal, type Node, type Service } from '../../../proto/model/index.ts';
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
@@ -105,8 +106,11 @@ export function proxyFailed(reports: ProxyReports): Check {
   };
 }
 
-/** Detects services whose domains are not served properly. It leaves out what `proxy-failed`, `tasks-failing` and `crash-loop` report. */
-export function domainFailing(reports: ProxyReports, denials: Denials): Check {
+/**
+ * Detects services whose domains are not served properly. It leaves out what `proxy-failed`, `tasks-failing` and `crash-loop` report.
+ * `erring` has the IDs of the services that `requests-failing` reports.
+ */
+export function domainFailing(reports: ProxyReports, denials: Denials, erring: ReadonlySet<string>): Check {
   return {
     kind: 'domain-failing',
     delayMs: () => flapMs,
@@ -157,6 +161,9 @@ export function domainFailing(reports: ProxyReports, denials: Denials): Check {
       const denial = denials.get(id, nowMs);
       if (denial === undefined) {
         const hangs = fault.kind === 'ROUTE_FAULT_STALLED';
+        // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
+        if (!hangs && fault.health === 'degraded' && erring.has(id))
+          return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
         return confirmed(fault.error, hangs ? hangCommand(view, service, fault) : logsCommand(name));
       }
       const flows = tsctl('network', 'flows', '--filter', 'status=denied', '--filter', `source=${name}`);

@@ -32,7 +32,8 @@ export interface CheckSources {
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
 export function createChecks({ proxyReports, pastStats, hostProbes }: CheckSources): Check[] {
   const denials = new Denials();
-  const ofDomains = domainFailing(proxyReports, denials);
+  const erring = new Set<string>();
+  const ofDomains = domainFailing(proxyReports, denials, erring);
   const checks: Check[] = [
     withHostAdvice(nodeDown, hostProbes),
     managerUnreachable,
@@ -50,7 +51,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes }: CheckSourc
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
     }),
-    ...requestChecks(ofDomains, pastStats).map(withCauses),
+    ...requestChecks(ofDomains, pastStats, erring).map(withCauses),
     certificateFailed,
     certificateExpiring,
     deployFailed,

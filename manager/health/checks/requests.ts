@@ -59,8 +59,11 @@ const afterUpdateMs = 10 * 60_000;
 /** A new leader without stored reports needs this long to tell whether an open incident continues. */
 const listenMs = 60_000;
 
-/** Detects services whose visitors get errors or slow responses. It leaves out a domain that is down, which `ofDomains` reports. */
-export function requestChecks(ofDomains: Check, pastReports: PastReports | undefined): Check[] {
+/**
+ * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down, which `ofDomains` reports. It keeps
+ * the IDs of the services with failing requests in `erring`.
+ */
+export function requestChecks(ofDomains: Check, pastReports: PastReports | undefined, erring: Set<string>): Check[] {
   const history = new RequestHistory(pastReports);
   /** Until when a service's requests are ignored, because its domain was down or in maintenance. */
   const excusedUntil = new Map<string, number>();
@@ -91,6 +94,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       },
       judge(view, id, { nowMs, isOpen }) {
         startedAtMs ??= nowMs;
+        if (kind.symptom === errors) erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
           for (const map of [incidents, endedAt, excusedUntil]) map.delete(id);
@@ -108,6 +112,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
         if (incident !== undefined && !isOver(buckets, kind.symptom, incident, nowMs, replacedAtMs(view, id))) {
           incidents.set(id, incident);
+          if (kind.symptom === errors) erring.add(id);
           const fromMs = Math.max(incident.startMs, nowMs - shownMs);
           const recent = countSince(buckets, incident.measure, fromMs);
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, incident.startMs);

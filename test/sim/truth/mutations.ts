@@ -1,0 +1,51 @@
+import type { Mutation } from '../mutations.ts';
+
+const checks = 'manager/health/checks';
+
+/** At least one for each rule of the judge about the list and its advice. */
+const faults: readonly Omit<Mutation, 'world'>[] = [
+  {
+    name: 'failing requests are not noticed',
+    seed: 19,
+    file: `${checks}/requests.ts`,
+    find: 'countResponses(responses).errors > 0',
+    replace: 'false',
+  },
+  {
+    name: 'a failing notification target is not noticed',
+    seed: 23,
+    file: `${checks}/notify-targets.ts`,
+    find: 'describeFailure(target) ?? describeRefusals(target)',
+    replace: 'describeRefusals(target)',
+  },
+  {
+    name: 'a clean reboot is a problem',
+    seed: 26,
+    file: `${checks}/nodes.ts`,
+    find: 'if (isExpectedBack(node))',
+    replace: 'if (false)',
+  },
+  {
+    name: 'a task is blamed for the errors of its whole service',
+    seed: 135,
+    file: `${checks}/domains.ts`,
+    find: 'erring.has(id)',
+    replace: 'false',
+  },
+  {
+    name: 'the advice for a hung task is its log',
+    seed: 12,
+    file: `${checks}/domains.ts`,
+    find: "fault.kind === 'ROUTE_FAULT_STALLED'",
+    replace: 'false',
+  },
+  {
+    name: 'the advice for a hung task stops the database',
+    seed: 12,
+    file: `${checks}/hang-advice.ts`,
+    find: "tsctl('stack', 'restart', '--no-deps', '-p', stack, name)",
+    replace: "tsctl('service', 'scale', `${stack}_db=0`)",
+  },
+];
+
+export const truthMutations = faults.map((fault): Mutation => ({ ...fault, name: `truth: ${fault.name}`, world: 'truth' }));
