@@ -84,11 +84,16 @@ export function judgeAdvice(record: Record, advice: Advice): 'helped' | 'explain
     rule,
     text: `${why}\n  entry: ${describeEntry(entry)}\n  exit code ${typed.code}: ${typed.output.trim().slice(-1500)}`,
   });
+  const hasEnded = !after.some(({ id }) => id === entry.id);
+  const traits = record.planted.map(({ fault }) => traitsOf(fault));
+  // A host that is back carries out what the user has ordered in its absence, such as the stop of the database.
+  const isCatchingUp = entry.kind === 'node-down' && hasEnded && traits.some(({ isOrder }) => isOrder === true);
   const worse = changes.find(({ from, to }) => to > from + shareMargin);
-  if (worse !== undefined)
+  if (worse !== undefined && !isCatchingUp)
     return finding('harmful advice', `${worse.who}: harm rose from ${percent(worse.from)} to ${percent(worse.to)}`);
   const isBetter = changes.some(({ subject, from, to }) => entry.subjects.includes(subject) && to < from - shareMargin);
-  if (typed.code === 0 && (isBetter || !after.some(({ id }) => id === entry.id))) return 'helped';
+  const isRepair = traits.some(({ repair }) => repair?.test(entry.command));
+  if (typed.code === 0 && (isBetter || hasEnded || isRepair)) return 'helped';
   if (entry.wait !== undefined) return finding('useless advice', 'waiting was not enough');
   const isAbout = ({ fault }: Planted): boolean =>
     traitsOf(fault)

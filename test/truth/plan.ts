@@ -36,6 +36,10 @@ interface Traits {
   readonly lapse?: { readonly subjects: (fault: Fault) => readonly Subject[]; readonly dueMs: number };
   /** The words by which a person would recognize the cause in the output of a command. */
   readonly clue?: RegExp;
+  /** A command that removes the fault. It has helped, even if another fault keeps up the harm. */
+  readonly repair?: RegExp;
+  /** Whether the fault is something that a user has asked for. A host carries that out only once it hears of it. */
+  readonly isOrder?: boolean;
   /** Two faults of one group would undo or hide each other, so a plan has at most one of them. */
   readonly group: string;
 }
@@ -100,7 +104,7 @@ const table = {
   /** Every replica of `web` exits a few seconds after each start. */
   'crash-loop': ofWeb(new RegExp(logLines.crash)),
   /** `web` needs one and a half times its memory limit. */
-  'out-of-memory': ofWeb(/out of memory|OOM/i),
+  'out-of-memory': ofWeb(/out of memory|OOM/),
   'all-replicas-fail': ofWeb(appError),
   /** Two of the present containers of `web` answer 500. Their replacements work. */
   'two-replicas-fail': ofWeb(appError),
@@ -116,13 +120,13 @@ const table = {
   /** A deploy of `web` with an image that does not exist. */
   'unpullable-image': ofWeb(/not found|no such image|manifest unknown|pull/i),
   /** A deploy of `web` with an image that exits at its start. */
-  'crashing-release': ofWeb(new RegExp(logLines.crash)),
+  'crashing-release': { ...ofWeb(new RegExp(logLines.crash)), isOrder: true },
   /** A deploy of `web` with an image that starts, and answers 500 to `share` of the requests. */
-  'failing-release': ofWeb(new RegExp(`${logLines.error}|requests .* failed on the new version`)),
+  'failing-release': { ...ofWeb(new RegExp(`${logLines.error}|requests .* failed on the new version`)), isOrder: true },
   /** `db` exits at each start. */
   'database-down': ofDatabase(new RegExp(logLines.crash)),
   /** A user scales `db` to 0. */
-  'database-stopped': ofDatabase(/stopped|0\/0/),
+  'database-stopped': { ...ofDatabase(/stopped|0\/0/), repair: /service scale \w+_db=1$/, isOrder: true },
   /** `db` accepts connections, and refuses writes. */
   'database-read-only': ofDatabase(new RegExp(logLines.readOnly)),
   'job-fails': ofProtection('report', 2.5 * minuteMs, new RegExp(logLines.job)),

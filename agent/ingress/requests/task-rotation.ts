@@ -33,6 +33,8 @@ interface Restriction {
   /** The requests of the task and of its peers since `sinceMs`. */
   own: RequestCounts;
   peers: RequestCounts;
+  /** When the task last failed a request, or `sinceMs` if it has not since. */
+  failedAtMs: number;
 }
 
 /** A task is compared with its peers by its requests of the last reading, and by those of this last period. */
@@ -40,9 +42,12 @@ const windowMs = 120_000;
 /** How many times as many requests each peer gets as a task on trial. */
 const trialRatio = 8;
 /** The first ejection lasts `ms`, and each further one twice as long. */
-const ejection = { ms: 15_000, msMax: 120_000 };
-/** A trial that finds no errors ends after `ms`, and one without a clear result after `msMax`. */
-const trial = { ms: 120_000, msMax: 600_000 };
+const ejection = { ms: 15_000, msMax: 60_000 };
+/**
+ * A trial ends after `ms` without an error, and one without a clear result after `msMax`. After `quietMs` without an error, the task
+ * is not reported as failing.
+ */
+const trial = { quietMs: 60_000, ms: 120_000, msMax: 600_000 };
 
 /**
  * Decides which tasks of one backend get this proxy's requests. A task that fails while its peers succeed is ejected, and tried again
@@ -53,11 +58,16 @@ const trial = { ms: 120_000, msMax: 600_000 };
  */
 export class TaskRotation {
   readonly #restricted = new Map<string, Restriction>();
+  /** The time of the last reading. */
+  #nowMs = 0;
   #readings: { readonly atMs: number; readonly counts: ReadonlyMap<string, RequestCounts> }[] = [];
 
   /** Whether a task was ejected for its visitors' errors, and has not recovered. */
   isFailing(taskId: string): boolean {
-    return (this.#restricted.get(taskId)?.ejections ?? 0) > 0;
+    const known = this.#restricted.get(taskId);
+    if (known === undefined || known.ejections === 0) return false;
+    const isQuiet = known.state === 'trial' && this.#nowMs - known.failedAtMs >= trial.quietMs;
+    return !isQuiet;
   }
 
   /** The servers that get requests, with their weights. The last servers of a backend are never left out. */
@@ -72,10 +82,12 @@ export class TaskRotation {
     return kept.map((one) => (stateOf(one) === 'trial' ? one : { ...one, weight: trialRatio }));
   }
 
-  /** Takes a reading, and returns whether `select` has changed. While `isCompared`, the leader judges the tasks, and none is ejected. */
+  /** Takes a reading, and returns whether `select` or `isFailing` has changed. While `isCompared`, the leader judges the tasks, and none is ejected. */
   observe(members: readonly Member[], { isCompared, nowMs }: { isCompared: boolean; nowMs: number }): boolean {
-    const summary = (): string => [...this.#restricted].map(([id, { state }]) => id + state).join();
+    const summary = (): string =>
+      [...this.#restricted].map(([id, { state }]) => id + state + this.isFailing(id)).join();
     const before = summary();
+    this.#nowMs = nowMs;
     for (const id of this.#restricted.keys())
       if (!members.some(({ taskId }) => taskId === id)) this.#restricted.delete(id);
     const counts = new Map(members.map((one) => [one.taskId, one.counts]));
@@ -125,6 +137,7 @@ function review(
   if (state === 'probe') return failsProbeAlone(member, peers) ? known : undefined;
   const own = (known.own = addCounts(known.own, member.counts));
   const others = (known.peers = addCounts(known.peers, ...peers.map(({ counts }) => counts)));
+  if (member.counts.errors > 0) known.failedAtMs = nowMs;
   const ageMs = Math.abs(nowMs - known.sinceMs);
   // If the errors have moved to the peers, the requests cause them, and not the task.
   if (others.requests >= requestsMin && errorShare(others) >= errorShare(evidence) / 2) return undefined;
@@ -136,7 +149,7 @@ function review(
   if (failsProbeAlone(member, peers)) return restrict('probe', noRequests, 0, nowMs);
   if (failsAlone(own, others)) return restrict('errors', own, ejections + 1, nowMs);
   const isCleared = !isElevated(own, others) && (isWorse(evidence, own) || ageMs >= trial.ms);
-  return isCleared || ageMs >= trial.msMax ? undefined : known;
+  return isCleared || nowMs - known.failedAtMs >= trial.ms || ageMs >= trial.msMax ? undefined : known;
 }
 
 function failsAlone(own: RequestCounts, peers: RequestCounts): boolean {
@@ -153,5 +166,5 @@ function restrict(
   ejections: number,
   sinceMs: number,
 ): Restriction {
-  return { state, sinceMs, evidence, ejections, own: noRequests, peers: noRequests };
+  return { state, sinceMs, evidence, ejections, own: noRequests, peers: noRequests, failedAtMs: sinceMs };
 }

@@ -1,6 +1,7 @@
 /** The next step after a failed deploy or update. A rollback is suggested only if it cannot meet changed data or undo later work. */
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import { isJob, optionsOf, ownerOfSlot, type Deployment, type Service } from '../../../proto/model/index.ts';
+import { isJob, optionsOf, ownerOfSlot, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
+import { ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import {
   describeRollbackHazard,
   hasRunOtherImage,
@@ -16,8 +17,11 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   const later = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
   if (later?.status.state === 'DEPLOYMENT_RUNNING')
     return { cause, command: tsctl('stack', 'wait', stack), wait: 'a later deploy or rollback is running' };
-  if (rollback !== undefined && rollback.error === undefined)
-    return { cause, command: tsctl('stack', 'history', '--no-trunc', stack) };
+  if (rollback !== undefined && rollback.error === undefined) {
+    const crashed = crashedService(view, deployment)?.spec.name;
+    const history = tsctl('stack', 'history', '--no-trunc', stack);
+    return { cause, command: crashed === undefined ? history : tsctl('service', 'logs', '--tail', '50', crashed) };
+  }
   const inspect = { cause, command: tsctl('stack', 'status', stack) };
   const target = view.get('REVISION', `${stack}/${workingRevision}`);
   const services = view.lookup('SERVICE', 'stack', stack);
@@ -38,6 +42,20 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   return hazard === undefined
     ? { cause, command: tsctl('stack', 'rollback', stack, String(workingRevision)) }
     : { ...inspect, cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
+}
+
+/** The service that a deploy's error names, if its program exited during that deploy. Only the program's log says why it did. */
+function crashedService(view: View, { status, createdAtMs, updatedAtMs }: Deployment): Service | undefined {
+  const hasCrashed = ({ status: { state, exitCode, atMs, error } }: Task): boolean =>
+    state === 'FAILED' &&
+    exitCode !== undefined &&
+    !ranOutOfMemory({ error }) &&
+    atMs >= createdAtMs &&
+    atMs <= updatedAtMs;
+  const words = status.error?.message.split(/[^\w.-]+/) ?? [];
+  return view
+    .lookup('SERVICE', 'stack', status.stack)
+    .find(({ id, spec }) => words.includes(spec.name) && view.tasksOfService(id).some(hasCrashed));
 }
 
 export function updateAdvice(view: View, service: Service, cause: string): Advice {

@@ -3,6 +3,7 @@ import {
   countResponses,
   countSlow,
   errorShare,
+  noRequests,
   requestsMin,
   slowMsMin,
 } from '../../../proto/model/health/request-health.ts';
@@ -13,6 +14,7 @@ import type { RequestStats } from '../../../proto/model/routes/request-stats.ts'
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
+import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
 import { covered, durationText, flapMs, tsctl, unknown, type Check, type Description } from '../check.ts';
 import { RequestHistory, type PastReports } from '../request-history.ts';
 import {
@@ -22,9 +24,10 @@ import {
   isOver,
   slowResponses,
   type Incident,
+  type Measure,
   type Symptom,
 } from '../request-incident.ts';
-import { routesText } from './services.ts';
+import { isCrashing, routesText } from './services.ts';
 
 interface Kind {
   readonly kind: string;
@@ -67,13 +70,14 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   const history = new RequestHistory(pastReports);
   /** Until when a service's requests are ignored, because its domain was down or in maintenance. */
   const excusedUntil = new Map<string, number>();
+  const aftermath = new Aftermath();
   let startedAtMs: number | undefined;
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
     return (
       (verdict.state === 'failing' && verdict.description.isCritical === true) ||
       !view.tasksOfService(service.id).some(isServing) ||
-      (domainOf(service)?.routes ?? []).some((route) => maintenanceOf(view, route) !== undefined)
+      isInMaintenance(view, service)
     );
   };
   return kinds.map((kind): Check => {
@@ -90,6 +94,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         // The checks share the history, so only the first one adds to it.
         const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
         if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs);
+        if (kind === kinds[0]) aftermath.add(requests, nowMs);
         return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
       },
       judge(view, id, { nowMs, isOpen }) {
@@ -98,12 +103,15 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
           for (const map of [incidents, endedAt, excusedUntil]) map.delete(id);
+          aftermath.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
         const expiresAtMs = nowMs + reportPeriodMs;
         if (isExcused(view, service, nowMs)) {
           incidents.delete(id);
           endedAt.set(id, nowMs);
+          if (isInMaintenance(view, service)) aftermath.forget(id);
+          else aftermath.noteOutage(id, nowMs);
           excusedUntil.set(id, nowMs + 2 * reportPeriodMs);
           return { ...covered, ...(isOpen && { expiresAtMs }) };
         }
@@ -121,12 +129,28 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         }
         incidents.delete(id);
         if (incident !== undefined) endedAt.set(id, nowMs);
+        // A crash loop is one entry, although its tasks serve for a moment after each start.
+        const counts =
+          kind.symptom === errors && !isCrashing(view, service) ? aftermath.failingCounts(id, nowMs) : undefined;
+        if (counts !== undefined) {
+          erring.add(id);
+          const since = { startMs: 0, measure: { past: noRequests } };
+          return {
+            state: 'failing',
+            description: describe(service, kind, since, counts, aftermathWindowMs),
+            expiresAtMs,
+          };
+        }
         if (history.isLoading) return { ...unknown, expiresAtMs: nowMs + 1000 };
         const isEarly = isOpen && incident === undefined && !endedAt.has(id) && nowMs < startedAtMs + listenMs;
         return isEarly ? { ...unknown, expiresAtMs } : { state: 'ok', cause: kind.recovery };
       },
     };
   });
+}
+
+function isInMaintenance(view: View, service: Service): boolean {
+  return (domainOf(service)?.routes ?? []).some((route) => maintenanceOf(view, route) !== undefined);
 }
 
 /** The time from which the reports hold only requests to the service's present tasks. */
@@ -143,7 +167,10 @@ function isWithin(untilMs: number | undefined, nowMs: number): boolean {
 function describe(
   service: Service,
   { state }: Kind,
-  { startMs, measure: { past, slowMs } }: Incident,
+  {
+    startMs,
+    measure: { past, slowMs },
+  }: { readonly startMs: number; readonly measure: Pick<Measure, 'past' | 'slowMs'> },
   counts: RequestCounts,
   durationMs: number,
 ): Description {
@@ -152,7 +179,8 @@ function describe(
   const what = slowMs === undefined ? 'got a 5xx status or no response' : `took longer than ${slowMs / 1000}s`;
   const usual = past.requests >= requestsMin ? `, compared with ${percent(past)} before` : '';
   const sinceUpdateMs = startMs + reportPeriodMs - update.startedAtMs;
-  const hint = sinceUpdateMs >= 0 && sinceUpdateMs < afterUpdateMs ? '; that began after the last update' : '';
+  const hint =
+    startMs > 0 && sinceUpdateMs >= 0 && sinceUpdateMs < afterUpdateMs ? '; that began after the last update' : '';
   const routes = domainOf(service)?.routes.filter(({ redirectTo }) => redirectTo === undefined) ?? [];
   return {
     object: spec.name,

@@ -101,7 +101,10 @@ export function countSlow(latencies: readonly number[], slowMs: number): Request
   };
 }
 
-/** Whether a service has become slow: a tenth of its responses are, and clearly more than in its `past`. Both come from `countSlow`. */
+/** From this share of slow responses on, the 95th percentile is slow. */
+const slowShare = 0.05;
+
+/** Whether a service has become slow: a twentieth of its responses are, and clearly more than in its `past`. Both come from `countSlow`. */
 export function isSlowed(counts: RequestCounts, past: RequestCounts): boolean {
-  return errorShare(counts) >= failingShare && isClearlyWorse(counts, past);
+  return errorShare(counts) >= slowShare && isClearlyWorse(counts, past);
 }

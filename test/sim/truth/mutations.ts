@@ -48,4 +48,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   },
 ];
 
-export const truthMutations = faults.map((fault): Mutation => ({ ...fault, name: `truth: ${fault.name}`, world: 'truth' }));
+export const truthMutations = faults.map((fault): Mutation => ({
+  ...fault,
+  name: `truth: ${fault.name}`,
+  world: 'truth',
+}));
