@@ -23,7 +23,7 @@ import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/st
 import { planStack, type StackPlan, type Step } from '../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { clusterVersion, type View } from '../store/index.ts';
+import { awaitedJobsAmong, clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
 import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
@@ -206,12 +206,13 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
   const lingering = stored.services.filter(
     (one) => addedIds.includes(one.id) && isNeeded(one) && mayLinger(one, specs),
   );
+  const jobs = awaitedJobsAmong(view, stack, specs, revision.awaitedJobs);
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     { action: 'STEP_RESTORE' as const, ids: lingering.map(({ id }) => id) },
     ...(options.detach ? [recordStep('unverified')] : []),
-    { ...verifyStep(specs, new Set([...changed, ...options.unverified]), optionalServices), settleMs },
+    { ...verifyStep(specs, new Set([...changed, ...options.unverified]), optionalServices, jobs), settleMs },
     ...release,
     ...(lingering.length > 0 ? [{ action: 'STEP_RESTORE' as const }] : []),
     recordStep('healthy'),

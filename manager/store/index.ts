@@ -15,6 +15,7 @@ export { retainedContainers } from './stack-revisions.ts';
 export { previewTransaction } from './preview-transaction.ts';
 export { identityOf, restartedTaskOf, saveHostname } from './slot-identity.ts';
 export {
+  awaitedJobsAmong,
   commandToEnd,
   describeJobWait,
   isJobTask,

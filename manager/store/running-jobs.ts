@@ -4,7 +4,7 @@
  */
 import { tsctl } from '../../proto/base/text/command-line.ts';
 import { compareTaskStates, isFinal, isJob, isWanted, optionsOf } from '../../proto/model/index.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import type { Deployment, Service, Task } from '../../proto/model/index.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { isOnNode, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
@@ -26,7 +26,31 @@ export function isJobTask(view: View, service: Service, task: Task): boolean {
 function isAwaited(view: View, { labels, serviceName, createdAtMs }: Task): boolean {
   const deployments = view.lookup('DEPLOYMENT', 'stack', labels[stackLabel] ?? '');
   const deployment = deployments.findLast((one) => one.createdAtMs <= createdAtMs) ?? deployments[0];
-  return deployment?.dependencies.some(({ on }) => on.name === serviceName && on.until === 'UNTIL_COMPLETED') === true;
+  return awaitedJobsOf(view, deployment).includes(serviceName);
+}
+
+/** The services that others wait for with `service_completed_successfully`, in a deployment or in the revision that it restores. */
+function awaitedJobsOf(view: View, deployment: Deployment | undefined): string[] {
+  if (deployment === undefined) return [];
+  const { dependencies, status, targetRevision } = deployment;
+  const own = dependencies.flatMap(({ on }) => (on.until === 'UNTIL_COMPLETED' ? on.name : []));
+  return [...own, ...(view.get('REVISION', `${status.stack}/${targetRevision}`)?.awaitedJobs ?? [])];
+}
+
+/**
+ * The names of the awaited jobs among a stack's specs: those of the stack's last deployment, and those that a revision has `recorded`. A
+ * spec that always restarts is not a job, whatever another release made of that service.
+ */
+export function awaitedJobsAmong(
+  view: View,
+  stack: string,
+  specs: readonly Service['spec'][],
+  recorded: readonly string[] = [],
+): string[] {
+  const awaited = [...recorded, ...awaitedJobsOf(view, view.lookup('DEPLOYMENT', 'stack', stack).at(-1))];
+  return specs.flatMap(({ name, task }) =>
+    task.restart.condition !== 'RESTART_ANY' && awaited.includes(name) ? name : [],
+  );
 }
 
 /** Whether the service serves nothing, and the slot's previous task exited by itself with code 0. */

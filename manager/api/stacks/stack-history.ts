@@ -10,7 +10,7 @@ import { stackLabel, stackOf, withNames, withoutRegistryAuth } from '../../../pr
 import { AppError } from '../../../proto/rpc/index.ts';
 import { namesIn, type RecordOptions } from '../../deployments/index.ts';
 import { crashPeriodMsMax, hasWorked, isScaledToZero } from '../../orchestrator/index.ts';
-import { sinceVersion5, type Transaction, type View } from '../../store/index.ts';
+import { awaitedJobsAmong, sinceVersion5, type Transaction, type View } from '../../store/index.ts';
 
 const revisionsMax = 10;
 /** How many healthy revisions are always kept. However many deploys fail, the running revision and the one before it can be restored. */
@@ -127,6 +127,7 @@ export function recordRevision(
     summary,
     ...live,
     ...(inputs && { inputs }),
+    ...sinceVersion5(tx.view, { awaitedJobs: awaitedJobsAmong(tx.view, stack, live.services) }),
   });
   const healthy = [...records, added].filter((one) => isVerified(one.summary)).slice(-healthyRevisionsMin);
   const expendable = records.filter((one) => !healthy.includes(one) && one.summary.revision !== keep);

@@ -199,10 +199,11 @@ export function completedTasks(service: Service, own: readonly Task[]): readonly
   // Count only the current spec version, because each version runs a job again, even if its task spec is unchanged.
   if (isJob(service.spec.mode)) return ended.filter((task) => task.specVersion === service.specVersion);
   if (service.spec.task.restart.condition === 'RESTART_ANY') return [];
-  // Count only the newest task of each slot. After a rollback, a slot has both an earlier run of the restored spec and a new one.
-  const runs = own.filter((task) => isWanted(task) && isUpToDate(task, service));
+  // Count only the newest task of each slot, whatever its spec. An earlier run of a restored spec does not count, because the orchestrator
+  // runs that spec again.
+  const runs = own.filter(({ desiredState }) => desiredState !== 'REMOVE');
   const newest = new Map(runs.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map((task) => [slotOf(task), task]));
-  return [...newest.values()].filter((task) => task.status.state === 'COMPLETE');
+  return ended.filter((task) => newest.get(slotOf(task)) === task && isWanted(task) && isUpToDate(task, service));
 }
 
 /** Whether the spec that had `specVersion` has been rolled back, or is being rolled back, to the previous spec. */

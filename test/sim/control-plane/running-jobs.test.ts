@@ -185,6 +185,39 @@ describe('a running job', { concurrency: 4 }, () => {
     assert.match(await rollback, waiting);
   });
 
+  const second = release('quick:2', { web: { ...web, image: 'web:2' } });
+  const broken = release('quick:2', { web: { ...web, image: 'bad' } });
+  for (const [what, next, exitCode, status] of [
+    ['a rollback', second, 0, 0],
+    ['a rollback, which fails with the job', second, 1, 7],
+    ['a rollback of its new name', renamed, 0, 0],
+    ['an automatic rollback', broken, 0, 6],
+    ['a deploy of the earlier release', second, 0, 0],
+  ] as const)
+    it(`is not taken for its earlier run by ${what}`, async (t) => {
+      const shop = await start(t);
+      const fates = { 'quick:2': 'COMPLETE', quick: next === renamed ? 'COMPLETE' : 'RUNNING', bad: 'FAILED' } as const;
+      shop.cluster.fate = ({ spec }) => new Map(Object.entries(fates)).get(spec.container.image) ?? 'RUNNING';
+      if (next !== broken) await shop.deploy(next, '--prune');
+      if (next === renamed) shop.cluster.fate = () => 'RUNNING';
+      const returning =
+        next === broken
+          ? shop.deploy(next, '--rollback-on-failure', status)
+          : what.includes('deploy')
+            ? shop.deploy(release('quick'))
+            : shop.run('stack rollback', status);
+      await shop.until(() => shop.images().includes('quick '));
+      await shop.sleep(30_000);
+      const view = shop.cluster.store.view();
+      assert.equal(view.lookup('DEPLOYMENT', 'stack', 'shop').at(-1)?.status.state, 'DEPLOYMENT_RUNNING');
+      if (what.includes('deploy')) assert.equal(shop.images(), 'db:1 quick web:2');
+      const host = shop.cluster.agents[0] ?? assert.fail();
+      const job = host.running().find(({ spec }) => spec.container.image === 'quick') ?? assert.fail();
+      host.containers.exit(job.status.containerId, exitCode);
+      const output = await returning;
+      if (exitCode !== 0) assert.doesNotMatch(output, /shop_migrate: 1\/1 completed/);
+    });
+
   it('is known by its earlier run if nothing waits for it, unlike a server that does not restart', async (t) => {
     const file = (image: string, server: string): object => ({
       migrate: { image, restart: 'no' },

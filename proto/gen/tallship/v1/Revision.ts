@@ -34,6 +34,10 @@ export interface RevisionInput {
    */
   'inputs'?: (_tallship_v1_DeployInputsInput);
   /**
+   * The services that others wait for with `service_completed_successfully`. A rollback to this revision waits until they have completed.
+   */
+  'awaitedJobs'?: (string)[];
+  /**
    * By service name, the replica counts other than 0 that scaling had set when the stack left this revision.
    */
   'scaledReplicas'?: ({[key: string]: number});
@@ -65,6 +69,10 @@ export interface Revision {
    * The inputs of the revision's deploy. A rollback to this revision copies them back to the Stack.
    */
   'inputs'?: (_tallship_v1_DeployInputs);
+  /**
+   * The services that others wait for with `service_completed_successfully`. A rollback to this revision waits until they have completed.
+   */
+  'awaitedJobs': (string)[];
   /**
    * By service name, the replica counts other than 0 that scaling had set when the stack left this revision.
    */
