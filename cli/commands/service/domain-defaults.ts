@@ -10,6 +10,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ifFound } from '../../base/if-found.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import { isSameRepository } from './failed-lookup.ts';
 import { queryImage, type PinFlags } from './pin-image.ts';
 
 export interface ImageConfig {
@@ -35,10 +36,12 @@ export async function applyDomainDefaults(context: Context, spec: ServiceSpec, o
   if (!lacksPort && unordered.length === 0) return;
   const image = await readImage(context, spec, options).catch((error: unknown) => {
     if (context.io.signal.aborted) throw error;
-    return standInFor(context, spec, { ...options, lacksPort }, toAppError(error).message);
+    return toAppError(error);
   });
+  if (image instanceof AppError)
+    return applyWithoutImage(context, spec, { ...options, unordered, lacksPort }, image.message);
   if (lacksPort) spec.labels = withDomainPort(spec.labels, onlyPort(spec, image));
-  if (image === undefined || !canRunTwice(spec, Object.keys(image.Volumes ?? {}))) return;
+  if (!canRunTwice(spec, Object.keys(image.Volumes ?? {}))) return;
   for (const policy of unordered.flatMap((name) => spec[name] ?? [])) policy.order = 'START_FIRST';
 }
 
@@ -91,26 +94,34 @@ async function readImage(context: Context, { task }: ServiceSpec, { resolveImage
   return Config;
 }
 
-function standInFor(
+/**
+ * Fills in the defaults for an image that cannot be read. A deployed service keeps its update orders, so that its visitors get no errors
+ * during the update. It keeps its port only for an image of the same repository.
+ */
+function applyWithoutImage(
   { io }: Context,
-  { name, task }: ServiceSpec,
-  { deployed, isUnbuilt = false, lacksPort }: DomainDefaults & { readonly lacksPort: boolean },
+  spec: ServiceSpec,
+  { deployed, unordered, isUnbuilt = false, lacksPort }: DomainDefaults & { readonly lacksPort: boolean },
   reason: string,
-): ImageConfig | undefined {
-  const nameOf = (image: string): string => image.split('@', 1).join('');
-  const port = deployed && portOfSpec(deployed);
-  if (deployed && port !== undefined && nameOf(deployed.task.container.image) === nameOf(task.container.image))
-    return { ExposedPorts: { [port]: {} }, Volumes: deployed.update.order === 'START_FIRST' ? {} : { '/': {} } };
-  if (isUnbuilt) {
-    if (lacksPort)
-      note(io, `note: service ${name}: its image is not built yet, so the plan assumes that it exposes port 80`);
-    return { ExposedPorts: { 80: {} } };
+): void {
+  const { name, task } = spec;
+  const served = deployed && optionsOf(deployed).domain !== undefined ? deployed : undefined;
+  if (served === undefined && !isUnbuilt)
+    note(
+      io,
+      `warning: service ${name}: its domain gets no port or update order from image ${task.container.image}: ${reason}`,
+    );
+  for (const key of unordered) {
+    const policy = spec[key];
+    const startsFirst = served === undefined ? isUnbuilt : served[key]?.order === 'START_FIRST';
+    if (policy !== undefined && startsFirst) policy.order = 'START_FIRST';
   }
-  note(
-    io,
-    `warning: service ${name}: its domain gets no port or update order from image ${task.container.image}: ${reason}`,
-  );
-  return undefined;
+  if (!lacksPort) return;
+  const isSame = served !== undefined && isSameRepository(served.task.container.image, task.container.image);
+  const port = isSame ? (portOfSpec(served) ?? declaredPorts(served)[0]) : undefined;
+  if (port === undefined && isUnbuilt)
+    note(io, `note: service ${name}: its image is not built yet, so the plan assumes that it exposes port 80`);
+  spec.labels = withDomainPort(spec.labels, port ?? (isUnbuilt ? 80 : onlyPort(spec, undefined)));
 }
 
 function onlyPort({ name }: ServiceSpec, image: ImageConfig | undefined): number {

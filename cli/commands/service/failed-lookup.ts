@@ -48,7 +48,7 @@ const answerMsMax = 5000;
 
 const tagOf = (image: string): string => withTag(familiarName(withoutDigest(image)));
 
-function isSameRepository(a: string, b: string): boolean {
+export function isSameRepository(a: string, b: string): boolean {
   return repositoryOf(familiarName(a)) === repositoryOf(familiarName(b));
 }
 

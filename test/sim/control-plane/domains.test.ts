@@ -95,6 +95,26 @@ describe('domains', { concurrency: 4 }, () => {
       assert.match(await deploy('t', { web, other: { image: 'web' } }), error);
   });
 
+  it('keeps the deployed port and orders if the new image cannot be read', async (t) => {
+    const { deploy, service } = await startDomainCluster(t);
+    const file = (tag: string, other: string): object => ({
+      tagged: site('a.test', { image: `web${tag}` }),
+      exposed: site('b.test', { image: other, expose: [82] }),
+      data: site('c.test', { image: `blog${tag}` }),
+    });
+    const settings = (): unknown[] =>
+      ['s_tagged', 's_exposed', 's_data'].map((name) => {
+        const { labels, update, rollback } = service(name).spec;
+        return [update.order, rollback?.order, labels['tallship.domain.port']];
+      });
+    assert.match(await deploy('-d s', file('', 'web')), /^0 /);
+    const before = settings();
+    assert.match(before.join(), /^START_FIRST,.*8000,START_FIRST,.*STOP_FIRST,.*2368$/);
+    assert.match(await deploy('-d s', file(':2', 'other')), /^0 /);
+    assert.deepEqual(settings(), before);
+    assert.match(await deploy('-d s', { tagged: site('a.test', { image: 'other' }) }), /its image cannot be read/);
+  });
+
   it('the plan shows domains and ports, and warns of labels that would not do what was meant', async (t) => {
     const { deploy, run } = await startDomainCluster(t);
     const web = site('A.test,b.test/api');
