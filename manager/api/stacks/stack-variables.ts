@@ -29,6 +29,9 @@ const envFilesMax = 100;
  */
 const setting = /^(\d{1,5}(\.\d{1,3})?([kmgt]i?)?b?|(\d{1,4}(h|m|s|ms))+|true|false)$/i;
 
+/** The length from which a secret is not expected to occur in a spec by coincidence. */
+const distinctiveLengthMin = 20;
+
 export function stackVariables(view: View, stack: string): StackVariables {
   const { variables = {}, envFiles = [], lockedVariables = [], inputs } = { ...view.get('STACK', stack) };
   return { variables, envFiles, lockedVariables, ...(inputs && { inputs }), isRedacted: false, secretDigests: {} };
@@ -46,13 +49,18 @@ export function redactedVariables(view: View, stack: string): StackVariables {
     view.lookup('CONFIG', 'stack', stack).map(({ spec }) => Buffer.from(spec.data).toString()),
   ]);
   const secrets = view.lookup('SECRET', 'stack', stack);
+  const contents = secrets.map(({ spec }) => Buffer.from(spec.data).toString().trim());
   const environment = new Set(view.lookup('SERVICE', 'stack', stack).flatMap(({ spec }) => spec.task.container.env));
   const isShown = (name: string, value: string): boolean => {
     if (environment.has(`${name}=${value}`)) return true;
     const deployed = inputs?.variables[name] ?? '';
-    // A value that the last deploy substituted into the specs, as in a URL, can be read there, even if it is a secret's content too.
-    if (value === '' || (value === deployed && readable.includes(JSON.stringify(value).slice(1, -1)))) return true;
-    if (secrets.some(({ spec }) => Buffer.from(spec.data).toString().trim() === value)) return false;
+    if (value === '') return true;
+    const escaped = JSON.stringify(value).slice(1, -1);
+    const isInSpecs = value === deployed && readable.includes(escaped);
+    // The specs may contain a secret such as `postgres` by coincidence, and showing the value would then reveal that it is the secret.
+    if (contents.some((text) => text === value || hasPassword(text, value)))
+      return isInSpecs && (value.length >= distinctiveLengthMin || hasPassword(readable, escaped));
+    if (isInSpecs) return true;
     return setting.test(value) && setting.test(deployed);
   };
   const redact = (all: Variables): Variables =>
@@ -85,13 +93,25 @@ export function redactedVariables(view: View, stack: string): StackVariables {
   };
 }
 
+/** Whether a text has the value as the whole password of a URL, or of a setting such as `--password=VALUE`. */
+function hasPassword(text: string, value: string): boolean {
+  const literal = literalOf(value);
+  const inUrl = `://[^\\s:/@"]*:${literal}@`;
+  const inSetting = `(password|PASSWORD|Password)='?${literal}($|[\\s"'&;\\\\])`;
+  return text.includes(value) && new RegExp(`${inUrl}|${inSetting}`).test(text);
+}
+
+function literalOf(text: string): string {
+  return text.replaceAll(/\W/g, '\\$&');
+}
+
 /** The digest that a client computes for a secret if it has placeholders for these variables. Empty if the secret contains none of them. */
 function maskedDigestOf(secret: Secret, variables: readonly (readonly [string, string])[]): string[] {
   const text = Buffer.from(secret.spec.data).toString();
   const names = new Map(variables.filter(([, value]) => text.includes(value)).map(([name, value]) => [value, name]));
   if (names.size === 0) return [];
   const longestFirst = [...names.keys()].toSorted((a, b) => b.length - a.length);
-  const pattern = new RegExp(longestFirst.map((value) => value.replaceAll(/\W/g, '\\$&')).join('|'), 'g');
+  const pattern = new RegExp(longestFirst.map(literalOf).join('|'), 'g');
   const masked = text.replaceAll(pattern, (value) => placeholderOf(names.get(value) ?? ''));
   return [digestOf(Buffer.from(masked), 'secret')];
 }
