@@ -4,7 +4,7 @@ import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariabl
 import { isEqual } from '../../../proto/model/index.ts';
 import { previewStackOf } from '../../../proto/model/stacks/preview-names.ts';
 import { placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
-import { overlaid } from '../../../proto/model/stacks/stored-variables.ts';
+import { overlaidByPreview } from '../../../proto/model/stacks/stored-variables.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { interruptible } from '../../base/interruptible.ts';
 import { note } from '../../base/io.ts';
@@ -250,7 +250,7 @@ async function previewVariables(
   try {
     const original = await variablesOf(context, stack);
     if (original === undefined || own === undefined) return undefined;
-    const { variables, envFiles } = overlaid(original, own);
+    const { variables, envFiles } = overlaidByPreview(original, own);
     // The preview's own record covers the env files that only its branch has.
     const { inputs = noInputs } = original;
     const isNew = ({ path }: { readonly path: string }): boolean =>

@@ -59,6 +59,20 @@ export function overlaid(lower: StoredVariables, upper: StoredVariables): Stored
 }
 
 /**
+ * Puts a preview's variables on top of the original's. A variable of the whole preview also replaces the value in each of the original's env
+ * files, so that the preview does not run with a production key that the user has overridden. A variable that the preview stores for an env
+ * file is exempt, because the same name may be a different password in another file.
+ */
+export function overlaidByPreview(original: StoredVariables, preview: StoredVariables): StoredVariables {
+  const general = Object.entries(preview.variables).filter(([name]) => filesWith(preview, name).length === 0);
+  const envFiles = original.envFiles.map(({ path, variables }) => ({
+    path,
+    variables: { ...variables, ...Object.fromEntries(general.filter(([name]) => Object.hasOwn(variables, name))) },
+  }));
+  return overlaid({ ...original, envFiles }, preview);
+}
+
+/**
  * Merges the env files of a deploy that left some services out into those of earlier deploys. A file without variables is not added,
  * because a service that was left out may still have variables from it.
  */

@@ -141,6 +141,17 @@ describe('a missing env file', { concurrency: true }, () => {
     assert.match(await shop.run(`${deploy} --preview try`), /variable A from app\.env overrides/);
   });
 
+  it("lets a preview's variable override the values that are stored for the original's files", async (t) => {
+    const shop = await Checkout.start(t, {});
+    await shop.compose({}, twoFiles);
+    const original = ['set --for app.env KEY=live PW=app', 'set --for db.env KEY=other PW=db'];
+    for (const line of [...original, 'set --preview try KEY=test', 'set --preview try --for app.env PW=own'])
+      await shop.run(`stack env ${line}`);
+    await shop.run(`${deploy} --detach --preview try`);
+    assert.deepEqual(environmentOf(shop, 'shop-try_app'), ['KEY=test', 'PW=own']);
+    assert.deepEqual(environmentOf(shop, 'shop-try_db'), ['KEY=test', 'PW=db']);
+  });
+
   it('gets its variables and locks back from a backup, below those that are stored since', async (t) => {
     const shop = await Checkout.start(t, { env_file: 'app.env' });
     const { store } = shop.cli.cluster;
