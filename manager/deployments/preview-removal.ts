@@ -44,7 +44,7 @@ export function builtImagesOf(view: View, stack: string): string[] {
 
 /**
  * Removes the records that remain once a preview's objects and data are gone. The preview's last deployment is kept, because a client may
- * still be watching it.
+ * still be watching it. Its stored variables are kept too, because its next deploy would otherwise get the original's values.
  */
 export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStatus): void {
   const { view } = tx;
@@ -59,9 +59,6 @@ export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStat
   for (const { id, status } of view.lookup('DEPLOYMENT', 'stack', stack))
     if (status.number !== number) tx.remove('DEPLOYMENT', id);
   updateStack(tx, stack, () => ({
-    variables: {},
-    envFiles: [],
-    lockedVariables: [],
     externalVolumes: [],
     unfinishedClones: [],
     inputs: undefined,

@@ -301,6 +301,9 @@ describe('a preview', { concurrency: true }, () => {
     const env = [`${stack}_web`, 'shop_web'].flatMap((name) => service(name).spec.task.container.env);
     assert.deepEqual(env, ['MODE=own', 'MODE=stored']);
     assert.match(await run(`stack rm ${stack}`), /^0 /);
+    assert.match(await up('shop --preview pr-42 --password-secret team'), /^0 /);
+    assert.deepEqual(service(`${stack}_web`).spec.task.container.env, ['MODE=own']);
+    for (const line of [`stack rm ${stack}`, `stack env unset -p ${stack} MODE`]) assert.match(await run(line), /^0 /);
     const secrets = cluster.store.view().list('SECRET');
     assert.deepEqual([traces(), secrets.map(({ spec }) => spec.name)], [[], ['team']]);
   });
