@@ -62,12 +62,16 @@ export function networkFault(): Check {
   return nodeCheck(
     'network-fault',
     ({ networkFaults, error }) => networkFaults.length > 0 || error !== '',
-    ({ networkFaults, error }, node) =>
+    ({ networkFaults, hostFindings, error }, node) =>
       networkFaults.length === 0
         ? `node ${node} could not check its network: ${error}`
         : {
             title: `the network of node ${node} is faulty`,
-            cause: listSome(networkFaults, 2),
+            // Name a small MTU first, because the kernel then refuses IPv6 addresses, which shows only as drift.
+            cause: [
+              ...hostFindings.filter(({ check }) => check === 'mtu').map(({ detail }) => `mtu: ${detail}`),
+              listSome(networkFaults, 2),
+            ].join('; '),
             command: tsctl('network', 'check'),
           },
   );
