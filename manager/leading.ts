@@ -126,6 +126,7 @@ export function startLeading({
     stats: stats ?? { subscribe: () => () => {} },
     pastStats,
     isHostAlive,
+    openRepository: () => backups.open(),
     proxies: dispatcher.ingress,
     confirmTerm,
     send: sendWebhook,

@@ -12,6 +12,7 @@ import { printDrawing } from '../output/paint.ts';
 import { ago } from '../output/units.ts';
 import { drawStatus } from './shared/draw-status.ts';
 import { forEachArgument } from './shared/for-each.ts';
+import { readEvidence } from './shared/log-evidence.ts';
 
 /** How long `tsctl status` waits for a complete list of problems. The limit is longer than a new leader takes to catch up. */
 const waitMsMax = 35_000;
@@ -56,8 +57,10 @@ export function statusCommand(context: Context): Command {
     for (const text of notes) note(io, `note: ${text}`);
     for (const text of unchecked) note(io, `not checked: ${text}`);
     context.exitCode = problems.length > 0 || (strict && risks.length + unchecked.length > 0) ? 1 : 0;
-    if ((flags.output ?? flags.format ?? flags.quiet) === undefined)
-      return printDrawing(io, list, (data, paint) => drawStatus(data, { paint, all, width: columnsOf(io.stdout) }));
+    if ((flags.output ?? flags.format ?? flags.quiet) === undefined) {
+      const style = { all, width: columnsOf(io.stdout), evidence: await readEvidence(context, problems) };
+      return printDrawing(io, list, (data, paint) => drawStatus(data, { ...style, paint }));
+    }
     const accepted = all ? acknowledged.map((entry) => ({ ...entry, acknowledged: true })) : [];
     return printList(io, listing, [...problems, ...(strict || all ? risks : []), ...accepted], flags);
   });

@@ -8,6 +8,7 @@ import { problemOfKey } from '../../proto/rpc/backups/backup-keys.ts';
 import { problemOfTarget } from '../../proto/model/backups/backup-target.ts';
 import {
   backupConfigId,
+  describeTarget,
   isFinished,
   isRestorable,
   isWhole,
@@ -148,6 +149,21 @@ export class BackupLeader implements Running {
       log[errors.length === 0 ? 'info' : 'error'](verification, 'verified the backups');
       return verification;
     });
+  }
+
+  /** Opens the repository on one node, and throws if that fails. This takes no lock and writes nothing, so it needs no place in the queue. */
+  async open(): Promise<void> {
+    const { store } = this.#options;
+    const { target, repositoryId: expected } = requireConfig(store.view());
+    const { found, repositoryId } = await this.#client(this.#term.signal).onAny({ action: 'init', mayCreate: false });
+    if (repositoryId === expected) return;
+    const host = store.view().get('NODE', target.directory?.nodeId ?? '')?.description.hostname;
+    const place =
+      target.directory === undefined ? describeTarget(target) : target.directory.path + (host ? ` on ${host}` : '');
+    const advice = target.directory === undefined ? '' : '; check that its disk is mounted';
+    throw found === 'missing'
+      ? new AppError('notFound', `there is no repository at ${place}${advice}`)
+      : new AppError('failedPrecondition', `${place} holds another repository than the configured one`);
   }
 
   #exclusive<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -32,6 +32,10 @@ export interface Description extends Text {
    * The failing parts that the title names, such as routes. It is set if the subject has parts that can start to fail at different times.
    */
   readonly parts?: readonly string[];
+  /** When the fault began, if the store records that. The default is the time at which a leader first saw the fault. */
+  readonly sinceMs?: number;
+  /** The ID of the task, or else of the service, whose log probably has the cause. `tsctl` quotes a line of that log. */
+  readonly logSource?: string;
 }
 
 /** A health check's current result for one subject, such as a node or a service. */

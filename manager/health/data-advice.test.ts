@@ -39,6 +39,13 @@ for (const repair of ['another copy has become current', 'the node is back'])
     });
     await notified.expectListed(1000, ['node-down a', 'restore-failed volume data']);
     assert.equal(notified.problems()[1]?.command, 'tsctl backup restore --backup b1 data');
+    await store.update((tx) => {
+      const status = { subject: 'volume data', phase: 'RESTORE_STAGING' } as const;
+      tx.put('RESTORE', { id: 'r2', startedAtMs: clock.now(), status });
+    });
+    await clock.advance(0);
+    assert.equal(notified.problems()[1]?.wait, 'a later restore is running');
+    await store.update((tx) => tx.remove('RESTORE', 'r2'));
     const isBack = repair === 'the node is back';
     await (isBack ? setNode(notified, 'a', 'READY') : putVolume('b'));
     await notified.expectListed(0, isBack ? [] : ['node-down a']);

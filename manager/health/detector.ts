@@ -13,6 +13,7 @@ import { createChecks } from './checks/index.ts';
 import { HostProbes } from './host-probes.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
 import { acknowledge, isNews, problemsMax, recordFindings, type Finding } from './record-findings.ts';
+import { RepositoryProbe } from './repository-probe.ts';
 import type { PastReports } from './request-history.ts';
 import { audienceOf } from './message-queue.ts';
 
@@ -28,6 +29,8 @@ export interface DetectorOptions {
   readonly pastStats?: PastReports | undefined;
   /** Probes the host of a node that is down. */
   readonly isHostAlive?: ((address: string) => Promise<boolean>) | undefined;
+  /** Opens the backup repository, and rejects if that fails. */
+  readonly openRepository?: (() => Promise<void>) | undefined;
   readonly proxies: {
     readonly changes: { subscribe(onChange: (nodeId: string) => void): () => void };
     statusOf(nodeId: string): ProxyStatus | undefined;
@@ -92,7 +95,8 @@ export class Detector {
     this.#options = options;
     this.#startedAtMs = clock.now();
     const hostProbes = new HostProbes(clock, options.isHostAlive);
-    this.#checks = createChecks({ proxyReports, pastStats: options.pastStats, hostProbes });
+    const repositoryProbe = options.openRepository && new RepositoryProbe(clock, options.openRepository);
+    this.#checks = createChecks({ proxyReports, pastStats: options.pastStats, hostProbes, repositoryProbe });
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,

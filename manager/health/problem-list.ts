@@ -56,7 +56,7 @@ export class ProblemList {
     const seenAtMs = Math.min(this.#entries.get(id)?.seenAtMs ?? nowMs, nowMs);
     const { description } = verdict;
     const starts = this.#startsOf(view, id, description, nowMs);
-    const sinceMs = verdict.occurrence?.atMs ?? Math.min(nowMs, ...starts.values());
+    const sinceMs = verdict.occurrence?.atMs ?? description.sinceMs ?? Math.min(nowMs, ...starts.values());
     const usualMs = Math.min(check.listDelayMs ?? listDelayMs, delayMsOf(view, check, verdict));
     const delayMs = verdict.listDelayMs ?? (this.#isFirstPass ? 0 : usualMs);
     const listedAtMs = this.has(id, nowMs) ? 0 : seenAtMs + delayMs;
@@ -154,7 +154,9 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
   const cause = description.cause + laterText(starts, sinceMs);
   const severity = severityOf(description);
-  return { id, kind: check.kind, severity, ...asText({ ...description, cause }), ...scope, sinceMs };
+  const { logSource } = description;
+  const text = asText({ ...description, cause });
+  return { id, kind: check.kind, severity, ...text, ...scope, sinceMs, ...(logSource !== undefined && { logSource }) };
 }
 
 /**

@@ -1,6 +1,6 @@
 export { requireNoHold } from './hold.ts';
 export { adoptCopy, describeGivenUp, forgetCopy, listCopies } from './inventory/copies.ts';
-export { claimsFormerId, entryOn, hasAnonymousVolumes } from './inventory/node-inventory.ts';
+export { claimsFormerId, entryOn, hasAnonymousVolumes, isMissing } from './inventory/node-inventory.ts';
 export { leftBehind } from './changes/left-behind.ts';
 export { mergeCopies } from './recovery/merge.ts';
 export { beginMove } from './move/begin.ts';

@@ -14,6 +14,7 @@ import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { decimalSize, shortId } from '../../output/units.ts';
+import { noteListed } from '../shared/problems.ts';
 import { callBackups } from './call.ts';
 
 export function formatTime(atMs: number): string {
@@ -93,5 +94,6 @@ export function listCommand(context: Context): Command {
     }
     if (repository === '') note(context.io, 'Backups are not configured. See `tsctl backup configure --help`.');
     else if (paused !== '') note(context.io, `Backups are off (${paused}).`);
+    else await noteListed(context, ({ kind }) => kind === 'backup-unreachable');
   });
 }

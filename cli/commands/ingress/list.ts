@@ -11,6 +11,7 @@ import { matcherOf } from '../../output/match.ts';
 import { shortId } from '../../output/units.ts';
 import { withFilters, type FilterFlags } from '../shared/filters.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from '../shared/inspect.ts';
+import { noteListed } from '../shared/problems.ts';
 import { expiryOf } from '../shared/urls.ts';
 
 export const routeListing: Listing<RouteStatus> = {
@@ -62,6 +63,7 @@ export function nodesCommand(context: Context): Command {
   const command = new Command('nodes').description('List the nodes that serve domains, and the state of their proxies');
   return withListFlags(command).action(async (flags: ListFlags) => {
     await printList(context.io, nodeListing, (await getIngress(await context.control())).nodes, flags);
+    await noteListed(context, ({ kind }) => kind === 'proxy-blocked');
   });
 }
 

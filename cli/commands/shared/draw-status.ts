@@ -10,6 +10,8 @@ interface Style {
   readonly width: number;
   /** Whether to draw the acknowledged entries too. */
   readonly all: boolean;
+  /** The log line that explains an entry, by the entry's ID. */
+  readonly evidence?: ReadonlyMap<string, string> | undefined;
 }
 
 /** Renders the health list, with each consequence under its cause. Commands are never wrapped, so that they can be copied. */
@@ -37,7 +39,7 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
 }
 
 /** Renders one entry. A consequence leaves out a command that its cause already suggests. */
-function drawEntry(entry: OpenProblem, { paint, width }: Style, root?: OpenProblem): string[] {
+function drawEntry(entry: OpenProblem, { paint, width, evidence }: Style, root?: OpenProblem): string[] {
   const { severity, title, cause, command, wait, sinceMs } = entry;
   const indented = (text: string): string[] => wrap(text, Math.max(20, width - 2)).map((line) => `  ${line}`);
   const [first = '', ...rest] = indented(
@@ -46,7 +48,9 @@ function drawEntry(entry: OpenProblem, { paint, width }: Style, root?: OpenProbl
   const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', severity === 'risk' ? '△' : '!');
   const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
   const next = command === root?.command ? [] : [`  ${commandLine(command, wait)}`];
-  return [mark + first.slice(1), ...rest, ...indented(cause), ...waiting, ...next];
+  const line = evidence?.get(entry.id);
+  const log = line === undefined ? [] : indented(`log: ${line}`);
+  return [mark + first.slice(1), ...rest, ...indented(cause), ...log, ...waiting, ...next];
 }
 
 /** Labels an entry's command. If waiting is enough, the command only shows the progress. */

@@ -29,8 +29,17 @@ export async function problemsIfKnown(context: Context, stack = ''): Promise<Ope
 }
 
 /** Prints entries of the leader's list to standard error, as `tsctl status` draws them. */
-export function noteEntries({ io }: Context, entries: readonly OpenProblem[]): void {
-  const style = { paint: (_: string, text: string): string => text, width: columnsOf(io.stderr) || 80, all: false };
+export function noteEntries(
+  { io }: Context,
+  entries: readonly OpenProblem[],
+  evidence?: ReadonlyMap<string, string>,
+): void {
+  const style = {
+    paint: (_: string, text: string): string => text,
+    width: columnsOf(io.stderr) || 80,
+    all: false,
+    evidence,
+  };
   for (const line of drawEntries(entries, style).slice(0, -1)) note(io, line);
 }
 
@@ -43,6 +52,11 @@ export async function noteListed(context: Context, isWanted: (entry: OpenProblem
 /** Whether an entry is about nodes themselves, and not about the services on them. */
 export function isOfNodes({ kind, nodeIds, serviceIds }: OpenProblem): boolean {
   return (nodeIds.length > 0 && serviceIds.length === 0) || /^(proxy-|versions-)/.test(kind);
+}
+
+/** Whether an entry says that backups cannot be made or restored. */
+export function isOfBackups({ kind }: OpenProblem): boolean {
+  return kind === 'backup-unreachable' || kind === 'backup-failed';
 }
 
 export function isOfNetwork({ kind }: OpenProblem): boolean {

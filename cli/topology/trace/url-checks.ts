@@ -176,9 +176,12 @@ export function checkTask(route: RouteStatus, outcome: Outcome | undefined): Url
   if (lacksTasks && desiredTasks === 0) return { step, detail: `${service} has no tasks`, advice: 'start or scale it' };
   if (lacksTasks)
     return { step, detail: error || ready, advice: labelAdvice(route) ?? `see \`tsctl service ps ${service}\`` };
-  if (outcome === undefined) return { step, detail: `${ready}; no request was sent`, isUntested: true };
   const cause = error === '' ? '' : `; ${error}`;
   const advice = error === '' ? logs : (labelAdvice(route) ?? 'see `tsctl status`');
+  // The proxies' own reports need no request from this machine.
+  if (outcome === undefined && ['down', 'degraded'].includes(route.health))
+    return { step, detail: ready + cause, advice };
+  if (outcome === undefined) return { step, detail: `${ready}; no request was sent`, isUntested: true };
   if ('error' in outcome)
     return { step, detail: `${ready}, but no response: ${errors[outcome.error] ?? outcome.error}${cause}`, advice };
   const detail = `${ready}; HTTP ${outcome.status} in ${outcome.tookMs.toFixed(0)} ms${cause}`;

@@ -101,6 +101,11 @@ test('a step that could not be tested is not marked as passed', () => {
   assert.match(task, /^\? task .*; no request was sent$/);
 });
 
+test("a route's known fault is shown although this machine could send no request", () => {
+  const route = routeOf({ health: 'down', error: 'the proxy cannot connect to port 8080: connection refused' });
+  assert.match(textOf(checkTask(route, undefined)), /port 8080: connection refused => check the label/);
+});
+
 test('a certificate must exist, be valid and be trusted', () => {
   const valid = { state: 'valid', source: 'own', issuer: 'CA', expiresAtMs: 86_400_000 };
   const check = (certificate: object, untrusted?: string): string =>

@@ -1,8 +1,28 @@
-import { backupConfigId, backupProblem, isFinished } from '../../../proto/model/backups/backups.ts';
-import { tsctl, unknown, type Check } from '../check.ts';
+import {
+  backupConfigId,
+  backupProblem,
+  isFinished,
+  type BackupConfig,
+  type BackupRun,
+} from '../../../proto/model/backups/backups.ts';
+import { tsctl, unknown, type Check, type Description } from '../check.ts';
 
 /** How often the backups are checked again, because a backup can become late without any change in the store. */
 const recheckMs = 60_000;
+
+/** Only another backup ends the problem of a failed one, and only another verification ends that of a failed verification. */
+function adviceOf(
+  config: BackupConfig,
+  runs: readonly BackupRun[],
+  nowMs: number,
+): Pick<Description, 'command' | 'wait'> {
+  const { verification, ...unverified } = config;
+  if (backupProblem(unverified, runs, nowMs) === undefined)
+    return { command: tsctl('backup', 'verify', '--read-data', `${verification?.readPercent ?? 100}%`) };
+  return runs.every(isFinished)
+    ? { command: tsctl('backup', 'run') }
+    : { command: tsctl('backup', 'ls'), wait: 'another backup is running' };
+}
 
 export const backupFailed: Check = {
   kind: 'backup-failed',
@@ -18,7 +38,10 @@ export const backupFailed: Check = {
     const expiresAtMs = nowMs + recheckMs;
     if (cause === undefined)
       return { ...(runs.every(isFinished) ? { state: 'ok', cause: 'backups work again' } : unknown), expiresAtMs };
-    const description = { object: id, title: 'backups are late or failing', cause, command: tsctl('backup', 'ls') };
+    const causedBy = [`backup-unreachable/${id}`];
+    const advice = adviceOf(config, runs, nowMs);
+    const title = 'backups are late or failing';
+    const description = { object: id, title, cause, ...advice, causedBy };
     return { state: 'failing', description, expiresAtMs };
   },
 };

@@ -1,10 +1,11 @@
 /** Connects the problem of a service to what may have caused it: a service that it needs, or a failed release. */
-import { isGlobal, isJob, type Service } from '../../../proto/model/index.ts';
+import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { isGlobal, isJob, type Node, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type ChangeEvent, type View } from '../../store/index.ts';
-import { tsctl, type Check, type Description } from '../check.ts';
+import { nameOf, tsctl, type Check, type Description } from '../check.ts';
 import { logsCommand } from './services.ts';
 
 /** Adds causes to the verdicts of a check whose subjects are services. */
@@ -23,7 +24,8 @@ export function withCauses(check: Check): Check {
       failing.add(id);
       const description = withDependencies(view, service, verdict.description);
       const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service)];
-      return { ...verdict, description: { ...description, causedBy } };
+      const isInLog = description.command === logsCommand(service.spec.name);
+      return { ...verdict, description: { ...(isInLog && { logSource: id }), ...description, causedBy } };
     },
   };
 }
@@ -31,15 +33,22 @@ export function withCauses(check: Check): Check {
 function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {
   if (kind === 'TASK') return isServing(object) !== (previous !== undefined && isServing(previous));
   if (kind === 'DEPLOYMENT') return object.status.state !== previous?.status.state;
+  if (kind === 'NODE') return object.description.diskPressure !== previous?.description.diskPressure;
   return kind === 'SERVICE';
 }
 
 function withDependencies(view: View, service: Service, description: Description): Description {
   // A dependency can explain only a failure of the application itself, for which the advice is to read the log.
   if (description.command !== logsCommand(service.spec.name)) return description;
-  const down = neededServices(view, service).filter(({ id }) => !view.tasksOfService(id).some(isServing));
+  const needed = neededServices(view, service);
+  const down = needed.filter(({ id }) => !view.tasksOfService(id).some(isServing));
   const causes = down.flatMap(({ id }) => [`crash-loop/${id}`, `restarting/${id}`, `tasks-failing/${id}`]);
   const causedBy = [...(description.causedBy ?? []), ...causes];
+  const [cramped] = down.length > 0 ? [] : needed.flatMap((one) => crampedWriters(view, one));
+  if (cramped !== undefined) {
+    const cause = `${description.cause}; it needs ${cramped.name}, whose node ${nameOf(cramped.node)} is low on disk space`;
+    return { ...description, cause, causedBy: [...causedBy, `disk-low/${cramped.node.id}`] };
+  }
   const stopped = down.find((one) => startCommand(view, one) !== undefined);
   const command = stopped && startCommand(view, stopped);
   if (stopped === undefined || command === undefined) return { ...description, causedBy };
@@ -48,6 +57,14 @@ function withDependencies(view: View, service: Service, description: Description
   return successor === undefined
     ? { ...description, causedBy, cause, command }
     : { ...description, causedBy, cause: `${cause}, and which ${successor.spec.name} may have replaced` };
+}
+
+/** The nodes without disk space on which a service writes data. A database may keep running there, and fail every query. */
+function crampedWriters(view: View, { id, spec }: Service): { name: string; node: Node }[] {
+  return view.tasksOfService(id).flatMap((task) => {
+    const node = isServing(task) && writableMountsOf(task).length > 0 ? view.get('NODE', task.nodeId) : undefined;
+    return node?.description.diskPressure ? [{ name: spec.name, node }] : [];
+  });
 }
 
 /** The long-running services of its stack that a service depends on, or names in its command or environment. */

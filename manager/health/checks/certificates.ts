@@ -59,8 +59,11 @@ export const certificateExpiring: Check = {
     const object = certificateName(certificate);
     const hasExpired = nowMs >= expiresAtMs;
     const title = `the certificate ${object} ${hasExpired ? 'expired' : 'expires'} at ${timeText(expiresAtMs)}`;
-    const cause = isOwn ? 'it is your own, so it is not renewed for you' : 'it has not been renewed in time';
-    const command = isOwn ? tsctl('ingress', 'cert', 'ls') : tsctl('ingress', 'cert', 'renew', object);
+    const cause = isOwn
+      ? 'it is your own, so it is not renewed for you; get a new one, and add it'
+      : 'it has not been renewed in time';
+    // Only the user has the new certificate's files, so the advice is the help of the command that adds them.
+    const command = isOwn ? tsctl('ingress', 'cert', 'add', '--help') : tsctl('ingress', 'cert', 'renew', object);
     const causedBy = [`certificate-failed/${object}`];
     const description = { object, title, cause, command, causedBy, serviceIds, isCritical: hasExpired };
     return { state: 'failing', description, ...(!hasExpired && { expiresAtMs }) };

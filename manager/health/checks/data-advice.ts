@@ -1,8 +1,10 @@
 /** The next step for data on a node that takes no tasks. No step here gives up a write. */
 import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import type { Task } from '../../../proto/model/index.ts';
+import type { Node, Task } from '../../../proto/model/index.ts';
+import { repositoryHostOf } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
+import { entryOn, isMissing } from '../../volumes/index.ts';
 import { nameOf, tsctl } from '../check.ts';
 
 /**
@@ -10,14 +12,46 @@ import { nameOf, tsctl } from '../check.ts';
  * return, so the command only shows what a restore would do. Without a backup, it shows where the data is.
  */
 export function lostDataCommand(view: View, source: string): string {
-  // A restore replaces the copies of all replicas, also the healthy ones.
-  const isSingle = new Set(view.get('VOLUME', source)?.claims.flatMap(({ nodeId }) => nodeId || [])).size <= 1;
-  return isSingle && backupTimesOf(source, view.list('BACKUP_RUN')).length > 0
+  return canRestore(view, source)
     ? tsctl('backup', 'restore', '--dry-run', source)
     : tsctl('volume', 'ls', '--cluster');
 }
 
-/** The command for a task whose data is on a node that is down, drained or paused. Undefined if the task has no such data. */
+/** The node that has the backup directory, if that node is down. */
+export function lostRepositoryHost(view: View): Node | undefined {
+  const node = repositoryHostOf(view)?.node;
+  return node?.status.state === 'DOWN' ? node : undefined;
+}
+
+/** Qualifies a stored message that offers a restore, if no restore can work at present. */
+export function withRestoreObstacle(view: View, message: string): string {
+  const node = message.includes(tsctl('backup', 'restore')) ? lostRepositoryHost(view) : undefined;
+  return node === undefined
+    ? message
+    : `${message}; no restore works while ${nameOf(node)}, which has the backups, is down`;
+}
+
+function canRestore(view: View, source: string): boolean {
+  // A restore replaces the copies of all replicas, also the healthy ones.
+  const isSingle = new Set(view.get('VOLUME', source)?.claims.flatMap(({ nodeId }) => nodeId || [])).size <= 1;
+  return (
+    isSingle && lostRepositoryHost(view) === undefined && backupTimesOf(source, view.list('BACKUP_RUN')).length > 0
+  );
+}
+
+/** Whether data has been deleted from its node, and a backup is its only other copy. A restore then overwrites nothing. */
+function isRestorableLoss(view: View, node: Node, source: string): boolean {
+  const copy = view.get('VOLUME', source)?.copies.find(({ nodeId }) => nodeId === node.id);
+  // The data of a file system that is not mounted still exists.
+  if (!isMissing(view, node, source, copy) || entryOn(view, node, source)?.state === 'STORAGE_UNMOUNTED') return false;
+  return !hasStandby(view, source) && canRestore(view, source);
+}
+
+function hasStandby(view: View, source: string): boolean {
+  return view.get('REPLICATION', source)?.standbys.some(({ snapshot }) => snapshot !== undefined) === true;
+}
+
+/** The command for a task whose data was deleted, or is on a node that is down, drained or paused. Undefined if the task has no such data. */
 export function strandedCommand(view: View, task: Task): string | undefined {
   for (const { source } of dataMountsOf(task)) {
     const { claims = [], ownerNodeId = '' } = { ...view.get('VOLUME', source) };
@@ -25,9 +59,9 @@ export function strandedCommand(view: View, task: Task): string | undefined {
     const node = view.get('NODE', claim?.nodeId || ownerNodeId);
     if (node?.status.state === 'DOWN') {
       // `volume-unavailable` has the advice for a volume with a standby copy.
-      const hasStandby = view.get('REPLICATION', source)?.standbys.some(({ snapshot }) => snapshot !== undefined);
-      return hasStandby === true ? tsctl('volume', 'ls', '--cluster') : lostDataCommand(view, source);
+      return hasStandby(view, source) ? tsctl('volume', 'ls', '--cluster') : lostDataCommand(view, source);
     }
+    if (node !== undefined && isRestorableLoss(view, node, source)) return tsctl('backup', 'restore', source);
     if (node === undefined || node.spec.availability === 'ACTIVE') continue;
     // Do not undo a drain that is still moving the data away.
     if (view.list('VOLUME_MOVE').some((move) => move.sources.includes(source) && move.failedAtMs === undefined))

@@ -24,6 +24,7 @@ import { covered, flapMs, nameOf, tsctl, type Check, type Verdict } from '../che
 import type { Denials } from './denials.ts';
 import { hangCommand } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
+import { portAdvice } from './port-advice.ts';
 import { faultOf, isCrashing, logsCommand, routesText, traceCommand } from './services.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
@@ -156,6 +157,8 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         ...failing(service, affected, { ...fault, error }, command),
         listDelayMs: 0,
       });
+      const port = fault.kind === 'ROUTE_FAULT_REFUSED' ? portAdvice(view, service) : undefined;
+      if (port !== undefined) return confirmed(`${fault.error}; ${port.finding}`, port.command);
       if (fault.isUnreachable === true || fault.kind === 'ROUTE_FAULT_LABELS')
         return confirmed(fault.error, traceCommand(service, fault.route));
       const denial = denials.get(id, nowMs);

@@ -1,6 +1,7 @@
 import type { Check } from '../check.ts';
 import type { HostProbes } from '../host-probes.ts';
 import { withNetworkChecks } from '../network/index.ts';
+import type { RepositoryProbe } from '../repository-probe.ts';
 import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
 import { backupFailed } from './backups.ts';
@@ -27,10 +28,11 @@ export interface CheckSources {
   readonly proxyReports: ProxyReports;
   readonly pastStats: PastReports | undefined;
   readonly hostProbes: HostProbes;
+  readonly repositoryProbe: RepositoryProbe | undefined;
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
-export function createChecks({ proxyReports, pastStats, hostProbes }: CheckSources): Check[] {
+export function createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe }: CheckSources): Check[] {
   const denials = new Denials();
   const erring = new Set<string>();
   const ofDomains = domainFailing(proxyReports, denials, erring);
@@ -62,7 +64,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes }: CheckSourc
     withHostAdvice(copyLate, hostProbes),
     backupFailed,
     notifyFailing,
-    ...createRiskChecks(),
+    ...createRiskChecks(repositoryProbe),
   ];
   return [...withNetworkChecks(checks, proxyReports), versionsMixed, networkUnencrypted];
 }

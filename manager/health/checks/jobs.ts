@@ -5,7 +5,7 @@ import { isGlobal, isWanted, optionsOf, type Service, type Task } from '../../..
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { covered, durationText, flapMs, timeText, tsctl, type Check, type Verdict } from '../check.ts';
-import { failureCommand, faultOf, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
+import { failureAdvice, faultOf, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
 /** A run that is shorter than this is never late, because starting a container can take that long. */
 const lateMsMin = 60_000;
@@ -67,8 +67,11 @@ function judgeLateness(job: Job, view: View): Verdict {
   const usualMs = completed.length === 0 ? undefined : Math.max(...completed.map((run) => run.endMs - run.startMs));
   if (current === undefined) return judgePace(job, completed);
   const hungAtMs = hungTime(job.schedule, current.startMs, usualMs);
-  if (job.nowMs < hungAtMs) return { ...judgePace(job, completed), expiresAtMs: hungAtMs };
-  return describeHang(job, current, usualMs, runs[runs.indexOf(current) - 1]);
+  const previous = runs[runs.indexOf(current) - 1];
+  if (job.nowMs >= hungAtMs) return describeHang(job, current, usualMs, previous);
+  // A run that replaces a hung one may hang in the same way, so the problem ends only when that run does.
+  const isUnproven = job.isOpen && previous?.state === 'incomplete';
+  return { ...(isUnproven ? covered : judgePace(job, completed)), expiresAtMs: hungAtMs };
 }
 
 function runsOf(tasks: readonly Task[]): Run[] {
@@ -167,7 +170,7 @@ export const judgeFailedRuns = ofScheduledJob((job) => {
     object: spec.name,
     title: `job ${spec.name} ${untilMs === undefined ? 'has failed' : 'fails in some of its runs'}`,
     cause: isIdle ? `${reason}; ${next}` : reason,
-    command: isIdle && waits ? run : failureCommand(job.service, task),
+    ...(isIdle && waits ? { command: run } : failureAdvice(job.service, task)),
     serviceIds: [id],
   };
   return { state: 'failing', description, ...(untilMs !== undefined && { expiresAtMs: untilMs }) };

@@ -5,9 +5,11 @@
 import { wasCancelled } from '../../../proto/model/legacy/error-kinds.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { failureListedMs } from '../../../proto/model/data/operations.ts';
-import type { Restore } from '../../../proto/model/backups/restore.ts';
+import { backupConfigId } from '../../../proto/model/backups/backups.ts';
+import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { tsctl, type Check, type Verdict } from '../check.ts';
+import { lostRepositoryHost } from './data-advice.ts';
 
 const over: Verdict = { state: 'removed', cause: 'it was repeated, or is a day old' };
 
@@ -55,7 +57,9 @@ export const restoreFailed: Check = {
     if (restore === undefined || !hasFailed(restore)) return over;
     const expiresAtMs = restore.updatedAtMs + failureListedMs;
     if (nowMs >= expiresAtMs || view.list('RESTORE').some((other) => repeats(other, restore))) return over;
-    if (isRepaired(view, restore)) return { state: 'removed', cause: 'the data was recovered in another way' };
+    const retry = view.list('RESTORE').find((other) => isUnderway(other) && covers(other, restore));
+    if (retry === undefined && isRepaired(view, restore))
+      return { state: 'removed', cause: 'the data was recovered in another way' };
     const { subject, error, items } = restore.status;
     const dismiss = tsctl('status', 'ack', `restore-failed/${id}`);
     const names = items.flatMap(({ claims }) => claims.map(({ service }) => service));
@@ -63,7 +67,10 @@ export const restoreFailed: Check = {
       object: subject,
       title: `the restore of ${subject} failed`,
       cause: `${error}; if the data needs no restore any more, run \`${dismiss}\``,
-      command: nextCommand(view, restore),
+      ...(retry === undefined
+        ? { command: nextCommand(view, restore) }
+        : { command: tsctl('operation', 'wait', retry.id), wait: 'a later restore is running' }),
+      causedBy: [`backup-unreachable/${backupConfigId}`],
       serviceIds: [...new Set(names)].flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
     };
     const occurrence = { id, atMs: restore.updatedAtMs, end: undefined };
@@ -95,6 +102,7 @@ function nextCommand(view: View, { id, status }: Restore): string {
     const names = stoppedServices.filter((name) => view.byName('SERVICE', name) !== undefined);
     return names.length === 0 ? tsctl('operation', 'wait', id) : tsctl('service', 'ps', '--no-trunc', ...names);
   }
+  if (lostRepositoryHost(view) !== undefined) return tsctl('node', 'ls');
   const [, noun, name = '', copy] = /^(volume|stack) (\S+)(?: as (\S+))?$/.exec(subject) ?? [];
   if (noun === undefined || view.get('BACKUP_RUN', backupId) === undefined) return tsctl('backup', 'ls');
   const target = [...(copy === undefined ? [] : ['--as', copy]), ...(noun === 'stack' ? ['--stack'] : []), name];
@@ -111,8 +119,12 @@ function hasFailed({ status }: Restore): boolean {
 
 /** Whether `later` is a newer restore that has succeeded or failed, and covers all the data of `earlier`. */
 function repeats(later: Restore, earlier: Restore): boolean {
-  const { phase, subject, items } = later.status;
-  if (later.startedAtMs <= earlier.startedAtMs || (phase !== 'RESTORE_DONE' && !hasFailed(later))) return false;
+  return (later.status.phase === 'RESTORE_DONE' || hasFailed(later)) && covers(later, earlier);
+}
+
+function covers(later: Restore, earlier: Restore): boolean {
+  const { subject, items } = later.status;
+  if (later.startedAtMs <= earlier.startedAtMs) return false;
   const sources = new Set(items.map(({ data }) => data.source));
   const wanted = earlier.status.items.map(({ data }) => data.source);
   return subject === earlier.status.subject || (wanted.length > 0 && wanted.every((source) => sources.has(source)));

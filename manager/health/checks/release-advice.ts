@@ -12,7 +12,8 @@ import { tsctl, type Description } from '../check.ts';
 
 type Advice = Pick<Description, 'cause' | 'command' | 'wait'>;
 
-export function deployAdvice(view: View, deployment: Deployment, cause: string): Advice {
+/** The advice has no command if nothing repairs the stack safely. The caller then suggests the command that shows the cause. */
+export function deployAdvice(view: View, deployment: Deployment, cause: string): Partial<Advice> & { cause: string } {
   const { stack, rollback, workingRevision } = deployment.status;
   const later = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
   if (later?.status.state === 'DEPLOYMENT_RUNNING')
@@ -22,13 +23,12 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     const history = tsctl('stack', 'history', '--no-trunc', stack);
     return { cause, command: crashed === undefined ? history : tsctl('service', 'logs', '--tail', '50', crashed) };
   }
-  const inspect = { cause, command: tsctl('stack', 'status', stack) };
   const target = view.get('REVISION', `${stack}/${workingRevision}`);
   const services = view.lookup('SERVICE', 'stack', stack);
   // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
   const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
   if (rollback !== undefined || target === undefined || later?.id !== deployment.id || services.some(isChanged))
-    return inspect;
+    return { cause };
   const hazard = services.find((service) => {
     const { name, mode } = service.spec;
     const oldImage = target.services.find((spec) => spec.name === name)?.task.container.image;
@@ -41,7 +41,7 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   });
   return hazard === undefined
     ? { cause, command: tsctl('stack', 'rollback', stack, String(workingRevision)) }
-    : { ...inspect, cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
+    : { cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
 }
 
 /** The service that a deploy's error names, if its program exited during that deploy. Only the program's log says why it did. */

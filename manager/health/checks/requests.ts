@@ -57,10 +57,14 @@ const kinds: readonly Kind[] = [
 
 /** An entry's cause gives the counts of at most this last period. */
 const shownMs = 5 * 60_000;
-/** An entry's cause mentions an update that started at most this long before the incident. */
-const afterUpdateMs = 10 * 60_000;
+/** An entry's cause mentions an update that was under way, or had ended at most this long before the incident began. */
+const afterUpdateMs = 60_000;
 /** A new leader without stored reports needs this long to tell whether an open incident continues. */
 const listenMs = 60_000;
+
+/** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
+const calmMs = 25_000;
+const expectedErrorsMin = 3;
 
 /**
  * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down, which `ofDomains` reports. It keeps
@@ -125,7 +129,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const recent = countSince(buckets, incident.measure, fromMs);
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, incident.startMs);
           const durationMs = nowMs - (recent.errors > 0 ? fromMs : incident.startMs);
-          return { state: 'failing', description: describe(service, kind, incident, counts, durationMs), expiresAtMs };
+          const description = describe(service, kind, incident, counts, durationMs);
+          const latest = countSince(buckets, incident.measure, nowMs - calmMs);
+          const isCalm = latest.errors === 0 && latest.requests * errorShare(counts) >= expectedErrorsMin;
+          return { state: 'failing', description: { ...description, ...(isCalm && calmAdvice(service)) }, expiresAtMs };
         }
         incidents.delete(id);
         if (incident !== undefined) endedAt.set(id, nowMs);
@@ -164,6 +171,11 @@ function isWithin(untilMs: number | undefined, nowMs: number): boolean {
   return untilMs !== undefined && nowMs < untilMs && untilMs - nowMs <= 2 * reportPeriodMs;
 }
 
+function calmAdvice({ spec }: Service): Pick<Description, 'command' | 'wait'> {
+  const wait = 'the latest requests were answered as usual; the entry ends if that lasts';
+  return { command: tsctl('service', 'stats', '--since', '1h', spec.name), wait };
+}
+
 function describe(
   service: Service,
   { state }: Kind,
@@ -178,9 +190,11 @@ function describe(
   const percent = (one: RequestCounts): string => `${Number((100 * errorShare(one)).toPrecision(2))}%`;
   const what = slowMs === undefined ? 'got a 5xx status or no response' : `took longer than ${slowMs / 1000}s`;
   const usual = past.requests >= requestsMin ? `, compared with ${percent(past)} before` : '';
-  const sinceUpdateMs = startMs + reportPeriodMs - update.startedAtMs;
+  const endMs = update.state === 'UPDATING' ? Infinity : Math.max(update.startedAtMs, update.completedAtMs);
   const hint =
-    startMs > 0 && sinceUpdateMs >= 0 && sinceUpdateMs < afterUpdateMs ? '; that began after the last update' : '';
+    startMs > 0 && startMs + reportPeriodMs >= update.startedAtMs && startMs < endMs + afterUpdateMs
+      ? '; that began after the last update'
+      : '';
   const routes = domainOf(service)?.routes.filter(({ redirectTo }) => redirectTo === undefined) ?? [];
   return {
     object: spec.name,

@@ -2,7 +2,7 @@ import { isJob, isUpToDate, isWanted, type Service, type Task } from '../../../p
 import { stableRunMs } from '../../../proto/model/services/crash-loop.ts';
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import { covered, durationText, flapMs, timeText, type Check } from '../check.ts';
-import { failureCommand, isCrashing, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
+import { failureAdvice, isCrashing, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
 /** A replica restarts too often if this many of its tasks end within `windowMs`. */
 const restartsMin = 3;
@@ -44,7 +44,7 @@ export const restarting: Check = {
       object: name,
       title: `service ${name} keeps restarting`,
       cause: `a replica ended ${restartsMin} times in ${durationText(spanMs)}, last at ${timeText(last.status.atMs)}: ${reason}`,
-      command: failureCommand(service, last),
+      ...failureAdvice(service, last),
       serviceIds: [id],
     };
     return { state: 'failing', description, expiresAtMs: quietAtMs };

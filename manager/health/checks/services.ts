@@ -2,16 +2,16 @@ import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts'
 import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
-import { isGlobal, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
+import { isGlobal, isJob, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isWanted } from '../../../proto/model/services/task-state.ts';
-import { hasFailed, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
+import { hasFailed, isActive, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { deployAdvice, updateAdvice } from './release-advice.ts';
-import { covered, flapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { covered, flapMs, tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
 
 export const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
 
@@ -62,22 +62,33 @@ export function traceCommand(service: Service, route: DomainRoute): string {
   return tsctl('network', 'trace', `${scheme}://${formatRoute(route).replace(/^\*/, 'any')}`);
 }
 
+/** Whether a task was rejected, or failed before it had a container, as when its image cannot be pulled. */
+function failedToStart({ status: { state, containerId, exitCode } }: Task): boolean {
+  return state === 'REJECTED' || (state === 'FAILED' && containerId === '' && exitCode === undefined);
+}
+
 export function logsCommand(service: string): string {
   return tsctl('service', 'logs', '--tail', '50', service);
 }
 
 /**
- * The command to suggest for a failed task. That is usually `service logs`, but a rejected task has no log, and a task that was killed for
+ * The command to suggest for a failed task. That is usually `service logs`, but a task that never started has no log, and a task that was killed for
  * lack of memory could not write the cause to its log.
  */
 export function failureCommand({ spec }: Service, task: Task | undefined): string {
   const { name } = spec;
-  if (task?.status.state === 'REJECTED') return tsctl('service', 'ps', '--no-trunc', name);
+  if (task !== undefined && failedToStart(task)) return tsctl('service', 'ps', '--no-trunc', name);
   if (task === undefined || !ranOutOfMemory(task.status)) return logsCommand(name);
   const { memoryBytes } = task.spec.limits;
   if (memoryBytes === 0) return tsctl('node', 'stats');
   if (memoryBytes !== spec.task.limits.memoryBytes) return tsctl('service', 'ps', '--no-trunc', name);
   return tsctl('service', 'update', '--limit-memory', `${2 * Math.ceil(memoryBytes / 2 ** 20)}M`, name);
+}
+
+/** `failureCommand`, and the task whose log has the cause. */
+export function failureAdvice(service: Service, task: Task | undefined): Pick<Description, 'command' | 'logSource'> {
+  const command = failureCommand(service, task);
+  return { command, ...(task !== undefined && command === logsCommand(service.spec.name) && { logSource: task.id }) };
 }
 
 export const crashLoop: Check = {
@@ -100,9 +111,9 @@ export const crashLoop: Check = {
     const last = failed.toSorted((a, b) => a.status.atMs - b.status.atMs).at(-1);
     const description = {
       object: name,
-      title: `service ${name} keeps failing${outageText(view, service)}`,
+      title: `${isJob(mode) ? 'job' : 'service'} ${name} keeps failing${outageText(view, service)}`,
       cause: `a task failed ${crashLoopFailuresMin} or more times in a row${reasonText(last?.status)}`,
-      command: failureCommand(service, last),
+      ...failureAdvice(service, last),
       serviceIds: [id],
       isCritical: true,
     };
@@ -111,13 +122,13 @@ export const crashLoop: Check = {
 };
 
 /**
- * Whether a service is in a crash loop. The store's count covers only tasks that have not ended, so rejected tasks, which await the next
+ * Whether a service is in a crash loop. The store's count covers only tasks that have not ended, so tasks that failed to start, which await the next
  * attempt in a final state, are checked separately.
  */
 export function isCrashing(view: View, service: Service): boolean {
   if ((view.taskCounts(service).crashing ?? 0) > 0) return true;
   const tasks = view.tasksOfService(service.id);
-  return tasks.some(({ status }) => status.state === 'REJECTED') && hasCrashes(tasks, crashLoopFailuresMin);
+  return tasks.some(failedToStart) && hasCrashes(tasks, crashLoopFailuresMin);
 }
 
 /**
@@ -161,6 +172,19 @@ function failureOf({ status: { error, rollback } }: Deployment): string | undefi
 const servicesOf = (view: View, stack: string): Service[] =>
   view.list('SERVICE').filter((service) => !service.removing && stackOf(service.spec) === stack);
 
+/** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
+function evidenceOf(view: View, { status }: Deployment): Pick<Description, 'command' | 'logSource'> {
+  const { taskId = '', serviceName = '', message = '' } = { ...(status.rollback?.error ?? status.error) };
+  const named = serviceName || (/^[^\s:]+/.exec(message)?.[0] ?? '');
+  const service = servicesOf(view, status.stack).find(({ spec }) => spec.name === named);
+  const logSource = taskId === '' ? {} : { logSource: taskId };
+  if (service === undefined) return { command: tsctl('stack', 'history', '--no-trunc', status.stack), ...logSource };
+  const task = view.get('TASK', taskId);
+  if (task !== undefined && hasFailed(task)) return failureAdvice(service, task);
+  const hasNoLog = view.tasksOfService(service.id).some((one) => isActive(one) && one.status.containerId === '');
+  return { command: hasNoLog ? tsctl('service', 'ps', '--no-trunc', named) : logsCommand(named), ...logSource };
+}
+
 export const deployFailed: Check = {
   kind: 'deploy-failed',
   subjects: (view) => view.list('DEPLOYMENT').map(({ status }) => status.stack),
@@ -181,7 +205,16 @@ export const deployFailed: Check = {
     const { rollback } = last.status;
     const isUndone = rollback !== undefined && rollback.error === undefined;
     const title = `the deploy of stack ${stack} failed${isUndone ? ' and was rolled back' : ''}`;
-    return { state: 'failing', description: { object: stack, title, ...deployAdvice(view, last, cause), stack } };
+    const advice = deployAdvice(view, last, cause);
+    const description = {
+      object: stack,
+      title,
+      ...evidenceOf(view, last),
+      ...advice,
+      stack,
+      sinceMs: last.updatedAtMs,
+    };
+    return { state: 'failing', description };
   },
 };
 
@@ -199,7 +232,7 @@ export const updateFailed: Check = {
   judge(view, id) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
-    const { state, message, failure } = service.update;
+    const { state, message, failure, startedAtMs } = service.update;
     const isPaused = state === 'UPDATE_PAUSED' || state === 'ROLLBACK_PAUSED';
     const cause = isPaused ? message : failure;
     if (cause === undefined) {
@@ -208,7 +241,8 @@ export const updateFailed: Check = {
     }
     if (isReportedByDeploy(view, service)) return unknown;
     const { name } = service.spec;
-    const advice = updateAdvice(view, service, cause);
+    const failed = view.tasksOfService(id).find((task) => hasFailed(task) && task.createdAtMs >= startedAtMs);
+    const advice = { ...failureAdvice(service, failed), ...updateAdvice(view, service, cause) };
     return {
       state: 'failing',
       description: { object: name, title: `the update of service ${name} failed`, ...advice, serviceIds: [id] },

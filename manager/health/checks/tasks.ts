@@ -3,14 +3,15 @@ import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
+import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
-import { strandedCommand } from './data-advice.ts';
+import { strandedCommand, withRestoreObstacle } from './data-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import {
   allServices,
-  failureCommand,
+  failureAdvice,
   faultOf,
   isCrashing,
   outageText,
@@ -54,12 +55,14 @@ export const tasksFailing: Check = {
       title: isJob(mode)
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
-      cause: fault.cause,
+      cause: withRestoreObstacle(view, fault.cause),
       ...adviceOf(view, service, fault),
       causedBy: causesOf(view, fault),
       serviceIds: [id],
       isCritical: readyTasks === 0 && !isJob(mode),
     };
+    // A slot that has been in a crash loop must not leave the list between two attempts.
+    if ((fault.task.crashes ?? 0) >= crashLoopFailuresMin) return { state: 'failing', description, listDelayMs: 0 };
     return { state: 'failing', description, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
   },
 };
@@ -85,16 +88,20 @@ function causesOf(view: View, { kind, task }: SlotFault): string[] {
   ];
 }
 
-function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Description, 'command' | 'wait'> {
+function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Description, 'command' | 'wait' | 'logSource'> {
   return fault.kind === 'unplaced' && obstacleOf(fault.task.status) === 'OBSTACLE_DATA_HELD'
     ? { command: tsctl('operation', 'ls'), wait: 'the task starts once the operation on its data has ended' }
-    : { command: commandOf(view, service, fault) };
+    : repairOf(view, service, fault);
 }
 
-function commandOf(view: View, service: Service, { kind, task, isPortWrong }: SlotFault): string {
+function repairOf(
+  view: View,
+  service: Service,
+  { kind, task, isPortWrong }: SlotFault,
+): Pick<Description, 'command' | 'logSource'> {
   const [route] = domainOf(service)?.routes ?? [];
-  if (isPortWrong && route !== undefined) return traceCommand(service, route);
+  if (isPortWrong && route !== undefined) return { command: traceCommand(service, route) };
   return kind === 'unplaced' || kind === 'node-down'
-    ? (strandedCommand(view, task) ?? tsctl('service', 'ps', '--no-trunc', task.serviceName))
-    : failureCommand(service, task);
+    ? { command: strandedCommand(view, task) ?? tsctl('service', 'ps', '--no-trunc', task.serviceName) }
+    : failureAdvice(service, task);
 }

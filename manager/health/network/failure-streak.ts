@@ -47,6 +47,10 @@ export class FailureStreak {
     return this.#lastFailureMs + (this.#successes >= recoverySuccessesMin ? recoveryMs : silenceMs);
   }
 
+  get lastFailureMs(): number {
+    return this.#lastFailureMs;
+  }
+
   get share(): number {
     return this.#recent.failures / Math.max(this.#recent.attempts, Number.MIN_VALUE);
   }

@@ -80,6 +80,20 @@ test('connections that worked and keep failing are a problem, which survives an 
   await notified.expect(30_000, ['started connections-failing shop_web', 'ended connections-failing shop_web']);
 });
 
+test('failures that ended when their destination became ready start no problem afterwards', async (t) => {
+  const { notified, report } = await start(t);
+  const setDb = (state: 'STARTING' | 'RUNNING'): Promise<unknown> =>
+    notified.store.update((tx) => {
+      const { status } = tx.get('TASK', 'db1') ?? assert.fail();
+      tx.patch('TASK', 'db1', { status: { ...status, state, goodSinceMs: tx.nowMs } });
+    });
+  await report(30, { flows: [good] });
+  await setDb('STARTING');
+  await report(100, { flows: [refused] });
+  await setDb('RUNNING');
+  assert.deepEqual([await report(5, { flows: [refused] }), await report(60, { flows: [good] })], [[], []]);
+});
+
 test('restarts, rare failures, UDP, optional ports and scanners raise nothing', async (t) => {
   const { report } = await start(t, ['DB_HOST=db']);
   for (let restarts = 0; restarts < 4; restarts += 1) {

@@ -15,6 +15,8 @@ type Judge = (view: View, source: Service, subject: string, context: Context) =>
 
 /** How long failures must go on while their destination is starting or being deployed. */
 const releaseMs = 180_000;
+/** How long after a failed connection its report may arrive. */
+const reportDelayMs = 20_000;
 /** A service with more failing destinations that never worked is taken for a scanner. */
 const strangersMax = 8;
 
@@ -29,6 +31,7 @@ export function connectionsFailing(traffic: Traffic): Check {
       return undefined;
     if (target !== undefined && isReleasing(view, target) && !connection.streak.isFailing(context, releaseMs))
       return undefined;
+    if (!context.isOpen && target !== undefined && hasRecovered(view, target, connection.streak)) return undefined;
     return failing(connection.streak, describeConnection(view, source, target, connection));
   };
   return {
@@ -165,6 +168,13 @@ function isDeploying(view: View, { spec }: Service): boolean {
 function isReleasing(view: View, service: Service): boolean {
   if (['UPDATING', 'ROLLING_BACK'].includes(service.update.state) || isDeploying(view, service)) return true;
   return view.tasksOfService(service.id).some((task) => isActive(task) && !isServing(task));
+}
+
+/** Whether the failures ended when their destination became ready. They are reported late, so the last report may follow that. */
+function hasRecovered(view: View, { id }: Service, { sinceMs, lastFailureMs }: FailureStreak): boolean {
+  const serving = view.tasksOfService(id).filter(isServing);
+  const readyMs = Math.min(...serving.map(({ status }) => status.goodSinceMs));
+  return serving.length > 0 && readyMs > sinceMs && lastFailureMs < readyMs + reportDelayMs;
 }
 
 /** The policy's rule list that denied a connection during its current streak. */

@@ -1,9 +1,10 @@
 import { backupConfigId, isFinished, isRestorable } from '../../../proto/model/backups/backups.ts';
-import { describeSource, isEqual } from '../../../proto/model/index.ts';
+import { describeSource, isEqual, type Node } from '../../../proto/model/index.ts';
 import { dataCopiesOfServices, turnedOff, type DataCopy } from '../../backups/index.ts';
 import { newestBackupOf, repositoryHostOf } from '../../protection/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import type { RepositoryProbe } from '../repository-probe.ts';
 import { allGroups, changedGroups, groupOf, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
 import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
@@ -29,29 +30,42 @@ export const backupPaused: Check = {
   },
 };
 
-/** Detects a backup directory whose node is down or gone. */
-export const backupUnreachable: Check = {
-  kind: 'backup-unreachable',
-  delayMs: (view, state) => (state === 'ok' ? flapMs : Math.max(5 * minuteMs, nodeFlapMs(view))),
-  subjects: () => [backupConfigId],
-  affected: ({ kind }) => (kind === 'BACKUP_CONFIG' || kind === 'NODE' ? [backupConfigId] : []),
-  judge(view, object) {
-    const host = repositoryHostOf(view);
-    if (host === undefined) return { state: 'removed', cause: 'the backups depend on no single node' };
-    const { node, path } = host;
-    if (node?.status.state === 'READY') return { state: 'ok', cause: 'the node with the backups is ready again' };
-    const title = 'the backups cannot be reached';
-    const effect = 'so no backup can be made or restored';
-    if (!isMember(node)) {
-      const cause = `the node with the directory ${path} is no longer in the cluster, ${effect}; configure another repository`;
-      return { state: 'failing', description: { object, title, cause, command: configureHelp, grade: 1 } };
-    }
-    if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
-    const cause = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}; start that host, or configure another repository`;
-    const description = { object, title, cause, command: configureHelp, causedBy: [`node-down/${node.id}`] };
-    return { state: 'failing', description };
-  },
-};
+const unreachable = { object: backupConfigId, title: 'the backups cannot be reached' };
+const effect = 'so no backup can be made or restored';
+
+/** Detects a backup directory whose node is down or gone, and a repository that cannot be opened. */
+export function backupUnreachable(probe: RepositoryProbe | undefined): Check {
+  return {
+    kind: 'backup-unreachable',
+    delayMs: (view, state) => (state === 'ok' ? flapMs : Math.max(5 * minuteMs, nodeFlapMs(view))),
+    subjects: () => [backupConfigId],
+    affected: ({ kind }) => (kind === 'BACKUP_CONFIG' || kind === 'NODE' ? [backupConfigId] : []),
+    judge(view, id, { isOpen }) {
+      const host = repositoryHostOf(view);
+      if (host !== undefined && host.node?.status.state !== 'READY') return judgeHost(host);
+      const config = view.get('BACKUP_CONFIG', id);
+      const reachable: Verdict = { state: 'ok', cause: 'the backups can be reached again' };
+      if (config?.target === undefined || config.paused !== '') return { state: 'removed', cause: 'backups are off' };
+      if (probe === undefined) return reachable;
+      const { state, error, askAgainAtMs: expiresAtMs } = probe.stateOf(config, { isSuspect: isOpen });
+      if (state !== 'failing') return { ...(state === 'ok' ? reachable : unknown), expiresAtMs };
+      const cause = `${error}; until that is repaired, no backup can be made or restored; afterwards, make a backup`;
+      const description = { ...unreachable, cause, command: tsctl('backup', 'run') };
+      return { state: 'failing', description, listDelayMs: 0, expiresAtMs };
+    },
+  };
+}
+
+function judgeHost({ node, path }: { node: Node | undefined; path: string }): Verdict {
+  if (!isMember(node)) {
+    const cause = `the node with the directory ${path} is no longer in the cluster, ${effect}; configure another repository`;
+    return { state: 'failing', description: { ...unreachable, cause, command: configureHelp, grade: 1 } };
+  }
+  if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
+  const cause = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}; start that host, or configure another repository`;
+  const description = { ...unreachable, cause, command: configureHelp, causedBy: [`node-down/${node.id}`] };
+  return { state: 'failing', description };
+}
 
 /** The groups whose data, or the backups of whose data, an event can change. */
 function affectedData(event: ChangeEvent, view: View): string[] {

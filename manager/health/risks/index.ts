@@ -1,7 +1,9 @@
 import type { Check } from '../check.ts';
+import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupOnSameHost, backupPaused, backupUnreachable, noBackup } from './backups.ts';
 import { clockSkew } from './clocks.ts';
 import { caExpiring, credentialExpiring, nodeCertificateExpiring } from './expiry.ts';
+import { nodeDrained, serviceStopped } from './left-off.ts';
 import { memoryLimit, memoryLow } from './memory.ts';
 import { failoverUnready, lostWrites, membersShareHost } from './replication.ts';
 import { separateVolume } from './separate-volumes.ts';
@@ -9,10 +11,10 @@ import { singleHost } from './single-host.ts';
 import { diskFilling, poolFilling } from './space.ts';
 
 /** The checks for protection that has lapsed and for harm that is coming, for one leader term. They follow the checks of their causes. */
-export function createRiskChecks(): Check[] {
+export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined): Check[] {
   return [
     backupPaused,
-    backupUnreachable,
+    backupUnreachable(repositoryProbe),
     lostWrites(),
     separateVolume,
     diskFilling(),
@@ -28,5 +30,7 @@ export function createRiskChecks(): Check[] {
     failoverUnready,
     membersShareHost,
     singleHost(),
+    serviceStopped,
+    nodeDrained,
   ];
 }

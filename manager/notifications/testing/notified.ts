@@ -37,6 +37,8 @@ export class Notified {
   confirmTerm = async (): Promise<boolean> => true;
   /** Answers the probes of nodes that are down. */
   isHostAlive: (address: string) => boolean = () => false;
+  /** Answers the probes of the backup repository. */
+  openRepository = async (): Promise<void> => undefined;
   readonly store: Store;
   readonly clock: TestClock;
   readonly #statuses = new Map<string, ProxyStatus>();
@@ -155,6 +157,7 @@ export class Notified {
         yield* past;
       },
       isHostAlive: async (address) => this.isHostAlive(address),
+      openRepository: () => this.openRepository(),
       proxies: this.#proxies,
       send,
       confirmTerm: () => this.confirmTerm(),

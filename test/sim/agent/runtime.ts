@@ -25,7 +25,7 @@ const image: Image = {
   lastTaggedMs: 0,
 };
 
-/** An image store whose registry has every image except `unpullable`. */
+/** An image store whose registry has every image except `unpullable`, and cannot be reached for `unreachable`. */
 export function fakeImages(process: SimProcess, stored: Set<string>): WorkerNodeOptions['images'] {
   return {
     resolve: (reference) => (stored.has(reference) ? image : undefined),
@@ -34,6 +34,7 @@ export function fakeImages(process: SimProcess, stored: Set<string>): WorkerNode
     async pull(reference) {
       await process.perform(`pull ${reference}`, () => process.machine.world.between(0, stepMsMax));
       if (reference === 'unpullable') throw new AppError('notFound', `no such image: ${reference}`);
+      if (reference === 'unreachable') throw new AppError('unavailable', 'cannot reach the registry');
       stored.add(reference);
       return image;
     },

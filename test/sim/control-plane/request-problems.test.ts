@@ -73,6 +73,17 @@ test('errors are summed over the proxies, listed within 30 s, and sent once alth
   await notified.expect(0, ['started requests-failing web', 'ended requests-failing web']);
 });
 
+test('an entry says to wait once its errors have stopped, and does not blame an update of minutes ago', async (t) => {
+  const { cluster, notified, serviceId, lines, visit } = await start(t);
+  await cluster.update(serviceId, (spec) => ({ ...spec, task: { ...spec.task, container: { image: 'v2' } } }));
+  await visit(180, { ok: 5 });
+  await visit(40, { ok: 4, failed: 1 });
+  assert.doesNotMatch(lines(), /update/);
+  assert.equal(notified.problems()[0]?.wait, undefined);
+  await visit(35, { ok: 5 });
+  assert.match(notified.problems()[0]?.wait ?? '', /answered as usual/);
+});
+
 test('errors end soon after the tasks were replaced with working ones', async (t) => {
   const { cluster, serviceId, visit } = await start(t);
   await visit(40, { ok: 8, failed: 2 });

@@ -221,12 +221,15 @@ test('replicas on one node are a risk only while a rebalance can spread them', a
   await data.deploy('pinned', [], { replicas: 2, on: 1, labels });
   await data.deploy('files', ['uploads'], { replicas: 2, labels });
   const { listed, entry, type } = await watch(t, data);
-  assert.deepEqual(await listed(0), []);
+  assert.deepEqual(await listed(0), ['risk node-drained node2', 'risk node-drained node3']);
   await data.setAvailability(2, 'ACTIVE');
-  assert.deepEqual(await listed(), ['risk single-host shop']);
+  assert.deepEqual(await listed(), ['risk single-host shop', 'risk node-drained node3']);
   assert.equal(entry('single-host').command, 'tsctl service rebalance api web');
   await type(entry('single-host').command);
-  assert.deepEqual([await listed(), data.nodesOf('web').toSorted((a, b) => a - b)], [[], [1, 2]]);
+  assert.deepEqual(
+    [await listed(), data.nodesOf('web').toSorted((a, b) => a - b)],
+    [['risk node-drained node3'], [1, 2]],
+  );
 });
 
 test('a task that stays near its memory limit is a risk until the limit is raised', async (t) => {

@@ -177,7 +177,8 @@ test('a failed deploy is repaired by a rollback, but a failed rollback is not fo
   cluster.fate = ({ spec }) => (spec.container.image === 'v2' ? 'FAILED' : 'RUNNING');
   await stack.ended(await stack.submit({ rollbackTo: 0 }));
   await cluster.clock.advance(1000);
-  const { out } = await type(entry('deploy-failed').command);
+  assert.equal(entry('deploy-failed').command, 'tsctl service logs --tail 50 web');
+  const { out } = await type('stack status s');
   assert.match(out, /run: tsctl stack logs/);
   assert.doesNotMatch(out, /stack rollback/);
 });
@@ -190,7 +191,8 @@ test('nothing suggests a rollback once a new image of a database has started', a
   assert.equal(workingRevision, 0);
   assert.match(warnings.join(), /the new image of db may have changed its data/);
   await cluster.clock.advance(1000);
-  assert.doesNotMatch((await type(entry('deploy-failed').command)).out, /stack rollback/);
+  assert.equal(entry('deploy-failed').command, 'tsctl service logs --tail 50 web');
+  assert.doesNotMatch((await type('stack status s')).out, /stack rollback/);
   assert.deepEqual(stack.specs(), ['db mariadb:11', 'web bad']);
 });
 

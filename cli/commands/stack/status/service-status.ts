@@ -108,7 +108,7 @@ const taskKinds = ['crash-loop', 'tasks-failing', 'update-failed'];
 const domainKinds = ['domain-failing', 'proxy-failed'];
 
 /** The problem that a service's row describes: that of its tasks, or else of its domains, or else the first. */
-function mainProblem(problems: readonly OpenProblem[]): OpenProblem | undefined {
+export function mainProblem(problems: readonly OpenProblem[]): OpenProblem | undefined {
   return (
     problems.find(({ kind }) => taskKinds.includes(kind)) ??
     problems.findLast(({ kind }) => domainKinds.includes(kind)) ??
@@ -131,6 +131,13 @@ export function withProblems(row: ServiceStatus, problems: readonly OpenProblem[
   const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : row.health;
   const cause = isDescribed ? row.cause : `${title}: ${problem.cause}`;
   return { ...row, problems, health, cause, next: command, ...(wait !== undefined && { wait }) };
+}
+
+/** Pure. Gives a row that would suggest a rollback the advice of its stack's failed deploy, because the leader knows whether one can work. */
+export function withDeployAdvice(row: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
+  const { command, wait } = { ...problems.find(({ kind }) => kind === 'deploy-failed') };
+  if (command === undefined || !row.next.startsWith('tsctl stack rollback')) return row;
+  return { ...row, next: command, ...(wait !== undefined && { wait }) };
 }
 
 /**

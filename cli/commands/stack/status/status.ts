@@ -4,7 +4,8 @@ import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
-import { listIfKnown, noteEntries } from '../../shared/problems.ts';
+import { readEvidence } from '../../shared/log-evidence.ts';
+import { isOfBackups, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
 import { callIfSupported } from '../../../legacy/managers.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../../output/list.ts';
@@ -16,7 +17,15 @@ import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
 import { listRevisions } from '../revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from '../select.ts';
-import { entriesBelow, missingServices, statusOf, withProblems, type ServiceStatus } from './service-status.ts';
+import {
+  entriesBelow,
+  mainProblem,
+  missingServices,
+  statusOf,
+  withDeployAdvice,
+  withProblems,
+  type ServiceStatus,
+} from './service-status.ts';
 
 const widthDefault = 80;
 const shownMax = 3;
@@ -85,7 +94,8 @@ export function statusCommand(context: Context): Command {
       const ports = await findPortProblems(context, services, tasks, true);
       const rows = services.map((service) => {
         const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
-        const row = withProblems(statusOf(service, byService.get(service.id) ?? [], view), problems.filter(isOwn));
+        const own = withDeployAdvice(statusOf(service, byService.get(service.id) ?? [], view), problems);
+        const row = withProblems(own, problems.filter(isOwn));
         const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
         const cause = [row.cause, isPortListed ? '' : ports.get(service.id)?.text].filter(Boolean).join('; ');
         return {
@@ -99,8 +109,16 @@ export function statusCommand(context: Context): Command {
         ...row,
         ...(inventory && { data: [] }),
       }));
-      await printStatus(io, [...rows, ...missing], flags);
-      noteEntries(context, entriesBelow(rows, [...problems, ...risks]));
+      const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
+      const evidence = await readEvidence(context, isForReading ? problems : []);
+      const quoted = rows.map((row) => {
+        const line = evidence.get(mainProblem(row.problems ?? [])?.id ?? '');
+        return line === undefined ? row : { ...row, cause: `${row.cause}; log: ${line}` };
+      });
+      await printStatus(io, [...quoted, ...missing], flags);
+      noteEntries(context, entriesBelow(rows, [...problems, ...risks]), evidence);
+      if (inventory?.data.some(({ newestBackup }) => newestBackup !== undefined))
+        await noteListed(context, isOfBackups);
       const preview = previews.get(stack);
       if (preview) note(io, `preview of ${preview.settings.original}; expires ${describeExpiry(preview)}`);
       for (const text of notes) note(io, `note: ${text}`);

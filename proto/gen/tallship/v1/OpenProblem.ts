@@ -47,6 +47,11 @@ export interface OpenProblemInput {
    * The ID of the listed entry that this one is a consequence of. That entry is not itself a consequence.
    */
   'causedBy'?: (string);
+  /**
+   * The ID of the task whose log probably has the cause, or else of one of `service_ids`. The entry has no log lines itself, because they
+   * may contain secrets. A client reads them with its own rights.
+   */
+  'logSource'?: (string);
 }
 
 export interface OpenProblem {
@@ -93,4 +98,9 @@ export interface OpenProblem {
    * The ID of the listed entry that this one is a consequence of. That entry is not itself a consequence.
    */
   'causedBy'?: (string);
+  /**
+   * The ID of the task whose log probably has the cause, or else of one of `service_ids`. The entry has no log lines itself, because they
+   * may contain secrets. A client reads them with its own rights.
+   */
+  'logSource'?: (string);
 }

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { tellingLine } from './log-evidence.ts';
+
+const ofTask = (text: string): string | undefined => tellingLine(text.split('\n'), { isOfTask: true });
+
+test('the error message is picked out of a stack trace', () => {
+  assert.equal(ofTask("Traceback:\n  File 'app.py'\n    raise KeyError(key)\nKeyError: 'URL'\n"), "KeyError: 'URL'");
+  assert.equal(ofTask('TypeError: no url\n    at onError (app.js:1)\n\nNode.js v24.0.0'), 'TypeError: no url');
+  assert.equal(
+    ofTask('panic: no url\n\ngoroutine 1 [running]:\nmain.onError(0x1)\n\t/app.go:5\nexit status 2'),
+    'panic: no url',
+  );
+  assert.equal(ofTask('\u001B[31mFATAL\u001B[0m: no space\nshutting down'), 'FATAL: no space');
+});
+
+test('without an error message, a failed task is quoted by its last line, and a running service not at all', () => {
+  assert.equal(ofTask('starting\nplease set URL\n'), 'please set URL');
+  assert.equal(tellingLine(['started', '"GET /error HTTP/1.1" 500'], { isOfTask: false }), undefined);
+  assert.equal(ofTask(''), undefined);
+});

@@ -1,0 +1,44 @@
+/** Quotes the log line that probably explains an entry. The client reads it with its own rights, so it never reaches a notification. */
+import { stripVTControlCharacters } from 'node:util';
+import { oneLine } from '../../../proto/base/text/one-line.ts';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { Context } from '../../context.ts';
+
+const entriesMax = 10;
+const linesMax = 50;
+const lengthMax = 240;
+const waitMsMax = 2000;
+/** A running service's lines count from this long before its entry began, because a fault is seen only after it has lasted. */
+const leadMs = 60_000;
+const errorWords =
+  /(error|exception)\b|\b(fatal|panic|emerg|crit(ical)?|fail(ed|ure)|denied|refused|cannot|unable to|not found|no such)\b/i;
+/** Matches the frames of stack traces, and the request lines of access logs, whose paths and statuses may have any word. */
+const noise = /^\s|\bHTTP\/\d|^goroutine |^\S+\(.*\)$/;
+
+/** The last line that reads like an error message. For a single task, whose last words matter in any case, the fallback is its last line. */
+export function tellingLine(lines: readonly string[], { isOfTask }: { isOfTask: boolean }): string | undefined {
+  const texts = lines.map((line) => stripVTControlCharacters(line).trimEnd()).filter((line) => line !== '');
+  const error = texts.findLast((line) => errorWords.test(line) && !noise.test(line));
+  const line = error ?? (isOfTask ? texts.at(-1) : undefined);
+  return line && oneLine(line, lengthMax);
+}
+
+/** The telling log line of each entry that has one, by the entry's ID. It never throws, and leaves out what it cannot read in time. */
+export async function readEvidence(context: Context, entries: readonly OpenProblem[]): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  const signal = AbortSignal.any([context.io.signal, AbortSignal.timeout(waitMsMax)]);
+  const read = async ({ id, logSource = '', serviceIds, sinceMs }: OpenProblem): Promise<void> => {
+    const isOfTask = !serviceIds.includes(logSource);
+    const selector = isOfTask
+      ? { taskIds: [logSource] }
+      : { serviceIds: [logSource], sinceMs: Math.floor(sinceMs - leadMs) };
+    const { api } = await context.control();
+    const records = await Array.fromAsync(api.logs({ ...selector, tail: linesMax }, { signal }));
+    const lines = records.toSorted((a, b) => a.atMs - b.atMs).map(({ line }) => line.toString());
+    const line = tellingLine(lines, { isOfTask });
+    if (line !== undefined) found.set(id, line);
+  };
+  const wanted = entries.filter(({ logSource }) => logSource !== undefined).slice(0, entriesMax);
+  await Promise.allSettled(wanted.map(read));
+  return found;
+}

@@ -1,0 +1,209 @@
+/** Everyday incidents: the entry has the cause, and its command is the next step itself. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { Outcome } from '../../../cli/testing/run-tsctl.ts';
+import { notificationsService } from '../../../manager/api/health/notifications.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { Task } from '../../../proto/model/index.ts';
+import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { BackupCluster } from './backup-cluster.ts';
+import { attachCli } from './cli-cluster.ts';
+import type { SimulatedCluster } from './cluster.ts';
+import { DataCluster } from './data-cluster.ts';
+import { chain, labels, service, Stack } from './stack.ts';
+
+async function watch(t: TestContext, cluster: SimulatedCluster) {
+  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+  /** The log lines of each task or service, by its ID. */
+  const logs = new Map<string, string[]>();
+  const type = async (command: string, code = 0): Promise<Outcome> => {
+    const services = { Notifications: notificationsService(cluster.store, () => notified.detector) };
+    const cli = await attachCli(cluster, services, undefined, {
+      async *Logs({ taskIds, serviceIds }) {
+        for (const line of [...taskIds, ...serviceIds].flatMap((id) => logs.get(id) ?? []))
+          yield { line: Buffer.from(line) };
+      },
+    });
+    const outcome = await cli.tsctl(command.replace(/^tsctl /, ''));
+    await cli.stop();
+    assert.equal(outcome.code, code, `${command}: ${outcome.err}`);
+    return outcome;
+  };
+  const entries = (): OpenProblem[] => [...notified.problems(), ...notified.risks()];
+  const find = (kind: string): OpenProblem | undefined => entries().find((one) => one.kind === kind);
+  const entry = (kind: string): OpenProblem => find(kind) ?? assert.fail(`no ${kind} in ${JSON.stringify(entries())}`);
+  const tasksOf = (name: string): Task[] => cluster.tasks(cluster.store.view().byName('SERVICE', name)?.id ?? '');
+  return { cluster, notified, logs, type, find, entry, tasksOf };
+}
+
+async function start(t: TestContext) {
+  const stack = await Stack.start(t);
+  return { stack, ...(await watch(t, stack.cluster)) };
+}
+
+/** A stack whose `web` serves `shop.test` and needs `db`. */
+async function startSite(t: TestContext) {
+  const all = await start(t);
+  const { stack, cluster, notified, tasksOf } = all;
+  for (const agent of cluster.agents) agent.capabilities.push(ingressCapability);
+  await notified.elect();
+  await cluster.clock.advance(5000);
+  const domain = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
+  const web = { ...service('web', 'v1', { network: 'net' }), labels: { ...labels, ...domain } };
+  const desired = chain(service('db', 'postgres:17', { volume: 'data' }), web);
+  await stack.deploy({ ...desired, dependencies: [{ service: 'web', on: { name: 'db' } }] });
+  const report = async (reason: string, isUnreachable: boolean): Promise<void> => {
+    const faults = tasksOf('web').map(({ id }) => ({
+      taskId: id,
+      routes: ['shop.test'],
+      reason,
+      isUnreachable,
+      failedRequests: 0,
+    }));
+    const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
+    for (const { nodeId } of cluster.agents) notified.reportProxy(nodeId, { tasks });
+    await cluster.clock.advance(1000);
+  };
+  return { ...all, report };
+}
+
+test('a failed deploy is as old as its last failure, and quotes the crash to the user alone', async (t) => {
+  const { stack, cluster, notified, logs, type, entry } = await start(t);
+  await stack.deploy(chain(service('web', 'bad')));
+  await cluster.clock.advance(240_000);
+  const beforeMs = cluster.clock.now();
+  await stack.deploy(chain(service('web', 'bad'), service('api', 'v1')));
+  await notified.elect();
+  await cluster.clock.advance(5000);
+  const { sinceMs, command, logSource = '' } = entry('deploy-failed');
+  assert.ok(sinceMs >= beforeMs);
+  assert.equal(command, 'tsctl service logs --tail 50 web');
+  logs.set(logSource, ['Traceback:', "KeyError: 'URL'"]);
+  assert.match((await type('status', 1)).out, /^ +log: KeyError: 'URL'$/m);
+  assert.match((await type('stack status s')).err, /log: KeyError: 'URL'/);
+  assert.doesNotMatch((await type('status -o json', 1)).out + JSON.stringify(notified.payloads()), /KeyError/);
+});
+
+test('a domain with the wrong port names the right one, and the command restores it', async (t) => {
+  const { cluster, type, entry, report } = await startSite(t);
+  await type('service update -d --label-add tallship.domain.port=8080 web');
+  await report('the proxy cannot connect to port 8080: connection refused', true);
+  assert.match(entry('domain-failing').cause, /its tasks listen on port 80,/);
+  await type(entry('domain-failing').command);
+  assert.equal(cluster.store.view().byName('SERVICE', 'web')?.spec.labels['tallship.domain.port'], '80');
+});
+
+test('a site that answers 500 quotes its error, and names a database without disk space', async (t) => {
+  const { cluster, logs, type, entry, report, tasksOf } = await startSite(t);
+  await report('the task responds with HTTP 500', false);
+  logs.set(entry('domain-failing').logSource ?? '', ['FATAL: no space left', '"GET / HTTP/1.1" 500']);
+  assert.match((await type('status', 1)).out, /log: FATAL: no space left/);
+  const { nodeId } = tasksOf('db').find(isServing) ?? assert.fail();
+  await cluster.store.update((tx) => {
+    const { description } = tx.get('NODE', nodeId) ?? assert.fail();
+    tx.patch('NODE', nodeId, { description: { ...description, diskPressure: 'it is full' } });
+  });
+  await cluster.clock.advance(11_000);
+  assert.match(entry('domain-failing').cause, /it needs db, whose node \S+ is low on disk space/);
+  assert.equal(entry('domain-failing').causedBy, entry('disk-low').id);
+});
+
+test('what was turned off and forgotten is a risk, and the command turns it on', async (t) => {
+  const { stack, cluster, notified, type, find, entry, tasksOf } = await start(t);
+  await stack.mustDeploy(
+    chain(
+      service('web', 'v1'),
+      { ...service('worker', 'v1'), replicas: 2 },
+      { ...service('spare', 'v1'), replicas: 0 },
+    ),
+  );
+  const node = cluster.store.view().list('NODE')[0]?.id ?? '';
+  for (const [command, kind] of [
+    ['service scale -d worker=0', 'service-stopped'],
+    ['stack stop -p s worker', 'service-stopped'],
+    [`node update --availability pause ${node}`, 'node-drained'],
+  ] as const) {
+    await type(command);
+    await notified.expectListed(11_000, []);
+    await type(entry(kind).command);
+    await cluster.clock.advance(11_000);
+    assert.equal(find(kind), undefined);
+    assert.equal(tasksOf('worker').filter(isServing).length, 2);
+  }
+  await type('stack stop -p s');
+  await cluster.clock.advance(11_000);
+  assert.equal(find('service-stopped'), undefined);
+});
+
+test('a hung job is not over until the run that replaces it has ended', async (t) => {
+  const { stack, notified, type } = await start(t);
+  const task = { container: { image: 'job' }, restart: { condition: 'RESTART_NONE' } } as const;
+  const job = { name: 'job', mode: 'REPLICATED_JOB', replicas: 1, task } as const;
+  await stack.mustDeploy(chain({ ...job, labels: { ...labels, 'tallship.schedule': '* * * * *' } }));
+  await notified.expect(240_000, ['started job-late job']);
+  await type('service run --restart --detach job');
+  await notified.expect(240_000, []);
+});
+
+test('a repository that has disappeared is noticed without a backup, but one failed attempt is not', async (t) => {
+  const backups = await BackupCluster.start(t);
+  const { cluster, notified, find, entry } = await watch(t, backups.data.sim);
+  notified.openRepository = () => backups.leader.open();
+  assert.equal((await backups.tsctl('configure /mnt/backups')).code, 0);
+  const { password } = backups;
+  backups.steps.length = 0;
+  backups.password = undefined;
+  await cluster.clock.advance(130_000);
+  backups.password = password;
+  await notified.expectListed(0, []);
+  await notified.expectListed(200_000, []);
+  assert.deepEqual(backups.steps, ['node1 init', 'node1 init', 'node1 init']);
+  backups.password = undefined;
+  await notified.expectListed(160_000, ['backup-unreachable backups']);
+  assert.match(entry('backup-unreachable').cause, /^there is no repository at \/mnt\/backups on node1;/);
+  assert.equal(backups.password, undefined, 'no repository is created');
+  await notified.expect(300_000, ['started backup-unreachable backups']);
+  await notified.elect();
+  await notified.expect(60_000, []);
+  backups.password = password;
+  await notified.expect(70_000, ['ended backup-unreachable backups']);
+  assert.equal(find('backup-unreachable'), undefined);
+});
+
+test('deleted data gets a restore, but an unmounted disk and backups on a dead host do not', async (t) => {
+  const data = await DataCluster.start(t);
+  const { disk, containers, machine } = data.agent(1);
+  disk.driver.mountTable.set('/disk', 'xfs');
+  machine.disk.put('/disk/rows', '1');
+  machine.disk.syncNames();
+  await data.deploy('files', ['/disk'], { on: 1 });
+  await data.deploy('db', ['data'], { on: 1 });
+  await data.setDisk(1, 'data', 'STORAGE_USED');
+  const backups = await BackupCluster.attach(t, data);
+  assert.equal((await backups.tsctl('configure /mnt/backups')).code, 0);
+  await backups.run();
+  const { cluster, notified } = await watch(t, data.sim);
+  const entryOf = (name: string): OpenProblem =>
+    notified.problems().find(({ object }) => object === name) ?? assert.fail(name);
+  disk.driver.mountTable.delete('/disk');
+  disk.states.delete('data');
+  for (const { id } of containers.list()) containers.exit(id, 1);
+  await cluster.clock.advance(40_000);
+  assert.equal(entryOf('db').command, 'tsctl backup restore data');
+  assert.match(entryOf('files').cause, /mount its file system/);
+  assert.doesNotMatch(entryOf('files').command, /restore/);
+  await data.power(1, 'off');
+  await cluster.clock.advance(30_000);
+  assert.doesNotMatch(entryOf('db').command, /restore/);
+  assert.match(entryOf('db').cause, /no restore works while node1, which has the backups, is down$/);
+});
+
+test('a task that cannot pull its image stays listed between attempts, and is not referred to its log', async (t) => {
+  const { cluster, notified, entry } = await start(t);
+  await cluster.create({ name: 'web', replicas: 1, task: { container: { image: 'unreachable' } } });
+  await cluster.clock.advance(60_000);
+  for (let seconds = 0; seconds < 60; seconds += 1) await notified.expectListed(1000, ['crash-loop web']);
+  assert.equal(entry('crash-loop').command, 'tsctl service ps --no-trunc web');
+});
