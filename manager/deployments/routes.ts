@@ -4,7 +4,7 @@
  */
 import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import { formatRoute, matchRoute } from '../../proto/model/routes/domain-name.ts';
-import { optionsOf, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
+import { optionsOf, type Deployment, type Service } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
 import { isVerified } from '../../proto/model/stacks/revisions.ts';

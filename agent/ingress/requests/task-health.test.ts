@@ -172,7 +172,7 @@ test('a task is overdue once it has answered 500 for much longer than earlier ta
     [503, 0, [false, false, false]],
   ] as const) {
     const clock = new VirtualClock();
-    let result: ProbeResult = { failure: { kind: 'errors', reason: 'errors', status } };
+    let result: ProbeResult = { failure: { kind: 'errors', reason: 'errors', httpStatus: status } };
     const started: number[] = [];
     const health = new TaskHealth({
       clock,

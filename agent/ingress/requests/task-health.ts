@@ -179,7 +179,8 @@ export class TaskHealth {
     const { usualStartMs, onStarted } = this.#options;
     if (failure === undefined && !this.#hasStarted && this.#ageMs <= startMs) onStarted?.(this.#ageMs);
     this.#hasStarted ||= failure === undefined;
-    this.#errorsSinceMs = failure?.status === overdue.status ? (this.#errorsSinceMs ?? this.#probedAtMs) : undefined;
+    this.#errorsSinceMs =
+      failure?.httpStatus === overdue.status ? (this.#errorsSinceMs ?? this.#probedAtMs) : undefined;
     const limitMs = Math.max(overdue.msMin, overdue.factor * (usualStartMs?.() ?? Infinity));
     this.isOverdue = this.#errorsSinceMs !== undefined && this.#probedAtMs - this.#errorsSinceMs >= limitMs;
   }

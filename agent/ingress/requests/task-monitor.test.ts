@@ -12,7 +12,8 @@ test('a task is overdue only by the start of a task that the proxy has seen star
       clock,
       log: { debug: () => undefined },
       onChange: () => undefined,
-      probe: async ({ port }) => (port === 500 ? { failure: { kind: 'errors', reason: 'errors', status: 500 } } : {}),
+      probe: async ({ port }) =>
+        port === 500 ? { failure: { kind: 'errors', reason: 'errors', httpStatus: 500 } } : {},
     });
     t.after(() => monitor.update({ services: [], servers: [] }));
     const serve = (...ports: number[]): Promise<void> => {

@@ -27,7 +27,7 @@ export interface Failure {
   /** Set if the task is `unreachable` because it refused the connection. */
   readonly isRefused?: boolean;
   /** The HTTP status, if the task answered the probe with one. */
-  readonly status?: number;
+  readonly httpStatus?: number;
 }
 
 /** What a visitor of a route gets last. */
@@ -97,7 +97,7 @@ export async function probeTask(target: ProbeTarget, options: ProbeOptions): Pro
     // Neither status says anything about the release. The probes of many proxies arrive together, and can exceed a rate limit.
     if (status === tooManyRequests || (target.isInMaintenance === true && status === 503)) continue;
     const reason = `the task responds with HTTP ${status}${where}`;
-    if (at === 0 && failingStatuses.has(status)) return { failure: { kind: 'errors', reason, status } };
+    if (at === 0 && failingStatuses.has(status)) return { failure: { kind: 'errors', reason, httpStatus: status } };
     answers.push({ route: visit.route, status, ...(status >= 400 && { reason }), ...endingOf(visit) });
   }
   return { answers };

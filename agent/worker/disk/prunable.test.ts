@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fs, { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -57,7 +57,7 @@ test("nothing counts as prunable if the prune would delete a user's own image or
 test('a node reports what a prune frees only if that ends the pressure on the fullest file system', async (t) => {
   const stateDirectory = mkdtempSync(join(tmpdir(), 'ts-prunable-'));
   for (const name of ['images', 'volumes']) mkdirSync(join(stateDirectory, name));
-  const real = { ...statfsSync(stateDirectory), type: 0xef53, bsize: 1, files: 0, ffree: 0 };
+  const real = { type: 0xef53, bsize: 1, files: 0, ffree: 0 };
   t.after(() => {
     t.mock.restoreAll();
     syncBuiltinESMExports();

@@ -51,7 +51,7 @@ export function jobBlockingMove(move: VolumeMove, view: View): Task | undefined 
 /** Stops the services for the final pass, unless that would interrupt a job. */
 export function beginFinalPass(tx: Transaction, id: string, tryPlacement: TryPlacement): void {
   const { move } = recheck(tx.view, id, tryPlacement);
-  if (jobBlockingMove(move, tx.view) !== undefined) return void tx.put('VOLUME_MOVE', move);
+  if (jobBlockingMove(move, tx.view) !== undefined) return tx.put('VOLUME_MOVE', move);
   const tasks = remainingTasks(move, tx.view);
   tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_STOPPED' });
   requireTurns(tx, tasks);

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { findingsToList, HostFindings } from '../../../agent/telemetry/host-findings.ts';
 import { ProxyReports } from '../../../manager/health/checks/domains.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
+import { HostProbes } from '../../../manager/health/host-probes.ts';
 import { startWithNodes } from '../../../manager/notifications/testing/nodes.ts';
 import { VirtualClock } from '../../../proto/base/index.ts';
 import { checkFeatures, checkNames, runChecks, type Subject } from '../../../proto/model/health/host-checks.ts';
@@ -71,7 +72,8 @@ test('every check of doctor has a counterpart in the list', () => {
     new Set([...checkNames, ...named]),
     new Set([...Object.keys(faults), ...Object.keys(kindsOfCheck), ...ofConnection]),
   );
-  const kinds = createChecks({ proxyReports: new ProxyReports(), pastStats: undefined }).map(({ kind }) => kind);
+  const sources = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(new VirtualClock(), undefined) };
+  const kinds = createChecks({ ...sources, pastStats: undefined, repositoryProbe: undefined }).map(({ kind }) => kind);
   for (const kind of Object.values(kindsOfCheck).flat()) assert.ok(kinds.includes(kind), kind);
 });
 

@@ -48,7 +48,10 @@ for (const [on, mode] of [
     data.sim.lead();
     await data.sim.clock.advance(30_000);
     job.assertUndisturbed();
-    assert.deepEqual(data.nodesOf('shop_web').toSorted(), [2, 3]);
+    assert.deepEqual(
+      data.nodesOf('shop_web').toSorted((a, b) => a - b),
+      [2, 3],
+    );
     assert.match((await runOn(data.sim, 'service ps --no-trunc shop_db')).out, waiting);
     await job.complete();
     assert.deepEqual([data.agent(1).running(), data.nodesOf('shop_migrate')], [[], []]);
@@ -76,7 +79,7 @@ test('a restore waits for a job, and says so', async (t) => {
   const { id, phase } = await cluster.restore({ source: 'shop_data' }, 30_000);
   assert.equal(phase, 'RESTORE_STAGING');
   const stop = new AbortController();
-  const onOutput = (text: string): void => void (waiting.test(text) && stop.abort());
+  const onOutput = (text: string): void => (waiting.test(text) ? stop.abort() : undefined);
   assert.match((await cluster.tsctl('--wait', { onOutput, signal: stop.signal })).err, waiting);
   job.assertUndisturbed();
   await job.complete();

@@ -149,7 +149,7 @@ export class IngressHost {
 }
 
 function flowOf({ from, to, outcome }: Connection): FlowInput {
-  const peerOf = ({ container, task, address }: Instance): FlowInput['source'] => ({
+  const peerOf = ({ container, task, address }: Instance): NonNullable<FlowInput['source']> => ({
     kind: 'container',
     address,
     name: container.name,

@@ -115,7 +115,8 @@ class SimulatedPlayer implements Player {
         return void sim.clock.after(30_000, () => void this.#backUp());
       case 'alerts-fail':
         // The entry tells the owner to test a repaired target, which ends the wait for the next attempt.
-        return void (await this.type('tsctl cluster notify test chat'));
+        await this.type('tsctl cluster notify test chat');
+        return;
       case 'drain':
         return this.#setAvailability(this.#shop.hosts, 'ACTIVE');
       default:
