@@ -91,6 +91,10 @@ export function judgeAdvice(record: Record, advice: Advice): 'helped' | 'explain
   const worse = changes.find(({ from, to }) => to > from + shareMargin);
   if (worse !== undefined && !isCatchingUp)
     return finding('harmful advice', `${worse.who}: harm rose from ${percent(worse.from)} to ${percent(worse.to)}`);
+  const usual = worstShares(record, typedAtMs - adviceMs, typedAtMs);
+  const outage = [...worstShares(record, typedAtMs, nowMs)].find(([who, share]) => share > (usual.get(who) ?? 0) + 0.5);
+  if (outage !== undefined && !isCatchingUp)
+    return finding('harmful advice', `${outage[0]}: ${percent(outage[1])} of the requests were harmed for ten seconds`);
   const isBetter = changes.some(({ subject, from, to }) => entry.subjects.includes(subject) && to < from - shareMargin);
   const isRepair = traits.some(({ repair }) => repair?.test(entry.command));
   if (typed.code === 0 && (isBetter || hasEnded || isRepair)) return 'helped';
@@ -104,6 +108,15 @@ export function judgeAdvice(record: Record, advice: Advice): 'helped' | 'explain
   const isRefused = /unknown (command|option)|missing required|no such (service|node|stack)/i.test(typed.output);
   if (!isRefused && clues.some((clue) => clue.test(typed.output))) return 'explained';
   return finding('useless advice', 'the command neither helped nor showed the cause');
+}
+
+/** The highest share of harmed requests in any ten seconds of a period, by observer and subject. */
+function worstShares(record: Record, fromMs: number, toMs: number): Map<string, number> {
+  const worst = new Map<string, number>();
+  for (let atMs = fromMs; atMs + 10_000 <= toMs; atMs += 5000)
+    for (const [who, { share }] of record.harmShares(atMs, atMs + 10_000))
+      worst.set(who, Math.max(share, worst.get(who) ?? 0));
+  return worst;
 }
 
 function isNamed(entries: readonly Entry[], subject: Subject): boolean {

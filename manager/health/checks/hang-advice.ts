@@ -23,7 +23,6 @@ export function hangCommand(
   const isDeploying = view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack);
   const writes = tasks.some((task) => writableMountsOf(task).length > 0);
   if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return logsCommand(name);
-  return stack === undefined
-    ? tsctl('service', 'update', '--force', name)
-    : tsctl('stack', 'restart', '--no-deps', '-p', stack, name);
+  // Any other order, and `stack restart` too, may stop the sound tasks before their successors serve.
+  return service.spec.update.order === 'START_FIRST' ? tsctl('service', 'update', '--force', name) : logsCommand(name);
 }

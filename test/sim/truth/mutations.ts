@@ -43,7 +43,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'the advice for a hung task stops the database',
     seed: 12,
     file: `${checks}/hang-advice.ts`,
-    find: "tsctl('stack', 'restart', '--no-deps', '-p', stack, name)",
+    find: "tsctl('service', 'update', '--force', name)",
     replace: "tsctl('service', 'scale', `${stack}_db=0`)",
   },
 ];

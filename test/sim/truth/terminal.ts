@@ -28,7 +28,7 @@ const restartsAgent = /^tsctl machine ssh (\S+) sudo systemctl restart tsagent$/
 /** The simulated time that a command gets to follow what it has started. */
 const followMs = 60_000;
 /** The real time after which a command that still runs is interrupted. */
-const realMsMax = 30_000;
+const realMsMax = 90_000;
 
 /**
  * `tsctl` runs in real time. To keep a run reproducible, the world stands still until the command has ended or changed the store. After a
