@@ -95,17 +95,17 @@ function parseLifetimeMs(text: string): number {
   throw new AppError('invalid', `--expires: invalid value '${text}': use a duration from 1s to 3650d`);
 }
 
-const listing: Listing<ClientCredential> = {
+export const credentialListing: Listing<ClientCredential> = {
   id: ({ name }) => name,
   columns: [
     { title: 'NAME', value: ({ name }) => name },
     { title: 'ROLE', value: ({ role }) => role },
     { title: 'STATUS', value: ({ expiresAtMs }) => (Date.now() < expiresAtMs ? 'active' : 'expired') },
-    { title: 'EXPIRES', value: ({ expiresAtMs }) => formatTime(expiresAtMs) },
-    { title: 'CREATED BY', value: ({ createdBy }) => createdBy },
+    { title: 'EXPIRES', value: ({ expiresAtMs }) => formatTime(expiresAtMs), spare: 2 },
+    { title: 'CREATED BY', value: ({ createdBy }) => createdBy, spare: 1 },
     { title: 'STACKS', value: ({ scope }) => scope?.stacks.join(',') ?? '' },
     { title: 'DOMAINS', value: ({ scope }) => scope?.domains.join(',') ?? '' },
-    { title: 'GRANTS', value: ({ scope }) => scope?.grants.join(',') ?? '' },
+    { title: 'GRANTS', value: ({ scope }) => scope?.grants.join(',') ?? '', detail: true },
   ],
 };
 
@@ -113,7 +113,7 @@ function listCommand(context: Context): Command {
   const command = new Command('ls').alias('list').description('List credentials');
   return withListFlags(command).action(async (flags: ListFlags) => {
     const list = await callOrRefuse(await context.control(), 'listCredentials', {});
-    await printList(context.io, listing, list.credentials, flags);
+    await printList(context.io, credentialListing, list.credentials, flags);
   });
 }
 
