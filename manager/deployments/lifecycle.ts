@@ -15,7 +15,7 @@ import {
 } from '../../proto/model/index.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { memberServices, type Transaction, type View } from '../store/index.ts';
+import { awaitedJobsAmong, memberServices, type Transaction, type View } from '../store/index.ts';
 import { completeStep, settleMs } from './steps.ts';
 import { storedStack } from './stored-stack.ts';
 
@@ -53,9 +53,18 @@ export function lifecycleSteps(
     const all = conditions.map((one) => ({ ...one, unchanged: ignored.includes(one.name ?? '') }));
     return all.length === 0 ? [] : [{ action: 'STEP_WAIT', conditions: all, settleMs: settles ? settleMs : 0 }];
   };
+  const jobs = awaitedJobsAmong(
+    view,
+    stack,
+    services.map(({ spec }) => spec),
+  );
   const healthy = (some: readonly Service[]): DeploymentStepInput[] =>
     wait(
-      some.map(({ spec: { name } }) => ({ name, optional: isOptional(name) })),
+      some.map(({ spec: { name } }) => ({
+        name,
+        optional: isOptional(name),
+        ...(jobs.includes(name) && { until: 'UNTIL_COMPLETED' as const }),
+      })),
       true,
     );
   const steps = groups.flatMap((group) => {

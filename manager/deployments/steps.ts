@@ -16,7 +16,7 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { stableRunMs } from '../../proto/model/services/crash-loop.ts';
-import { hasFailed } from '../../proto/model/services/task-status.ts';
+import { hasFailed, isActive } from '../../proto/model/services/task-status.ts';
 import { keepsScale, restoredSpec } from '../../proto/model/stacks/kept-scale.ts';
 import { canShare, releaseNetwork } from '../../proto/model/network/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stacks/stack-changes.ts';
@@ -81,8 +81,8 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
   const prunedIds = desired.prune ? extrasOf(plan.services) : [];
   const optionalServices = optionalServicesOf(desired);
-  const judged = new Set([...changed, ...options.unverified]);
   const jobs = desired.dependencies.flatMap(({ on }) => (on.until === 'UNTIL_COMPLETED' ? on.name : []));
+  const judged = new Set([...changed, ...options.unverified, ...unfinished(view, jobs)]);
   const verify = verifyStep(desired.services, judged, optionalServices, jobs);
   const unchanged = desired.services
     .filter(({ name, mode }) => !judged.has(name) && !isJob(mode))
@@ -207,12 +207,13 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     (one) => addedIds.includes(one.id) && isNeeded(one) && mayLinger(one, specs),
   );
   const jobs = awaitedJobsAmong(view, stack, specs, revision.awaitedJobs);
+  const judged = new Set([...changed, ...options.unverified, ...unfinished(view, jobs)]);
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     { action: 'STEP_RESTORE' as const, ids: lingering.map(({ id }) => id) },
     ...(options.detach ? [recordStep('unverified')] : []),
-    { ...verifyStep(specs, new Set([...changed, ...options.unverified]), optionalServices, jobs), settleMs },
+    { ...verifyStep(specs, judged, optionalServices, jobs), settleMs },
     ...release,
     ...(lingering.length > 0 ? [{ action: 'STEP_RESTORE' as const }] : []),
     recordStep('healthy'),
@@ -337,6 +338,11 @@ function handoverSteps({ specs, conditions }: Handover): DeploymentStepInput[] {
     ...(specs.length === 0 ? [] : [{ action: 'STEP_RELEASE' as const, services: [...specs] }]),
     ...waitSteps(conditions),
   ];
+}
+
+/** The jobs that have a run in progress. A deployment waits for them even if it does not change them, because the run may still fail. */
+function unfinished(view: View, jobs: readonly string[]): string[] {
+  return jobs.filter((name) => view.tasksOfService(view.byName('SERVICE', name)?.id ?? '').some(isActive));
 }
 
 /** The wait for the `judged` services to be healthy. Those among `jobs` must complete, even if no service that waits for them has changed. */

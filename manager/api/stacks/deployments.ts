@@ -321,7 +321,10 @@ function newDeployment(
   const number = nextNumber(view, stack);
   const replaced = new Set(desired?.services.map(({ name }) => name));
   const kept = (last?.dependencies ?? []).filter(
-    ({ service }) => !replaced.has(service) && view.byName('SERVICE', service),
+    ({ service, on }) =>
+      !replaced.has(service) &&
+      view.byName('SERVICE', service) &&
+      !desired?.dependencies.some((one) => one.service === service && one.on.name === on.name),
   );
   return {
     id: `${stack}/${number}`,

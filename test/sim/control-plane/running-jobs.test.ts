@@ -185,6 +185,40 @@ describe('a running job', { concurrency: 4 }, () => {
     assert.match(await rollback, waiting);
   });
 
+  it('is awaited by a deploy that leaves out the service that waits for it, also in its first release', async (t) => {
+    const shop = await start(t, { db });
+    const host = shop.cluster.agents[0] ?? assert.fail();
+    for (const [image, exitCode] of [
+      ['slow:1', 0],
+      ['slow:2', 1],
+    ] as const) {
+      const deploying = shop.deploy(release(image), '--service migrate', exitCode);
+      await shop.until(() => shop.images().includes(image));
+      await shop.sleep(20_000);
+      const job = host.running().find(({ spec }) => spec.container.image === image) ?? assert.fail();
+      host.containers.exit(job.status.containerId, exitCode);
+      assert.match(await deploying, exitCode === 0 ? /shop_migrate: 1\/1 completed/ : /shop_migrate.* failed/);
+    }
+    for (const line of ['stack stop', 'stack start db']) await shop.run(line);
+  });
+
+  for (const [what, begin, line] of [
+    ['a deploy that changes nothing', true, 'stack deploy --no-resolve-image'],
+    ['its restart', false, 'stack restart migrate'],
+  ] as const)
+    it(`fails ${what}, if it fails late`, async (t) => {
+      const shop = await start(t);
+      shop.cluster.fate = () => 'RUNNING';
+      if (begin) await shop.deploy(release('slow'), '--timeout 20s', 5);
+      const command = shop.run(line, 1);
+      await shop.until(() => shop.cluster.store.view().count('DEPLOYMENT') === (begin ? 3 : 2));
+      await shop.sleep(30_000);
+      const host = shop.cluster.agents[0] ?? assert.fail();
+      const job = host.running().find(({ serviceName }) => serviceName === 'shop_migrate') ?? assert.fail();
+      host.containers.exit(job.status.containerId, 1);
+      assert.match(await command, /shop_migrate.* failed/);
+    });
+
   const second = release('quick:2', { web: { ...web, image: 'web:2' } });
   const broken = release('quick:2', { web: { ...web, image: 'bad' } });
   for (const [what, next, exitCode, status] of [

@@ -21,13 +21,19 @@ export function desiredStack(
     services: group.map(({ spec }) => spec.name ?? ''),
     dependencies: group.flatMap(({ dependsOn }) => dependsOn).map(conditionOf),
   }));
+  // A selected job must complete even if the service that waits for it is left out, so include that service's dependency on the job.
+  const selected = new Set(project.services.map(({ spec }) => spec.name));
+  const waiting = (project.omitted ?? []).map(({ spec, dependsOn }) => ({
+    spec,
+    dependsOn: dependsOn.filter(({ service, condition }) => condition === 'completed' && selected.has(service)),
+  }));
   return withDefaults('DesiredStack', {
     services: [...specs.services],
     networks: [...specs.networks],
     secrets: [...specs.secrets],
     configs: [...specs.configs],
     groups,
-    dependencies: project.services.flatMap(({ spec, dependsOn }) =>
+    dependencies: [...project.services, ...waiting].flatMap(({ spec, dependsOn }) =>
       dependsOn.map((one) => ({ service: spec.name ?? '', on: conditionOf(one), restart: one.restart ?? false })),
     ),
     externalVolumes: [...project.externalVolumes],

@@ -35,7 +35,8 @@ export interface DesiredStackInput {
    */
   'externalVolumes'?: (string)[];
   /**
-   * The dependencies between `services`. They are kept for later stops, starts and restarts.
+   * The dependencies between `services`, and those of `omitted_services` on jobs among `services`. They are kept for later stops, starts
+   * and restarts.
    */
   'dependencies'?: (_tallship_v1_ServiceDependencyInput)[];
   /**
@@ -86,7 +87,8 @@ export interface DesiredStack {
    */
   'externalVolumes': (string)[];
   /**
-   * The dependencies between `services`. They are kept for later stops, starts and restarts.
+   * The dependencies between `services`, and those of `omitted_services` on jobs among `services`. They are kept for later stops, starts
+   * and restarts.
    */
   'dependencies': (_tallship_v1_ServiceDependency)[];
   /**
