@@ -49,4 +49,7 @@ for (const repair of ['another copy has become current', 'the node is back'])
     const isBack = repair === 'the node is back';
     await (isBack ? setNode(notified, 'a', 'READY') : putVolume('b'));
     await notified.expectListed(0, isBack ? [] : ['node-down a']);
+    await setNode(notified, isBack ? 'a' : 'b', 'DOWN');
+    await notified.elect();
+    await notified.expectListed(1000, isBack ? ['node-down a'] : ['node-down a', 'node-down b']);
   });

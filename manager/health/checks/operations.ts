@@ -85,7 +85,10 @@ function isRepaired(view: View, { status, startedAtMs, updatedAtMs, readyNodeIds
   const isBack = ({ data, nodeId, previousNodeId }: Restore['status']['items'][number]): boolean => {
     const { copies = [], ownerNodeId = '' } = { ...view.get('VOLUME', data.source) };
     const current = copies.find((copy) => copy.nodeId === ownerNodeId);
-    if (current?.state !== 'COPY_PRESENT' || view.get('NODE', ownerNodeId)?.status.state !== 'READY') return false;
+    const node = view.get('NODE', ownerNodeId);
+    // A node that has gone down since the restore is a new incident. It must not bring back the advice to restore over newer writes.
+    const hasBeenUp = node !== undefined && (node.status.state === 'READY' || node.updatedAtMs > updatedAtMs);
+    if (current?.state !== 'COPY_PRESENT' || !hasBeenUp) return false;
     const hasReturned = ownerNodeId === previousNodeId && ownerNodeId !== nodeId && !readyNodeIds.includes(ownerNodeId);
     return hasReturned || (current.sinceMs ?? 0) > afterMs;
   };
