@@ -72,8 +72,8 @@ test('every check of doctor has a counterpart in the list', () => {
     new Set([...checkNames, ...named]),
     new Set([...Object.keys(faults), ...Object.keys(kindsOfCheck), ...ofConnection]),
   );
-  const sources = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(new VirtualClock(), undefined) };
-  const kinds = createChecks({ ...sources, pastStats: undefined, repositoryProbe: undefined }).map(({ kind }) => kind);
+  const reports = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(new VirtualClock(), undefined) };
+  const kinds = createChecks({ ...reports, pastStats: undefined, repositoryProbe: undefined }).map(({ kind }) => kind);
   for (const kind of Object.values(kindsOfCheck).flat()) assert.ok(kinds.includes(kind), kind);
 });
 
