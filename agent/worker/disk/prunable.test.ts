@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import fs, { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -29,9 +30,17 @@ function image(id: string, size: number, fields: Partial<Image> = {}): Image {
   };
 }
 
+function manifestOf(id: string): object {
+  return { kind: 'image', config: { digest: id, size: 1 }, layers: [] };
+}
+
 function measure(images: Image[], containers: object[] = [], cache: object[] = []): Promise<number | undefined> {
   const options = {
-    images: { list: () => images, resolve: (name: string) => images.find(({ id }) => id === name) },
+    images: {
+      list: () => images,
+      resolve: (name: string) => images.find(({ id }) => id === name),
+      exportBlobs: (id: string, use: (manifest: object) => unknown) => use(manifestOf(id)),
+    },
     runtime: { list: () => containers },
     builder: { cache: { usage: async () => cache } },
     retained: async () => ['service'],
@@ -52,6 +61,12 @@ test("nothing counts as prunable if the prune would delete a user's own image or
   assert.equal(await measure([image('old', 1), own]), undefined);
   assert.equal(await measure([image('old', 1), own], [{ imageId: 'own', pid: 7, config: {} }]), 1);
   assert.equal(await measure([image('old', 1), own], [{ imageId: 'own', pid: 0, config: {} }]), undefined);
+});
+
+test("a user's image does not count as being in a registry because a service ran it as the cluster's content", async () => {
+  const content = `own@sha256:${hash('sha256', JSON.stringify(manifestOf('own')))}`;
+  assert.equal(await measure([image('own', 2, { repoDigests: [content] })]), undefined);
+  assert.equal(await measure([image('own', 2, { repoDigests: [content, 'own@sha256:1'] })]), 1002);
 });
 
 test('a node reports what a prune frees only if that ends the pressure on the fullest file system', async (t) => {

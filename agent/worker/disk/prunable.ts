@@ -1,10 +1,11 @@
+import { hash } from 'node:crypto';
 import type { Builder } from '../../build/index.ts';
 import type { Image, ImageStore } from '../../image/index.ts';
 import type { Container } from '../../runtime/index.ts';
 import type { RetainedImages } from './retained.ts';
 
 export interface PrunableOptions {
-  readonly images: Pick<ImageStore, 'list' | 'resolve'>;
+  readonly images: Pick<ImageStore, 'list' | 'resolve' | 'exportBlobs'>;
   readonly runtime: { list(): readonly Pick<Container, 'imageId' | 'pid' | 'config'>[] };
   readonly builder: { readonly cache: Pick<Builder['cache'], 'usage'> };
   readonly retained: RetainedImages;
@@ -23,7 +24,7 @@ export async function measurePrunable(
   const needed = (await retained(false, signal)).map((reference) => images.resolve(reference)?.id);
   const keptIds = new Set([...needed, ...containers.map(({ imageId }) => imageId)]);
   const { kept = [], unused = [] } = Object.groupBy(images.list(), ({ id }) => (keptIds.has(id) ? 'kept' : 'unused'));
-  if (!unused.every(isReplaceable)) return undefined;
+  for (const image of unused) if (!(await isReplaceable(images, image))) return undefined;
   const layers = new Map(unused.flatMap((image) => image.layers).map(({ chainId, size }) => [chainId, size]));
   for (const { chainId } of kept.flatMap((image) => image.layers)) layers.delete(chainId);
   const cache = (await builder.cache.usage()).filter(({ inUse, shared }) => !inUse && !shared);
@@ -31,6 +32,13 @@ export async function measurePrunable(
 }
 
 /** Whether an image came from a registry or from the cluster. An image that a user has built, loaded or committed may be the only copy. */
-function isReplaceable({ repoDigests, clusterUsedMs }: Image): boolean {
-  return repoDigests.length > 0 || clusterUsedMs !== undefined;
+async function isReplaceable(
+  images: PrunableOptions['images'],
+  { id, repoDigests, clusterUsedMs }: Image,
+): Promise<boolean> {
+  if (clusterUsedMs !== undefined) return true;
+  if (repoDigests.length === 0) return false;
+  // A deploy whose build yields a user's image names it by the digest of its content manifest, which no registry knows.
+  const contentHex = await images.exportBlobs(id, async (manifest) => hash('sha256', JSON.stringify(manifest)));
+  return repoDigests.some((name) => !name.endsWith(contentHex));
 }
