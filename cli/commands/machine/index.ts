@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
 import { sshArguments } from '../../client/ssh/ssh-arguments.ts';
 import { withDefaultTimeouts } from '../../client/ssh/ssh-timeouts.ts';
 import type { Context } from '../../context.ts';
@@ -15,6 +17,9 @@ import { startCommand, stopCommand } from './power.ts';
 import { rebootCommand } from './reboot.ts';
 import { removeCommand } from './remove.ts';
 import { upgradeCommand } from './upgrade.ts';
+
+/** The exit code with which ssh reports an error of its own. */
+const sshFailed = 255;
 
 export function machineCommand(context: Context): Command {
   const command = new Command('machine').description('Set up and manage hosts over SSH').enablePositionalOptions();
@@ -48,6 +53,18 @@ function sshCommand(context: Context): Command {
       const options = await withDefaultTimeouts(context.io, endpoint, sshOptions);
       const args = sshArguments(endpoint, [], [...options, ...(tty ? ['-t'] : [])]);
       const command = words[0] === '--' ? words.slice(1) : words;
-      context.exitCode = (await tryProgram(context.io, ['ssh', ...args, ...command], 'inherit')).code;
+      const advise = (): void => {
+        if (command.length > 0)
+          note(
+            context.io,
+            `if you cannot log in to ${reference} from here, run this on that host: ${command.join(' ')}`,
+          );
+      };
+      const { code } = await tryProgram(context.io, ['ssh', ...args, ...command], 'inherit').catch((error: unknown) => {
+        if (toAppError(error).code === 'failedPrecondition') advise();
+        throw error;
+      });
+      if (code === sshFailed) advise();
+      context.exitCode = code;
     });
 }

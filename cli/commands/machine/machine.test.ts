@@ -51,6 +51,21 @@ for (const [line, code, reason] of [
   });
 }
 
+test('machine ssh names the command to run on the host if it cannot log in', async () => {
+  const line = 'machine ssh m1 sudo systemctl restart tsagent';
+  const advice = /^if you cannot log in to m1 from here, run this on that host: sudo systemctl restart tsagent$/m;
+  const missing = await runTsctl(line, { env, cwd });
+  assert.match(missing.err, advice);
+  assert.equal(missing.code, 1);
+  for (const status of [255, 7]) {
+    const directory = join(cwd, `exits-${status}`);
+    mkdirSync(directory);
+    writeFileSync(join(directory, 'ssh'), `#!/bin/sh\nexit ${status}\n`, { mode: 0o755 });
+    const { code, err } = await runTsctl(line, { env: { ...env, PATH: directory }, cwd });
+    assert.deepEqual([code, advice.test(err)], [status, status === 255]);
+  }
+});
+
 test('removes an unreachable machine only by force', async () => {
   const { id } = manager.put('NODE', { description: { hostname: 'lost' }, status: { state: 'DOWN' } });
   assert.match((await machine('rm lost')).err, /no SSH login.*--force/s);
