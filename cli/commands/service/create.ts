@@ -133,7 +133,7 @@ export function createCommand(context: Context): Command {
     } finally {
       await warnOfDeletedVolumes(context, [spec.name]);
     }
-    if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
+    if (!flags.detach) await reportUrls(context, [service.spec], { quiet: flags.quiet });
   });
 }
 

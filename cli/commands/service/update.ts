@@ -53,7 +53,7 @@ export function updateCommand(context: Context): Command {
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
       await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
-      if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
+      if (!flags.detach) await reportUrls(context, [service.spec], { quiet: flags.quiet });
     });
 }
 

@@ -31,6 +31,19 @@ export function describeDown(routes: readonly RouteStatus[]): string {
   return `visitors of ${routes.map(formatRoute).join(', ')} get errors; see \`tsctl ingress ls\``;
 }
 
+/** Whether a route is down although its service should have tasks. A service that is scaled to 0 is down on purpose. */
+export function isBroken(route: RouteStatus): boolean {
+  return isDown(route) && route.desiredTasks > 0;
+}
+
+export interface UrlOptions {
+  readonly quiet?: boolean | undefined;
+  /** Whether to report at once on a domain that has no certificate yet. */
+  readonly skipsCertificates?: boolean;
+  /** How long to wait for a broken route to recover. */
+  readonly recoveryMs?: number;
+}
+
 /**
  * Waits briefly for the proxies and for first certificates, prints the services' URLs and returns their routes. If a route is down, the last
  * line says so. Never fails.
@@ -38,18 +51,18 @@ export function describeDown(routes: readonly RouteStatus[]): string {
 export async function reportUrls(
   context: Context,
   specs: readonly ServiceSpec[],
-  isQuiet = false,
+  options: UrlOptions = {},
 ): Promise<RouteStatus[]> {
   const { io } = context;
   const names = specs.filter((spec) => optionsOf(spec).domain !== undefined).map(({ name }) => name);
   if (names.length === 0) return [];
   try {
-    const routes = await settledRoutes(context, names, isQuiet);
+    const routes = await settledRoutes(context, names, options);
     for (const route of routes) {
       const problems = [route.error, route.certificate?.error].filter(Boolean);
       for (const problem of problems) note(io, `warning: ${formatRoute(route)}: ${problem}`);
     }
-    if (!isQuiet)
+    if (!options.quiet)
       for (const route of routes) printMessage(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
     if (routes.some(isDown)) note(io, `warning: ${describeDown(routes.filter(isDown))}`);
     return routes;
@@ -59,18 +72,25 @@ export async function reportUrls(
   }
 }
 
-async function settledRoutes(context: Context, names: readonly string[], isQuiet: boolean): Promise<RouteStatus[]> {
+async function settledRoutes(
+  context: Context,
+  names: readonly string[],
+  { quiet = false, skipsCertificates = false, recoveryMs = 0 }: UrlOptions,
+): Promise<RouteStatus[]> {
   const control = await context.control();
-  const deadlineMs = systemClock.now() + waitMsMax;
-  let isAnnounced = isQuiet;
+  const startMs = systemClock.now();
+  let isAnnounced = quiet;
   for (;;) {
     const { routes: all, nodes }: IngressOverview = await getIngress(control);
     const routes = all.filter(({ service, retained }) => names.includes(service) && !retained);
     const hasProxy = nodes.some(({ error }) => error === '');
-    const isPending = hasProxy && routes.some(({ certificate }) => certificate?.state === 'pending');
+    const isPending =
+      hasProxy && !skipsCertificates && routes.some(({ certificate }) => certificate?.state === 'pending');
     const isSettled =
       !isPending && !routes.some(({ probing }) => probing) && nodes.every(({ state }) => state !== 'updating');
-    if (isSettled || systemClock.now() >= deadlineMs) return routes;
+    const waitedMs = systemClock.now() - startMs;
+    const mayRecover = hasProxy && routes.some(isBroken) && waitedMs < recoveryMs;
+    if ((isSettled || waitedMs >= waitMsMax) && !mayRecover) return routes;
     if (isPending && !isAnnounced) note(context.io, 'waiting for certificates');
     isAnnounced ||= isPending;
     await sleep(systemClock, pollPeriodMs, context.io.signal);

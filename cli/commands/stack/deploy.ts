@@ -1,8 +1,6 @@
 import { Command } from 'commander';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
-import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
 import { isUpToDate, isWanted, type Task } from '../../../proto/model/index.ts';
-import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Project } from '../../compose/project.ts';
@@ -10,12 +8,12 @@ import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { checkPorts } from '../service/listeners.ts';
-import { describeDown, isDown, reportUrls, urlOf } from '../shared/urls.ts';
+import { describeDown, isBroken, reportUrls } from '../shared/urls.ts';
 import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { loadWithTasks } from './deploy/changes.ts';
 import { withFileFlags } from './deploy/content.ts';
 import { diffStack } from './diff.ts';
-import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './revision-flags.ts';
+import { deploymentOptionsOf, waitOptionsOf, withRevisionFlags, type RevisionFlags } from './revision-flags.ts';
 import { followDeployment, submit } from './follow.ts';
 import { deployFromClient } from './legacy/deploy.ts';
 import { runsDeployments } from './legacy/version.ts';
@@ -28,10 +26,13 @@ import {
 } from './deploy/prepare.ts';
 import { reportPreview, withPreviewFlags } from './deploy/preview.ts';
 import { withComposeFlags } from './read-compose.ts';
-import { reporting, type Report } from './report.ts';
+import { addRoutes, reporting, type Report } from './report.ts';
 import { withResolveFlags } from './deploy/resolve-image.ts';
 import { stackArgument } from './select.ts';
 import { warnOfMissingData } from './deploy/volume-plan.ts';
+
+/** How long an app may answer with errors while it starts. A leader of an earlier release does not wait for a new domain. */
+const startMsMax = 90_000;
 
 export interface DeployFlags extends PlanFlags, RevisionFlags, AuthFlags {
   readonly rerunsExited?: boolean;
@@ -95,22 +96,13 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   const isNews = ({ kind }: OpenProblem): boolean =>
     !['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow', 'certificate-failed'].includes(kind);
   warnOfProblems(context, problems.filter(isNews));
-  reportRoutes(await reportUrls(context, specs.services, flags.quiet), flags, report);
-}
-
-/**
- * Adds the routes to the report. With `--rollback-on-failure`, it throws if one is down although the leader has accepted the deploy, as a
- * leader does if no node runs a proxy, or if it is of an earlier release. A service that is scaled to 0 is down on purpose.
- */
-function reportRoutes(routes: readonly RouteStatus[], { rollbackOnFailure }: DeployFlags, report: Report): void {
-  if (routes.length > 0) report.urls = routes.map(urlOf);
-  const down = routes.filter(isDown);
-  if (down.length > 0)
-    report.failingRoutes = down.map((one) => ({ route: formatRoute(one), service: one.service, error: one.error }));
-  const unintended = down.filter(({ desiredTasks }) => desiredTasks > 0);
-  if (!rollbackOnFailure || unintended.length === 0) return;
+  const recoveryMs = flags.rollbackOnFailure ? Math.min(startMsMax, waitOptionsOf(flags).timeoutMs) : 0;
+  const routes = await reportUrls(context, specs.services, { quiet: flags.quiet, recoveryMs });
+  addRoutes(report, routes);
+  // A leader accepts a deploy with a broken route if no node runs a proxy, or if the leader is of an earlier release.
+  if (!flags.rollbackOnFailure || !routes.some(isBroken)) return;
   report.outcome = 'failed';
-  throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(unintended)}`);
+  throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
 }
 
 interface Findings {

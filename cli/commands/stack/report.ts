@@ -1,4 +1,6 @@
 import { Option, type Command } from 'commander';
+import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodeOf, exitCodes } from '../../base/exit-codes.ts';
@@ -7,6 +9,7 @@ import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts
 import type { BlockedFlow } from '../network/policy-preview.ts';
 import { LookupError, type UnresolvedImage } from '../service/failed-lookup.ts';
 import { requireAdmin } from '../shared/require-admin.ts';
+import { isDown, urlOf } from '../shared/urls.ts';
 import type { VariableSource } from './variable-sources.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/reference/deployments.md describes the fields. */
@@ -91,4 +94,11 @@ export async function reporting(
     context.io = io;
     print(io, JSON.stringify(report, undefined, 2));
   }
+}
+
+export function addRoutes(report: Report, routes: readonly RouteStatus[]): void {
+  if (routes.length > 0) report.urls = routes.map(urlOf);
+  const down = routes.filter(isDown);
+  if (down.length > 0)
+    report.failingRoutes = down.map((one) => ({ route: formatRoute(one), service: one.service, error: one.error }));
 }

@@ -1,10 +1,12 @@
 import { Command } from 'commander';
+import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import { reportUrls } from '../shared/urls.ts';
 import { followDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
-import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
+import { addRoutes, reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function waitCommand(context: Context): Command {
@@ -28,4 +30,8 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet)
     note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
   await followDeployment(context, latest, flags, report);
+  // A stop, start, restart or removal records no revision, and reports on no domain.
+  if (report.revision === null) return;
+  const specs = (await (await context.control()).list('SERVICE', inStack(stack))).map(({ spec }) => spec);
+  addRoutes(report, await reportUrls(context, specs, { quiet: true, skipsCertificates: true }));
 }
