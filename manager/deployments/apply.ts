@@ -74,6 +74,7 @@ export class DeploymentUpdate {
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
         this.#warnOfRollbacks(decision.names ?? []);
+        if (!decision.hasOldRouteDown) this.#setRejected(decision.brokenIds ?? [], true);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         if (decision.hasOldRouteDown) this.#set({ hasRouteDown: true });
         return decision.blamesUnchanged || decision.hasOldRouteDown
@@ -139,6 +140,11 @@ export class DeploymentUpdate {
     if (step.action === 'STEP_RESTORE') return this.#restore(step);
     if (step.action === 'STEP_RECORD') {
       if (step.status === 'healthy') acceptRelease(this.#tx, this.#deployment.status.stack, step.ids);
+      if (step.status === 'healthy' && !this.#deployment.hasRouteDown)
+        this.#setRejected(
+          this.#deployment.services.map(({ id }) => id),
+          false,
+        );
       return void this.#record(step.status);
     }
     if (step.action === 'STEP_REMOVE') return this.#report(removeObjects(this.#tx, this.#writer, step.ids));
@@ -250,6 +256,16 @@ export class DeploymentUpdate {
     if (status === 'healthy') this.#set({ services: [] });
     this.#setStatus({ revision: history.at(-1)?.summary.revision ?? 0 });
     return history;
+  }
+
+  /** Records whether the services' specs have failed their visitors, which keeps such a spec from becoming a service's rollback target. */
+  #setRejected(ids: readonly string[], isRejected: boolean): void {
+    if (clusterVersion(this.#tx.view) < 5) return;
+    for (const service of ids.flatMap((id) => this.#tx.get('SERVICE', id) ?? [])) {
+      const { isRejected: wasRejected = false, ...update } = service.update;
+      if (wasRejected !== isRejected)
+        this.#tx.patch('SERVICE', service.id, { update: { ...update, ...(isRejected && { isRejected }) } });
+    }
   }
 
   #disprove(id: string): void {

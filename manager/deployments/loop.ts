@@ -5,6 +5,7 @@ import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { DeploymentUpdate } from './apply.ts';
 import { deadlineOf, decide, errorOf, type Decision, type Stable } from './plan.ts';
+import { RevisionVerifier } from './revision-verifier.ts';
 import type { StackWriter } from './writer.ts';
 
 export interface DeployerOptions {
@@ -26,15 +27,19 @@ const refusals: readonly ErrorCode[] = ['invalid', 'notFound', 'alreadyExists', 
 /** The steps that need work on the nodes. Each runs as a separate job, outside this loop. */
 const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_DELETE_FILES', 'STEP_CLONE_DATA']);
 
-/** Carries out running deployments. Runs on the leader, for one term. */
+/** Carries out running deployments, and verifies the revisions whose domains begin to work later. Runs on the leader, for one term. */
 export function startDeployer(options: DeployerOptions): Running {
   const { store, clock, log } = options;
-  const deployer = new Deployer(options);
+  const workers = [new Deployer(options), new RevisionVerifier(options)];
+  const work = async (): Promise<number | undefined> => {
+    const dueMs = (await Promise.all(workers.map((one) => one.work()))).filter((atMs) => atMs !== undefined);
+    return dueMs.length === 0 ? undefined : Math.min(...dueMs);
+  };
   return follow({
     source: store.watch(),
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot advance the deployments; retrying'),
-    follower: { observe: () => undefined, work: () => deployer.work() },
+    follower: { observe: () => undefined, work },
   });
 }
 

@@ -179,14 +179,14 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, all), moment.proxies()))
       return poll;
     const isRollback = deployment.status.rollback !== undefined;
-    // With `--rollback-on-failure`, every route has to work once all services are written. Without the flag, a script
+    // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
     // may deploy an app that works only after a later step.
     const isStrict =
       deployment.options.rollbackOnFailure &&
       !isRollback &&
-      !deployment.steps.some(({ action }) => action === 'STEP_APPLY');
+      !deployment.steps.some(({ action }) => action === 'STEP_APPLY' || action === 'STEP_START');
     const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
-    const broken = isStrict && blamed.length === 0 ? (down ?? []) : blamed;
+    const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
     if (broken.length > 0) {
       const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
       if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs)) return poll;

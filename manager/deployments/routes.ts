@@ -2,6 +2,7 @@
  * Compares a stack's routes before and after a deploy or rollback, without side effects. Routes are matched by name, whichever service has
  * them.
  */
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import { formatRoute, matchRoute } from '../../proto/model/routes/domain-name.ts';
 import { optionsOf, type Deployment, type Service } from '../../proto/model/index.ts';
@@ -25,6 +26,8 @@ export interface RouteDown {
   readonly assessment: Assessment;
   /** Whether the deployment is blamed for the route: it worked before, and is now down for every proxy or has a new partial failure. */
   readonly isBlamed: boolean;
+  /** See `RouteCheck.isInService`. */
+  readonly isInService: boolean;
   /** The time by which the tasks that the deployment started should have finished starting. Infinity if that is unknown. */
   readonly startedAtMs: number;
 }
@@ -110,10 +113,27 @@ export function disprovedRevision(view: View, stack: string, proxies: LiveProxie
   if (last?.summary.status !== 'healthy' || nowMs - last.summary.createdAtMs > probationMs) return undefined;
   const live = proxies();
   const routes = view.lookup('SERVICE', 'stack', stack).flatMap((service) => checkRoutes(view, service, live));
-  const before = view
-    .lookup('DEPLOYMENT', 'stack', stack)
-    .findLast(({ status }) => status.revision === last.summary.revision);
+  const before = deploymentOf(view, last);
   return routes.some((one) => one.cause !== undefined || newFlawOf(one, before) !== undefined) ? last.id : undefined;
+}
+
+/** Whether the proxies find that every route of the named services works, and no worse than before the revision's deploy. */
+export function areRoutesProven(
+  view: View,
+  revision: Revision,
+  names: readonly string[],
+  proxies: readonly IngressNodeState[],
+): boolean {
+  const before = deploymentOf(view, revision);
+  const checks = names
+    .flatMap((name) => view.byName('SERVICE', name) ?? [])
+    .flatMap((service) => checkRoutes(view, service, proxies));
+  const isProven = (one: RouteCheck): boolean => one.works && !one.isDoubtful && newFlawOf(one, before) === undefined;
+  return proxies.length > 0 && checks.every(isProven);
+}
+
+function deploymentOf(view: View, { stack, summary }: Revision): Deployment | undefined {
+  return view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ status }) => status.revision === summary.revision);
 }
 
 /** Describes how a route works worse than before the deployment, as the predicate of a sentence. Undefined if it does not. */
@@ -154,6 +174,7 @@ export function routesDown(
         assessment: { ...one, condition, problem: `${condition.name}: ${route} ${state}` },
         isBlamed:
           newFlaw !== undefined || (cause !== undefined && deployment.workingRoutes?.names.includes(route) === true),
+        isInService: check.isInService,
         startedAtMs: condition.unchanged ? Infinity : startEndMs(),
       };
     });
@@ -161,9 +182,8 @@ export function routesDown(
 }
 
 /** Describes why a route is not known to serve its visitors, as the predicate of a sentence. Undefined if it is. */
-function describeDoubt({ isDoubtful, doubt, serverError }: RouteCheck): string | undefined {
-  if (isDoubtful) return `is not known to work: ${doubt}`;
-  return serverError && `is down: ${serverError}`;
+function describeDoubt({ isDoubtful, doubt }: RouteCheck): string | undefined {
+  return isDoubtful ? `is not known to work: ${doubt}` : undefined;
 }
 
 /**

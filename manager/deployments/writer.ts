@@ -41,6 +41,10 @@ export interface StackWriter {
   record(tx: Transaction, request: RecordStackRevisionRequest, actor: string, options: RecordOptions): Revision[];
   /** Stores the final outcome of a deploy in a revision that was still waiting for the deploy's unchanged services. */
   conclude(tx: Transaction, stack: string, revision: number, error: string): void;
+  /** Whether the revision's stack has the revision's specs. */
+  isCurrent(view: View, revision: Revision): boolean;
+  /** Records an unverified revision as healthy. */
+  verify(tx: Transaction, revision: Revision): void;
   /** The names of the services whose present spec has not been seen to work. */
   unverified(view: View, stack: string, nowMs: number): string[];
   /** Simulates the steps of a rollback, and throws the error with which one of them would be refused. */

@@ -5,7 +5,16 @@ import { formatRoute } from '../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
-import { awaitsVerdict, hasReported, isAnswered, regressionOf, serves, startMsOf } from '../routes/index.ts';
+import {
+  awaitsVerdict,
+  hasReported,
+  isAnswered,
+  isOverdue,
+  recoveryMs,
+  regressionOf,
+  serves,
+  startMsOf,
+} from '../routes/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
@@ -75,11 +84,14 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const old = slots.flatMap(({ runners }) => runners.filter(isDirty));
   // Once no old task is left to protect, a deployment judges the probes itself, for all services of its stack together.
   const baseline = old.length > 0 || !isDeploying ? service.baseline : undefined;
+  // While old tasks serve the visitors, a short start period does not shorten the time to start.
+  const startMsMin = (task: Task): number => (old.length > 0 && !isOverdue(task, proxies()) ? recoveryMs : 0);
   // A task that the previous release already ran needs no time to start.
   const startEndOf = (task: Task): number =>
     task.specVersion < (service.baseline?.specVersion ?? 0)
       ? 0
-      : task.status.goodSinceMs + Math.max(startMsOf(task, proxies()), monitorOf(service.spec.update));
+      : task.status.goodSinceMs +
+        Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
   const visitors = visitorCheck(slots, context, startEndOf);
   // The proxies' findings about a task that is older than the update may still be those for the previous labels.
   const isRerouting = (task: Task): boolean =>

@@ -5,6 +5,7 @@ import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
 import { isCanary } from './canary.ts';
 import { dirtyCheck } from './dirty.ts';
+import { failedEarly } from './rollout.ts';
 import { groupSlots, isGood, type FindNode } from './slot.ts';
 
 /**
@@ -17,7 +18,7 @@ export function rollbackTarget(view: View, service: Service, nowMs: number): Ser
   const wasRestored = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_COMPLETED';
   const neverRuns = isScaledToZero(spec) && isScaledToZero(previousSpec) && service.declaredReplicas === undefined;
   // A failed change of only the domain's labels leaves the tasks running, although its spec does not work.
-  if (runsSameTasks && update.state === 'UPDATE_PAUSED' && service.baseline !== undefined) return previousSpec;
+  if (runsSameTasks && update.state !== 'UPDATING' && lacksAcceptance(view, service)) return previousSpec;
   if (runsSameTasks || wasRestored || neverRuns) return spec;
   return hasWorked(view, service, nowMs) ? spec : previousSpec;
 }
@@ -26,9 +27,26 @@ export function isScaledToZero({ mode, replicas }: ServiceSpec): boolean {
   return !isGlobal(mode) && replicas === 0;
 }
 
-/** Whether the current spec was rolled out without a failure, or enough of its tasks have outlasted the monitor period. */
+/**
+ * Whether the current spec has failed the checks of its domains, or has yet to pass them. Its tasks say nothing then, because a task that
+ * answers with errors keeps running. An update that was paused by the failure of a task is left to the tasks that have replaced it.
+ */
+function lacksAcceptance(view: View, service: Service): boolean {
+  const { id, update, baseline } = service;
+  if (update.isRejected === true) return true;
+  if (baseline === undefined || !['UPDATING', 'UPDATE_PAUSED', 'UPDATE_NONE'].includes(update.state)) return false;
+  const hasFailed = (task: Task): boolean =>
+    task.createdAtMs >= update.startedAtMs && failedEarly(task, service.spec.update) && isUpToDate(task, service);
+  return update.state !== 'UPDATE_PAUSED' || !view.tasksOfService(id).some(hasFailed);
+}
+
+/**
+ * Whether the current spec was rolled out without a failure, or enough of its tasks have outlasted the monitor period. A spec whose domains
+ * work worse than before has not worked.
+ */
 export function hasWorked(view: View, service: Service, nowMs: number): boolean {
   const { id, spec, update, waits } = service;
+  if (lacksAcceptance(view, service)) return false;
   if (waits || update.succeeded === true || hasSucceeded(update)) return true;
   const findNode: FindNode = (nodeId) => view.get('NODE', nodeId);
   const isDirty = dirtyCheck(service, findNode);

@@ -1,4 +1,5 @@
 /** Pure functions that compare what a release answers to the proxies' probes with what the release before it answered. */
+import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
@@ -9,24 +10,29 @@ export function isAnswered(route: string, proxies: readonly IngressNodeState[]):
   return proxies.some(({ status }) => status.tasks?.answers?.goodRoutes.includes(route));
 }
 
-/** Why a route's visitors get only server errors, if each of the `tasks` answers its probe with one and no visitor is served. */
+/**
+ * Why a route's visitors get only server errors, and which proxies report that. Undefined unless each of the `tasks` answers the route's
+ * probe with such an error, and no visitor is served.
+ */
 export function serverErrorOf(
   { spec }: Service,
   tasks: readonly Task[],
   route: string,
-  proxies: readonly IngressNodeState[],
-): string | undefined {
-  if (proxies.some(({ status }) => status.tasks?.servedRoutes.includes(route))) return undefined;
-  const errors = proxies
-    .flatMap(({ status }) => status.tasks?.answers?.bad ?? [])
+  statuses: ReadonlyMap<string, ProxyStatus>,
+): { readonly error: string; readonly nodeIds: readonly string[] } | undefined {
+  if (statuses.values().some((status) => status.tasks?.servedRoutes.includes(route))) return undefined;
+  const errors = [...statuses]
+    .flatMap(([nodeId, status]) => status.tasks?.answers?.bad.map((answer) => ({ ...answer, nodeId })) ?? [])
     .filter(
       (one) =>
         one.route === route &&
         failingStatuses.has(one.status) &&
-        one.status !== readLabel(spec.labels, label.expectStatus),
+        one.status !== readLabel(spec.labels, label.expectStatus) &&
+        tasks.some(({ id }) => id === one.taskId),
     );
-  const found = tasks.map(({ id }) => errors.find(({ taskId }) => taskId === id));
-  return found.every(Boolean) ? found[0]?.reason : undefined;
+  const [first] = errors;
+  if (first === undefined || new Set(errors.map(({ taskId }) => taskId)).size < tasks.length) return undefined;
+  return { error: first.reason, nodeIds: [...new Set(errors.map(({ nodeId }) => nodeId))] };
 }
 
 /**

@@ -11,8 +11,8 @@ import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { activeRoutes, releaseOf } from '../../proto/model/routes/routes.ts';
 import { isServing } from '../../proto/model/services/task-status.ts';
 import type { View } from '../store/index.ts';
-import { badAnswerOf, isAnswered, serverErrorOf } from './answers.ts';
-import { countTasks, judgeReports } from './health.ts';
+import { badAnswerOf, isAnswered } from './answers.ts';
+import { countTasks, judgeReports, needsTasks } from './health.ts';
 import { isStandby } from './served.ts';
 
 export interface Proxies {
@@ -67,14 +67,14 @@ export interface RouteCheck {
   readonly isUnreachable: boolean;
   /** Why the route `isDoubtful`. */
   readonly doubt: string;
-  /** The server error that all tasks answer, if it is no fault of theirs, as on a route that is not their first. */
-  readonly serverError: string | undefined;
+  /** Whether visitors are meant to reach the tasks. That is not so in maintenance, or if the service is stopped or scaled to 0. */
+  readonly isInService: boolean;
 }
 
 /** Checks each route that the service's tasks answer, or will answer after maintenance or after taking it over from another service. */
 export function checkRoutes(view: View, service: Service, proxies: readonly IngressNodeState[]): RouteCheck[] {
   const statuses = new Map(proxies.map(({ nodeId, status }) => [nodeId, status]));
-  const hasTasks = countTasks(view, service).readyTasks > 0;
+  const { readyTasks, desiredTasks } = countTasks(view, service);
   const tasks = view.tasksOfService(service.id).filter(isServing);
   const witnesses = proxies.filter(
     (one) => one.status.error === '' && hasReported(one) && !awaitsVerdict(tasks, [one]),
@@ -88,7 +88,7 @@ export function checkRoutes(view: View, service: Service, proxies: readonly Ingr
       const isDown = fault?.health === 'down';
       const cause = isDown && proxies.length > 0 && proxies.every(isReporting) ? fault.error : undefined;
       const isDoubtful = isDown || (witnesses.length < proxies.length && witnesses.every(isReporting));
-      const works = hasTasks && !isDown && !isStandby(view, service, route);
+      const works = readyTasks > 0 && !isDown && !isStandby(view, service, route);
       const name = formatRoute(route);
       const flaw = tasks.map((task) => flawOf(task, name, proxies)).find(Boolean);
       const badAnswer = tasks.map((task) => badAnswerOf(service, task, name, proxies)).find(Boolean);
@@ -103,7 +103,7 @@ export function checkRoutes(view: View, service: Service, proxies: readonly Ingr
         badAnswer,
         isUnreachable,
         doubt: fault?.error ?? proxies.map(({ status }) => status.error).find(Boolean) ?? 'no proxy has tested it',
-        serverError: serverErrorOf(service, tasks, name, proxies),
+        isInService: desiredTasks > 0 && needsTasks(view, route),
       };
     });
 }

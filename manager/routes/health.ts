@@ -25,6 +25,7 @@ import {
 import { slotFaults } from '../../proto/model/health/slot-fault.ts';
 import { isActive, isServing } from '../../proto/model/services/task-status.ts';
 import type { View } from '../store/index.ts';
+import { serverErrorOf } from './answers.ts';
 import { passwordProblem } from './passwords.ts';
 import { duplicateRoutes, foreignDomains, problemsOfDomain } from './problems.ts';
 
@@ -138,9 +139,23 @@ export function judgeReports(
   if (password !== undefined) return { health: 'down', error: password };
   if (own !== undefined) return { health: 'down', error: `the proxy refused the service: ${own}` };
   const fault =
-    judgeVersions(view, service) ?? (includesTasks ? judgeRequests(view, service, route, statuses) : undefined);
+    judgeVersions(view, service) ?? (includesTasks ? judgeAnswers(view, service, route, statuses) : undefined);
   if (fault !== undefined || certificate === undefined) return fault;
   return { health: 'degraded', error: `the proxy refused the certificate: ${certificate}` };
+}
+
+/** Returns the worse of two faults: that of the route's tasks, and a server error that only this route answers. */
+function judgeAnswers(
+  view: View,
+  service: Service,
+  route: DomainRoute,
+  statuses: ProxyStatuses,
+): RouteFault | undefined {
+  const fault = judgeRequests(view, service, route, statuses);
+  if (fault?.health === 'down') return fault;
+  const tasks = view.tasksOfService(service.id).filter(isServing);
+  const serverError = serverErrorOf(service, tasks, formatRoute(route), statuses);
+  return serverError === undefined ? fault : { health: 'down', ...serverError };
 }
 
 function proxiesOf(view: View): Node[] {

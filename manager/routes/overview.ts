@@ -12,9 +12,7 @@ import { runsProxy, type IngressNodeState } from '../../proto/model/routes/ingre
 import { ingressSettingsOf, isIngressNode } from '../../proto/model/routes/ingress-settings.ts';
 import { maintenanceOf } from '../../proto/model/routes/maintenance.ts';
 import { describeRoute, ownerOf, portOfSpec, type ActiveRoute } from '../../proto/model/routes/routes.ts';
-import { isServing } from '../../proto/model/services/task-status.ts';
 import type { View } from '../store/index.ts';
-import { serverErrorOf } from './answers.ts';
 import { awaitsVerdict } from './failures.ts';
 import {
   countTasks,
@@ -55,7 +53,6 @@ export function ingressOverview(
     const tasks = judgeTasks(view, service, nowMs);
     const entry = problems.find(({ kind, serviceIds }) => kind.startsWith('requests-') && serviceIds.includes(id));
     const ofRequests: RouteFault | undefined = entry && { health: 'degraded', error: entry.cause };
-    const serving = view.tasksOfService(id).filter(isServing);
     const probing = awaitsVerdict(view.tasksOfService(id), proxies);
     const common = { serviceId: id, service: spec.name, stack: ownerOf(spec), ...counts };
     const active = new Map(served.get(id)?.map((route) => [formatRoute(route), route]));
@@ -64,14 +61,10 @@ export function ingressOverview(
       const { options } = route;
       const { sticky, accessLog, stripPrefix } = options;
       const unclaimed = judgeClaim(view, service, route);
-      const serverError = needsTasks(view, route)
-        ? serverErrorOf(service, serving, formatRoute(route), proxies)
-        : undefined;
       const faults: (RouteFault | undefined)[] = [
         needsTasks(view, route) ? ofRequests : undefined,
         needsTasks(view, route) ? (judgeRetained(view, route) ?? tasks) : undefined,
         judgeReports(view, service, route, statuses),
-        serverError === undefined ? undefined : { health: 'down', error: serverError },
         ofNodes,
       ];
       const worst = unclaimed ?? faults.find((fault) => fault?.health === 'down') ?? faults.findLast(Boolean);

@@ -146,6 +146,14 @@ export function concludeRevision(tx: Transaction, stack: string, revision: numbe
   tx.patch('REVISION', record.id, { summary: withOutcome(record, outcome) });
 }
 
+export function verifyRevision(tx: Transaction, record: Revision): void {
+  tx.patch('REVISION', record.id, { summary: withOutcome(record, { status: 'healthy', error: '' }) });
+}
+
+export function isCurrent(view: View, record: Revision): boolean {
+  return matches(record, liveSpecs(view, record.stack));
+}
+
 function withOutcome(
   { summary }: Revision,
   {

@@ -6,7 +6,14 @@ import type { Transaction } from '../../store/index.ts';
 import { planChanges } from '../objects/change.ts';
 import { parseDeployedChange } from '../objects/object-change.ts';
 import { rehearse } from '../objects/rehearse.ts';
-import { concludeRevision, recordRevision, servicesOfStack, unverifiedServices } from './stack-history.ts';
+import {
+  concludeRevision,
+  isCurrent,
+  recordRevision,
+  servicesOfStack,
+  unverifiedServices,
+  verifyRevision,
+} from './stack-history.ts';
 import { restoreRevision } from './restore-revision.ts';
 
 export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
@@ -30,6 +37,8 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
     restore,
     record: recordRevision,
     conclude: concludeRevision,
+    isCurrent,
+    verify: verifyRevision,
     unverified: unverifiedServices,
     checkRollback(view, { stack, summary }, steps) {
       const builds = steps

@@ -5,6 +5,7 @@ import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEqual, isGlobal, type Node, type Service } from '../../../proto/model/index.ts';
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
+import { failingStatuses } from '../../../proto/model/routes/request-stats.ts';
 import { activeRoutes, domainOf, hostsOf, ownerOf, type ActiveRoute } from '../../../proto/model/routes/routes.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
 import {
@@ -38,7 +39,8 @@ const slowStart = { listDelayMs: 20_000, delayMs: 180_000 };
 const routedIds = (view: View): string[] => view.routedServices().map(({ id }) => id);
 
 function isUnwell({ error, refused, tasks }: ProxyStatus): boolean {
-  const { faults = [], suspects = [], flaws = [], drops = [] } = tasks ?? {};
+  const { faults = [], suspects = [], flaws = [], drops = [], answers } = tasks ?? {};
+  if (answers?.bad.some(({ status }) => failingStatuses.has(status))) return true;
   return (
     error !== '' || Object.keys(refused).length + faults.length + suspects.length + flaws.length + drops.length > 0
   );

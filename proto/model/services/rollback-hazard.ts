@@ -1,7 +1,7 @@
 /** Decides when no message may suggest starting an earlier version, because a newer one may have changed or taken over the data. */
 import { processOf, serverOf } from '../data/database-servers.ts';
 import type { Service, Task } from '../objects.ts';
-import { chooseRevision, type Revisions } from '../stacks/revisions.ts';
+import { chooseRevision, lastWorking, type Revisions } from '../stacks/revisions.ts';
 
 /** Whether a container of the service's current image has been started, and `oldImage` is another image. */
 export function hasRunOtherImage({ id, spec }: Service, tasks: readonly Task[], oldImage: string | undefined): boolean {
@@ -20,10 +20,11 @@ export function isUpgradedDatabase(service: Service, tasks: readonly Task[], old
   return hasRunOtherImage(service, tasks, oldImage) && serverOf(processOf(service.spec)) !== undefined;
 }
 
-/** Whether a plain `stack rollback` would follow a rollback that has failed, or start an earlier image of a database. */
+/** Whether a plain `stack rollback` would be refused, follow a rollback that has failed, or start an earlier image of a database. */
 export function isRollbackRisky(revisions: Revisions, services: readonly Service[], tasks: readonly Task[]): boolean {
   const last = revisions.at(-1);
   if (last?.action === 'rollback' && last.status !== 'healthy') return true;
+  if (last !== undefined && lastWorking(revisions) === undefined) return true;
   const choice = chooseRevision('', revisions, 0);
   return (
     'target' in choice && services.some((one) => isUpgradedDatabase(one, tasks, choice.target.images[one.spec.name]))

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import { ProxyFeed } from '../../../manager/dispatcher/routes/proxy-feed.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { sleep } from '../../../proto/base/clock.ts';
 import { formatCapabilities, formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { ingressCapability, type IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
@@ -21,12 +23,14 @@ function site(image: string, labels: object = {}, more: object = {}): object {
 
 /**
  * The stack `shop`, whose images listen on port 80. `errors` always answers 500, `overdue` too and the proxies notice that after 30 seconds,
- * and `slow` for its first 60 seconds. All images answer 500 on the path `/broken`.
+ * and `slow` for its first 60 seconds, as does the first task of `slow-once`. `bad` crashes.
+ * All images answer 500 on the path `/broken`.
  */
-async function start(t: TestContext, { hasProxy = true } = {}) {
+async function start(t: TestContext, { hasProxy = true, version = formatVersion } = {}) {
   const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
   const { store, clock } = cluster;
-  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  cluster.fate = ({ spec }) => (spec.container.image === 'bad' ? 'FAILED' : 'RUNNING');
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: version }));
   await clock.advance(5000);
   await store.update((tx) => {
     for (const { id, description } of tx.view.list('NODE')) {
@@ -34,7 +38,8 @@ async function start(t: TestContext, { hasProxy = true } = {}) {
       tx.patch('NODE', id, { description: { ...description, capabilities: [...description.capabilities, ...more] } });
     }
   });
-  const proxy = { error: '' };
+  /** `isMigrated` repairs the image `errors`. A proxy that `isOld` is that of version 0.3.0, which reports no answers. */
+  const proxy = { error: '', isMigrated: false, isOld: false };
   /** The proxy gets each configuration a second late, and until then reports on the one before. */
   let { feed } = ProxyFeed.build(store.view());
   const reconfigure = (): void => {
@@ -42,17 +47,20 @@ async function start(t: TestContext, { hasProxy = true } = {}) {
     clock.after(1000, reconfigure);
   };
   reconfigure();
+  let slowId: string | undefined;
   const proxies = (): IngressNodeState[] => {
     const probes = feed.list('ingressServers').flatMap(({ id, serviceId, port }) => {
       const task = store.view().get('TASK', id);
       if (task === undefined) return [];
       const backend = feed.list('ingressServices').find((one) => one.id === serviceId);
       const [{ image }, ageMs] = [task.spec.container, clock.now() - task.status.goodSinceMs];
+      if (image === 'slow-once') slowId ??= id;
+      const isSlow = image === 'slow' || id === slowId;
       const isUnreachable = port !== 80;
       return {
         taskId: id,
         routes: backend?.routes.map(formatRoute) ?? [],
-        fails: isUnreachable || /^(errors|overdue)/.test(image) || (image === 'slow' && ageMs < 60_000),
+        fails: isUnreachable || (/^(errors|overdue)/.test(image) && !proxy.isMigrated) || (isSlow && ageMs < 60_000),
         reason: isUnreachable ? 'connection refused' : 'HTTP 500',
         isUnreachable,
         isOverdue: image.startsWith('overdue') && ageMs >= 30_000,
@@ -64,7 +72,11 @@ async function start(t: TestContext, { hasProxy = true } = {}) {
         .filter((one) => one.endsWith('/broken'))
         .map((route) => ({ taskId, route, status: 500, reason: 'HTTP 500' })),
     );
-    const tasks = { faults, flaws: faults.filter(({ isUnreachable }) => !isUnreachable), answers: { bad } };
+    const tasks = {
+      faults,
+      flaws: faults.filter(({ isUnreachable }) => !isUnreachable),
+      ...(!proxy.isOld && { answers: { bad } }),
+    };
     const status = decode('ProxyStatus', encode('ProxyStatus', proxy.error ? proxy : { serving: true, tasks }));
     return hasProxy ? cluster.agents.map(({ nodeId }) => ({ nodeId, connected: true, current: true, status })) : [];
   };
@@ -85,7 +97,7 @@ async function start(t: TestContext, { hasProxy = true } = {}) {
   };
   const web = () => store.view().byName('SERVICE', 'shop_web') ?? assert.fail();
   const image = (): string => web().spec.task.container.image;
-  return { proxy, run, deploy, web, image };
+  return { cluster, proxy, run, deploy, web, image };
 }
 
 describe('a domain that did not work before', { concurrency: 4 }, () => {
@@ -186,4 +198,134 @@ describe('a release whose tasks are overdue', { concurrency: 4 }, () => {
       const { seconds } = await deploy(release('overdue', 'v2', more), patient, 6);
       assert.deepEqual([seconds < 90, image()], [isEarly, 'v1'], `${seconds} s`);
     });
+});
+
+describe('--rollback-on-failure does not fail a first deploy', { concurrency: 4 }, () => {
+  it('whose domain has no certificate, on agents of version 0.3.0', async (t) => {
+    const { deploy, proxy } = await start(t);
+    proxy.isOld = true;
+    const { report } = await deploy({ web: site('v1', { 'tallship.domain.https': 'redirect' }) }, strict);
+    assert.deepEqual(
+      [report.outcome, report.urls, report.failingRoutes],
+      ['deployed', ['http://shop.test'], undefined],
+    );
+  });
+
+  it('whose domain has a password', async (t) => {
+    const { cluster, run } = await start(t);
+    await cluster.store.update(
+      (tx) => void tx.create('SECRET', { spec: { name: 'logins', data: Buffer.from('ann:secret') } }),
+    );
+    const services = { web: site('v1', { 'tallship.domain.password': 'logins' }) };
+    const file = { services, secrets: { logins: { external: true } } };
+    assert.doesNotMatch((await run(`stack deploy --no-resolve-image${strict} -c - shop`, 0, file)).err, /get errors/);
+  });
+
+  it('of a service that only publishes a TCP port, or is scaled to 0, while no proxy works', async (t) => {
+    const { deploy, proxy } = await start(t);
+    proxy.error = 'HAProxy is not installed';
+    const services = { db: { image: 'v1', ports: ['5432:5432'] }, web: site('v1', {}, { deploy: { replicas: 0 } }) };
+    assert.equal((await deploy(services, strict)).report.outcome, 'deployed');
+  });
+
+  it('whose app is still starting when a leader that checks no new domain accepts it', async (t) => {
+    const { deploy } = await start(t, { version: 3 });
+    assert.equal((await deploy({ web: site('slow') }, patient)).report.failingRoutes, undefined);
+  });
+
+  it('of an app that answers with errors behind the maintenance page', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('errors', {}, { deploy: { replicas: 0 } }) }, strict);
+    await run('ingress maintenance on shop.test', 0);
+    assert.equal((await deploy({ web: site('errors') }, strict)).report.failingRoutes, undefined);
+  });
+});
+
+describe('the target of a rollback', { concurrency: 4 }, () => {
+  it('is a revision whose domain began to work after its deploy', async (t) => {
+    const { cluster, deploy, run, proxy, image } = await start(t);
+    const history = async (): Promise<string> => (await run('stack history --format {{.Status}} shop', 0)).out;
+    const pass = (): Promise<void> => sleep(cluster.clock, 90_000);
+    await deploy({ web: site('errors') });
+    await pass();
+    assert.equal(await history(), 'unverified\n');
+    proxy.isMigrated = true;
+    await pass();
+    assert.equal(await history(), 'healthy\n');
+    const { err } = await run('stack deploy --no-resolve-image -c - shop', 1, { services: { web: site('bad') } });
+    assert.match(err, /to roll back, run: tsctl stack rollback shop 1/);
+    await run('stack rollback shop', 0);
+    assert.equal(image(), 'errors');
+  });
+
+  it('is not suggested by stack status if no revision has worked', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('errors') });
+    await deploy({ web: site('bad') }, '', 1);
+    assert.match((await run('stack rollback shop', 1)).err, /no earlier revision that worked/);
+    const [{ next }] = JSON.parse((await run('stack status -o json shop', 0)).out);
+    assert.match(next, /^tsctl stack logs/);
+  });
+
+  const broken = {
+    'an update that paused': 'service update --no-resolve-image --image overdue shop_web',
+    'a deploy that failed': 'stack deploy --no-resolve-image -c - shop',
+  };
+  for (const [what, line] of Object.entries(broken))
+    it(`is not the image of ${what} because it answered 500`, async (t) => {
+      const { deploy, run, image } = await start(t);
+      await deploy({ web: site('v1') });
+      await run(line, 1, { services: { web: site('overdue') } });
+      await run('service update --no-resolve-image --image v2 shop_web', 0);
+      await run('service rollback shop_web', 0);
+      assert.equal(image(), 'v1');
+    });
+
+  it('is the image of a failed deploy once its repetition has succeeded', async (t) => {
+    const { deploy, run, proxy, web } = await start(t);
+    await deploy({ web: site('v1') });
+    await deploy({ web: site('overdue') }, '', 1);
+    proxy.isMigrated = true;
+    await deploy({ web: site('overdue') });
+    await run('service update --no-resolve-image --image v2 shop_web', 0);
+    assert.equal(web().previousSpec?.task.container.image, 'overdue');
+  });
+});
+
+describe('other commands', { concurrency: 4 }, () => {
+  it('status lists a second route that ingress ls shows as down', async (t) => {
+    const { cluster, deploy, run } = await start(t);
+    await deploy({ web: site('v1', { 'tallship.domain': 'shop.test shop.test/broken' }) });
+    const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+    const listed = async (): Promise<string[]> => {
+      await sleep(cluster.clock, 20_000);
+      return notified.problems().map(({ title, cause }) => `${title}: ${cause}`);
+    };
+    assert.deepEqual(await listed(), []);
+    const { nodeId, status } = cluster.proxies?.()[0] ?? assert.fail();
+    notified.reportProxy(nodeId, status);
+    assert.deepEqual(await listed(), ['shop.test/broken is down: HTTP 500']);
+    assert.match((await run('ingress ls', 0)).out, /shop.test\/broken .* down/);
+    notified.reportProxy(nodeId, {});
+    assert.deepEqual(await listed(), []);
+  });
+
+  it('stack wait warns of a domain that is down, but not after a stop', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('errors') }, ' --detach');
+    const { out, last } = await run('stack wait -o json shop', 0);
+    assert.equal(last, 'warning: visitors of shop.test get errors; see `tsctl ingress ls`');
+    assert.deepEqual(JSON.parse(out).failingRoutes, [{ route: 'shop.test', service: 'shop_web', error: 'HTTP 500' }]);
+    await run('stack stop -p shop', 0);
+    assert.doesNotMatch((await run('stack wait shop', 0)).err, /warning/);
+  });
+
+  it('an update gives a task with a short start period 90 seconds while old tasks serve', async (t) => {
+    const { deploy, image } = await start(t);
+    const healthcheck = { test: 'true', interval: '1s', start_period: '5s' };
+    const more = { healthcheck, deploy: { replicas: 2, update_config: { parallelism: 1 } } };
+    await deploy({ web: site('v1', {}, more) });
+    await deploy({ web: site('slow-once', {}, more) }, patient);
+    assert.equal(image(), 'slow-once');
+  });
 });

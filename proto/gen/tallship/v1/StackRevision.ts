@@ -56,7 +56,7 @@ export interface StackRevisionInput {
    */
   'awaitsUnchanged'?: (boolean);
   /**
-   * True if the revision is unverified although its tasks ran, because a domain was down or unchecked. Only a later deploy can verify it.
+   * True if the revision is unverified although its tasks ran, because a domain was down or unchecked. Cleared once its domains work.
    */
   'hasRouteDown'?: (boolean);
 }
@@ -114,7 +114,7 @@ export interface StackRevision {
    */
   'awaitsUnchanged'?: (boolean);
   /**
-   * True if the revision is unverified although its tasks ran, because a domain was down or unchecked. Only a later deploy can verify it.
+   * True if the revision is unverified although its tasks ran, because a domain was down or unchecked. Cleared once its domains work.
    */
   'hasRouteDown'?: (boolean);
 }

@@ -26,6 +26,10 @@ export interface UpdateStatusInput {
    * True if the service was scaled after this update or rollback had completed.
    */
   'scaledSince'?: (boolean);
+  /**
+   * True if the update completed, but its deploy failed because visitors got errors. A later deploy that succeeds clears it.
+   */
+  'isRejected'?: (boolean);
   'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
@@ -50,5 +54,9 @@ export interface UpdateStatus {
    * True if the service was scaled after this update or rollback had completed.
    */
   'scaledSince'?: (boolean);
+  /**
+   * True if the update completed, but its deploy failed because visitors got errors. A later deploy that succeeds clears it.
+   */
+  'isRejected'?: (boolean);
   'canary'?: (_tallship_v1_CanaryStatus);
 }
