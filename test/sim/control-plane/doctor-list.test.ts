@@ -122,3 +122,15 @@ test('checks that cannot run are reported as unchecked, and a healthy host is ch
   assert.deepEqual(await findings.next(1, fail), []);
   assert.equal((await findings.next(1, fail))[0]?.status, 'unchecked');
 });
+
+test("a node's drift names a small MTU first", async (t) => {
+  const notified = await startWithNodes(t);
+  const hostFindings = findingsToList({ ...healthy, link: { ...link, mtu: 1300 } });
+  const audit = { hostFindings, networkFaults: ['host: ts-ingress is missing address fd00::1/128'] };
+  for (let count = 0; count < 12; count += 1) {
+    notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId: 'a', audit })));
+    await notified.clock.advance(5000);
+  }
+  const { cause } = notified.problems().find(({ kind }) => kind === 'network-fault') ?? assert.fail();
+  assert.match(cause, /^mtu: 1300 on eth0 is too small .*; host: ts-ingress is missing/);
+});
