@@ -138,6 +138,8 @@ test('a denial is explained, and is no fault', async (t) => {
 
 test('a rollout raises no alarm', async () => {
   const outputs: string[] = [];
+  // The topology also fails while the leader still lists a fault of an earlier test.
+  await expectEventually('topology', /^0: /);
   await tsctl(cluster, ['service', 'update', '--replicas', '3', '--publish-add', '8109:80', 'd_idle']);
   await tsctl(cluster, ['service', 'update', '--detach', '--force', '--update-monitor', '1s', 'd_idle']);
   await eventually('the rollout has ended', async () => {

@@ -102,6 +102,7 @@ it('lists nothing for a healthy cluster, and warns at the end of a deploy of a p
   const { code, stderr } = await release('bad', { other: site('other', answers('echo another-protocol')) });
   assert.equal(code, 0);
   assert.match(stderr, /warning: other.test: port 80 does not speak HTTP/);
+  assert.match(stderr, /^warning: visitors of other.test get errors; see `tsctl ingress ls`$/m);
 });
 
 it('fails a deploy that takes a working domain down', async () => {
