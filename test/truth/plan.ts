@@ -38,7 +38,7 @@ interface Traits {
   readonly clue?: RegExp;
   /** A command that removes the fault. It has helped, even if another fault keeps up the harm. */
   readonly repair?: RegExp;
-  /** Whether the fault is something that a user has asked for. A host carries that out only once it hears of it. */
+  /** Whether the harm comes from what a user has asked for, such as a deploy or a health check. Only a working agent carries that out. */
   readonly isOrder?: boolean;
   /** Two faults of one group would undo or hide each other, so a plan has at most one of them. */
   readonly group: string;
@@ -116,7 +116,7 @@ const table = {
   /** One container of `web` accepts connections, and never answers. Its health check passes, and its replacement works. */
   'replica-hangs': ofWeb(/no answer|not answer|timed out|timeout/i),
   /** The health check of every replica of `web` fails. */
-  unhealthy: ofWeb(new RegExp(`${logLines.unhealthy}|unhealthy|health check`, 'i')),
+  unhealthy: { ...ofWeb(new RegExp(`${logLines.unhealthy}|unhealthy|health check`, 'i')), isOrder: true },
   /** A deploy of `web` with an image that does not exist. */
   'unpullable-image': ofWeb(/not found|no such image|manifest unknown|pull/i),
   /** A deploy of `web` with an image that exits at its start. */

@@ -21,6 +21,7 @@ import { requestChecks } from './requests.ts';
 import { restarting } from './restarts.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
 import { tasksFailing } from './tasks.ts';
+import { throughRestarts } from './through-restarts.ts';
 import { copyLate, failover, volumeUnavailable } from './volumes.ts';
 
 /** What the checks read besides the store and the nodes' reports. */
@@ -49,7 +50,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     withHostAdvice(volumeUnavailable, hostProbes),
     ...[crashLoop, restarting, withHostAdvice(tasksFailing, hostProbes), jobLate].map(withCauses),
     withCauses({
-      ...ofDomains,
+      ...throughRestarts(ofDomains),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
     }),

@@ -182,6 +182,8 @@ function evidenceOf(view: View, { status }: Deployment): Pick<Description, 'comm
   const task = view.get('TASK', taskId);
   if (task !== undefined && hasFailed(task)) return failureAdvice(service, task);
   const hasNoLog = view.tasksOfService(service.id).some((one) => isActive(one) && one.status.containerId === '');
+  // A task that only waited for a node has written nothing about that to its log. `stack wait` repeats the deploy's report.
+  if (!hasNoLog && message.includes('; pending: ')) return { command: tsctl('stack', 'wait', status.stack) };
   return { command: hasNoLog ? tsctl('service', 'ps', '--no-trunc', named) : logsCommand(named), ...logSource };
 }
 
