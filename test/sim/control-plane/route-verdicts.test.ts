@@ -49,7 +49,8 @@ async function start(t: TestContext, { hasProxy = true, version = formatVersion 
   reconfigure();
   let slowId: string | undefined;
   const proxies = (): IngressNodeState[] => {
-    const probes = feed.list('ingressServers').flatMap(({ id, serviceId, port }) => {
+    const servers = [...feed.list('ingressServers'), ...feed.list('serversWithOptions')];
+    const probes = servers.flatMap(({ id, serviceId, port }) => {
       const task = store.view().get('TASK', id);
       if (task === undefined) return [];
       const backend = feed.list('ingressServices').find((one) => one.id === serviceId);
