@@ -241,7 +241,10 @@ function judgeRequests(
       kind: routeFaultKindOf(worst.kind, worst.reason),
       nodeIds: [...statuses.keys()],
     };
-  const faults = confirmed.length > 0 ? confirmed : flaws;
+  // While clients are served, a task that hangs stands out more surely than one with many errors, which may be due to chance.
+  const hung = flaws.filter(({ kind }) => kind === 'ROUTE_FAULT_STALLED');
+  const isHang = isServed && hung.length > 0 && !confirmed.some(({ isUnreachable }) => isUnreachable);
+  const faults = isHang ? hung : confirmed.length > 0 ? confirmed : flaws;
   const [first] = faults;
   if (first === undefined) return undefined;
   const nameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
