@@ -74,6 +74,7 @@ export class DeploymentUpdate {
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
         this.#warnOfRollbacks(decision.names ?? []);
+        this.#set(sinceVersion5(this.#tx.view, { blamedServices: [...(decision.names ?? [])] }));
         if (!decision.hasOldRouteDown) this.#setRejected(decision.brokenIds ?? [], true);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         if (decision.hasOldRouteDown) this.#set({ hasRouteDown: true });

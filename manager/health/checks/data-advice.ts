@@ -23,12 +23,25 @@ export function lostRepositoryHost(view: View): Node | undefined {
   return node?.status.state === 'DOWN' ? node : undefined;
 }
 
-/** Qualifies a stored message that offers a restore, if no restore can work at present. */
-export function withRestoreObstacle(view: View, message: string): string {
-  const node = message.includes(tsctl('backup', 'restore')) ? lostRepositoryHost(view) : undefined;
-  return node === undefined
-    ? message
-    : `${message}; no restore works while ${nameOf(node)}, which has the backups, is down`;
+/** Says that no restore can work at present, if the stored message of a task that lacks its data offers one. Otherwise it is empty. */
+export function restoreObstacleText(view: View, task: Task): string {
+  const node = lostRepositoryHost(view);
+  if (node === undefined) return '';
+  const isLost = (source: string): boolean => {
+    const holder = holderOf(view, task, source);
+    return holder !== undefined && (holder.status.state === 'DOWN' || isGone(view, holder, source));
+  };
+  const isOffered = dataMountsOf(task).some(
+    ({ source }) => isLost(source) && backupTimesOf(source, view.list('BACKUP_RUN')).length > 0,
+  );
+  return isOffered ? `; no restore works while ${nameOf(node)}, which has the backups, is down` : '';
+}
+
+/** The node that has a task's copy of the data. */
+function holderOf(view: View, task: Task, source: string): Node | undefined {
+  const { claims = [], ownerNodeId = '' } = { ...view.get('VOLUME', source) };
+  const claim = claims.find(({ service, slot }) => service === task.serviceName && slot === task.slot);
+  return view.get('NODE', claim?.nodeId || ownerNodeId);
 }
 
 function canRestore(view: View, source: string): boolean {
@@ -41,10 +54,13 @@ function canRestore(view: View, source: string): boolean {
 
 /** Whether data has been deleted from its node, and a backup is its only other copy. A restore then overwrites nothing. */
 function isRestorableLoss(view: View, node: Node, source: string): boolean {
+  return isGone(view, node, source) && !hasStandby(view, source) && canRestore(view, source);
+}
+
+function isGone(view: View, node: Node, source: string): boolean {
   const copy = view.get('VOLUME', source)?.copies.find(({ nodeId }) => nodeId === node.id);
   // The data of a file system that is not mounted still exists.
-  if (!isMissing(view, node, source, copy) || entryOn(view, node, source)?.state === 'STORAGE_UNMOUNTED') return false;
-  return !hasStandby(view, source) && canRestore(view, source);
+  return isMissing(view, node, source, copy) && entryOn(view, node, source)?.state !== 'STORAGE_UNMOUNTED';
 }
 
 function hasStandby(view: View, source: string): boolean {
@@ -54,9 +70,7 @@ function hasStandby(view: View, source: string): boolean {
 /** The command for a task whose data was deleted, or is on a node that is down, drained or paused. Undefined if the task has no such data. */
 export function strandedCommand(view: View, task: Task): string | undefined {
   for (const { source } of dataMountsOf(task)) {
-    const { claims = [], ownerNodeId = '' } = { ...view.get('VOLUME', source) };
-    const claim = claims.find(({ service, slot }) => service === task.serviceName && slot === task.slot);
-    const node = view.get('NODE', claim?.nodeId || ownerNodeId);
+    const node = holderOf(view, task, source);
     if (node?.status.state === 'DOWN') {
       // `volume-unavailable` has the advice for a volume with a standby copy.
       return hasStandby(view, source) ? tsctl('volume', 'ls', '--cluster') : lostDataCommand(view, source);

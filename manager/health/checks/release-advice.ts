@@ -45,17 +45,19 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
 }
 
 /** The service that a deploy's error names, if its program exited during that deploy. Only the program's log says why it did. */
-function crashedService(view: View, { status, createdAtMs, updatedAtMs }: Deployment): Service | undefined {
+function crashedService(
+  view: View,
+  { status, blamedServices, createdAtMs, updatedAtMs }: Deployment,
+): Service | undefined {
   const hasCrashed = ({ status: { state, exitCode, atMs, error } }: Task): boolean =>
     state === 'FAILED' &&
     exitCode !== undefined &&
     !ranOutOfMemory({ error }) &&
     atMs >= createdAtMs &&
     atMs <= updatedAtMs;
-  const words = status.error?.message.split(/[^\w.-]+/) ?? [];
   return view
     .lookup('SERVICE', 'stack', status.stack)
-    .find(({ id, spec }) => words.includes(spec.name) && view.tasksOfService(id).some(hasCrashed));
+    .find(({ id, spec }) => blamedServices.includes(spec.name) && view.tasksOfService(id).some(hasCrashed));
 }
 
 export function updateAdvice(view: View, service: Service, cause: string): Advice {

@@ -173,17 +173,17 @@ const servicesOf = (view: View, stack: string): Service[] =>
   view.list('SERVICE').filter((service) => !service.removing && stackOf(service.spec) === stack);
 
 /** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
-function evidenceOf(view: View, { status }: Deployment): Pick<Description, 'command' | 'logSource'> {
-  const { taskId = '', serviceName = '', message = '' } = { ...(status.rollback?.error ?? status.error) };
-  const named = serviceName || (/^[^\s:]+/.exec(message)?.[0] ?? '');
+function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<Description, 'command' | 'logSource'> {
+  const { taskId = '', serviceName = '', code } = { ...(status.rollback?.error ?? status.error) };
+  const named = serviceName || (blamedServices[0] ?? '');
   const service = servicesOf(view, status.stack).find(({ spec }) => spec.name === named);
   const logSource = taskId === '' ? {} : { logSource: taskId };
   if (service === undefined) return { command: tsctl('stack', 'history', '--no-trunc', status.stack), ...logSource };
   const task = view.get('TASK', taskId);
   if (task !== undefined && hasFailed(task)) return failureAdvice(service, task);
   const hasNoLog = view.tasksOfService(service.id).some((one) => isActive(one) && one.status.containerId === '');
-  // A task that only waited for a node has written nothing about that to its log. `stack wait` repeats the deploy's report.
-  if (!hasNoLog && message.includes('; pending: ')) return { command: tsctl('stack', 'wait', status.stack) };
+  // A task that was only late, as when it waited for a node, has logged nothing about that. `stack wait` repeats the deploy's report.
+  if (!hasNoLog && taskId === '' && code === 'timeout') return { command: tsctl('stack', 'wait', status.stack) };
   return { command: hasNoLog ? tsctl('service', 'ps', '--no-trunc', named) : logsCommand(named), ...logSource };
 }
 

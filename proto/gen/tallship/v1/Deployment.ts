@@ -63,6 +63,10 @@ export interface DeploymentInput {
    * True if a route is down, although this deployment did not cause that. The revision then stays unverified.
    */
   'hasRouteDown'?: (boolean);
+  /**
+   * The services whose problems the last error describes.
+   */
+  'blamedServices'?: (string)[];
 }
 
 /**
@@ -119,4 +123,8 @@ export interface Deployment {
    * True if a route is down, although this deployment did not cause that. The revision then stays unverified.
    */
   'hasRouteDown': (boolean);
+  /**
+   * The services whose problems the last error describes.
+   */
+  'blamedServices': (string)[];
 }
