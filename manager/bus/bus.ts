@@ -11,6 +11,7 @@ import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 import type { Batch, Store } from '../store/index.ts';
 import { History } from './history.ts';
 import { LogWriter } from './log-writer.ts';
+import { withDiskNotices } from './log-notices.ts';
 import { readLogs } from './logs.ts';
 import { hostOf, renderHistory, renderServer, type BusFiles, type BusPorts, type ServerPlan } from './server-config.ts';
 import { ServerProcess } from './server-process.ts';
@@ -115,7 +116,9 @@ export class Bus {
   /** Streams stored log records. Throws `unavailable` while the bus is down. */
   readLogs(request: LogsRequest, signal: AbortSignal): AsyncGenerator<LogRecord> {
     const nodeOfTask = (id: string): string | undefined => this.#options.store.view().get('TASK', id)?.nodeId;
-    return readLogs(this.#history, request, nodeOfTask, signal);
+    const { store, nodeId, clock } = this.#options;
+    const sources = { view: () => store.view(), nodeId, hasSpace: () => this.#history.hasSpace(), clock };
+    return withDiskNotices(readLogs(this.#history, request, nodeOfTask, signal), request, sources);
   }
 
   /**

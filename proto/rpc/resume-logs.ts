@@ -31,7 +31,9 @@ export async function* resumeLogs(
     try {
       for await (const record of open(next)) {
         if (isRepeated(record, before.get(record.taskId))) continue;
-        marks.set(record.taskId, { position: record.position, atMs: record.atMs });
+        // A notice without a position is not part of the log, and the lines that it announces may still arrive.
+        if (!record.gap || record.position !== '')
+          marks.set(record.taskId, { position: record.position, atMs: record.atMs });
         yield record;
         workedMs = Date.now();
       }

@@ -34,7 +34,10 @@ export async function readEvidence(context: Context, entries: readonly OpenProbl
       : { serviceIds: [logSource], sinceMs: Math.floor(sinceMs - leadMs) };
     const { api } = await context.control();
     const records = await Array.fromAsync(api.logs({ ...selector, tail: linesMax }, { signal }));
-    const lines = records.toSorted((a, b) => a.atMs - b.atMs).map(({ line }) => line.toString());
+    const lines = records
+      .filter(({ gap }) => !gap)
+      .toSorted((a, b) => a.atMs - b.atMs)
+      .map(({ line }) => line.toString());
     const line = tellingLine(lines, { isOfTask });
     if (line !== undefined) found.set(id, line);
   };

@@ -34,10 +34,11 @@ export function logsCommand(context: Context): Command {
       const selection = await selectByArguments(context, flags, names);
       const control = await context.control();
       const prefixOf = flags.logPrefix ? await prefixer(context, selection, flags.color) : () => '';
-      const { signal, stdout } = context.io;
+      const { signal, stdout, stderr } = context.io;
       const sorter = new LineSorter((record) => {
         const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
-        stdout.write(Buffer.concat([Buffer.from(prefixOf(record) + time), record.line, Buffer.from('\n')]));
+        const stream = record.gap && record.position === '' ? stderr : stdout;
+        stream.write(Buffer.concat([Buffer.from(prefixOf(record) + time), record.line, Buffer.from('\n')]));
       }, flags.follow === true);
       const request = { ...range, serviceIds: selection.services.map(({ id }) => id) };
       try {
