@@ -44,7 +44,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     new LinkCheck('link-down'),
     new LinkCheck('link-degraded'),
     diskLow(),
-    poolLow,
+    poolLow(),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
     withHostAdvice(volumeUnavailable, hostProbes),

@@ -30,6 +30,8 @@ export class LinkCheck implements Check {
   readonly delayMs = nodeFlapMs;
   /** The observations by subject and reporting node. Healthy links are not kept, unless their problem is still open. */
   readonly #links = new Map<string, Map<string, Observation>>();
+  /** The subjects of each node's faulty links, oldest first. */
+  readonly #faulty = new Map<string, Set<string>>();
 
   constructor(kind: keyof typeof faults) {
     this.kind = kind;
@@ -59,7 +61,29 @@ export class LinkCheck implements Check {
     return kind === 'NODE' ? [...this.#links.keys()].filter((subject) => subject.includes(object.id)) : [];
   }
 
-  judge(view: View, subject: string, { nowMs, isOpen }: { nowMs: number; isOpen: boolean }): Verdict {
+  judge(view: View, subject: string, context: { nowMs: number; isOpen: boolean }): Verdict {
+    const verdict = this.#judgeLink(view, subject, context);
+    const ends = subject.split('/').map((nodeId) => {
+      const links = this.#faulty.get(nodeId) ?? new Set<string>();
+      if (verdict.state === 'failing') links.add(subject);
+      else if (verdict.state !== 'unknown' || verdict.isCovered === true) links.delete(subject);
+      if (links.size > 0) this.#faulty.set(nodeId, links);
+      else this.#faulty.delete(nodeId);
+      return { node: memberOf(view, nodeId), links };
+    });
+    const [hub, peer] = ends.toSorted((a, b) => b.links.size - a.links.size);
+    if (verdict.state !== 'failing' || hub?.node === undefined || hub.links.size < 2) return verdict;
+    // Faulty links that share a node are one incident, which the oldest of them stands for.
+    const [oldest] = hub.links;
+    const { description } = verdict;
+    const name = nameOf(hub.node);
+    const finding = `; ${hub.links.size} links of ${name} have this fault, so check the firewall and the network of ${name}`;
+    const cause = description.cause + (hub.links.size === peer?.links.size ? '' : finding);
+    const causedBy = oldest === subject ? [] : [`${this.kind}/${oldest}`];
+    return { ...verdict, description: { ...description, cause, causedBy } };
+  }
+
+  #judgeLink(view: View, subject: string, { nowMs, isOpen }: { nowMs: number; isOpen: boolean }): Verdict {
     const [a, b] = subject.split('/').map((id) => memberOf(view, id));
     const fresh = [...this.#track(subject).values()].filter(({ atMs }) => nowMs < atMs + freshMs);
     const cause = fresh.find((one) => one.cause !== undefined)?.cause;

@@ -1,8 +1,10 @@
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
-import { reportMsMax } from '../risks/node-stats.ts';
+import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
+import { bytesText } from '../risks/risk.ts';
 import { spaceAdvice } from '../risks/space.ts';
 
 /** Returns a node, or undefined once it has left the cluster or was removed. */
@@ -18,6 +20,17 @@ const ofNodes: Pick<Check, 'subjects' | 'affected'> = {
   affected: ({ kind, object }) => (kind === 'NODE' ? [object.id] : []),
 };
 
+/**
+ * Says what a node that is down means for the domains, in the words of `ingress ls`. It names no domain, because credentials that are
+ * limited to a stack see the entry too.
+ */
+function domainsText(view: View, node: Node): string {
+  const settings = ingressSettingsOf(view);
+  if (view.routedServices().length === 0 || !isIngressNode(node, settings)) return '';
+  const hasOther = view.list('NODE').some((one) => one.status.state !== 'DOWN' && isIngressNode(one, settings));
+  return `; it is an ingress node, so every domain is ${hasOther ? 'degraded' : 'down'}`;
+}
+
 export const nodeDown: Check = {
   ...ofNodes,
   kind: 'node-down',
@@ -30,7 +43,7 @@ export const nodeDown: Check = {
     if (node.status.state === 'READY') return { state: 'ok', cause: 'the node is ready again' };
     if (node.status.state !== 'DOWN') return unknown;
     const object = nameOf(node);
-    const cause = node.status.message || 'it sends no heartbeats';
+    const cause = (node.status.message || 'it sends no heartbeats') + domainsText(view, node);
     const command = tsctl('node', 'ps', object);
     const title = `node ${object} is down`;
     const description = { object, title, cause, command, nodeIds: [nodeId] };
@@ -63,51 +76,78 @@ export const managerUnreachable: Check = {
   },
 };
 
+/** A file system counts as full if less than both this share and this amount is free. */
+const full = { freeShare: 0.01, freeBytes: 64 * 1024 ** 2 } as const;
+
+interface Usage {
+  readonly usedBytes: number | undefined;
+  readonly totalBytes: number | undefined;
+  /** What a prune would free, if that would end the pressure. */
+  readonly prunableBytes?: number | undefined;
+}
+
 function spaceCheck(
   kind: string,
   what: string,
   causeOf: (description: Node['description']) => string | undefined,
-  prunableBytesOf?: (nodeId: string, nowMs: number) => number | undefined,
+  usageOf: (stats: StatsReport['stats']) => Usage,
 ): Check {
+  /** The usage in each node's last report. */
+  const reported = new Map<string, Usage & { readonly atMs: number }>();
   const judge = (view: View, nodeId: string, { nowMs }: { nowMs: number }): Verdict => {
     const node = memberOf(view, nodeId);
+    if (node === undefined) reported.delete(nodeId);
     if (node === undefined) return nodeRemoved;
     if (node.status.state !== 'READY') return unknown;
-    const cause = causeOf(node.description);
-    if (cause === undefined) return { state: 'ok', cause: `the ${what} has enough space again` };
+    const pressure = causeOf(node.description);
+    if (pressure === undefined) return { state: 'ok', cause: `the ${what} has enough space again` };
     const object = nameOf(node);
-    const title = `the ${what} of node ${object} is filling up`;
-    const prunableBytes = prunableBytesOf?.(nodeId, nowMs);
+    const last = reported.get(nodeId);
+    const usage = last !== undefined && nowMs < last.atMs + reportMsMax ? last : undefined;
+    const { usedBytes = 0, totalBytes = 0, prunableBytes } = { ...usage };
+    const freeBytes = Math.max(0, totalBytes - usedBytes);
+    const isFull = freeBytes < Math.min(full.freeBytes, full.freeShare * totalBytes);
+    const figures = totalBytes === 0 ? '' : `; ${bytesText(freeBytes)} of ${bytesText(totalBytes)} are free`;
+    const cause = (isFull ? pressure.replace('is low on space', 'is full') : pressure) + figures;
+    const title = `the ${what} of node ${object} is ${isFull ? 'full' : 'filling up'}`;
     return {
       state: 'failing',
       description: { object, title, ...spaceAdvice(object, cause, prunableBytes), nodeIds: [nodeId] },
-      ...(prunableBytes !== undefined && { expiresAtMs: nowMs + reportMsMax }),
+      ...(usage !== undefined && { expiresAtMs: usage.atMs + reportMsMax }),
     };
   };
-  return { ...ofNodes, kind, delayMs: () => flapMs, judge };
+  return {
+    ...ofNodes,
+    kind,
+    delayMs: () => flapMs,
+    judge,
+    observeStats(view, { nodeId, stats }, nowMs) {
+      const node = memberOf(view, nodeId);
+      if (stats === undefined || node === undefined) return [];
+      reported.set(nodeId, { ...usageOf(stats), atMs: nowMs });
+      return causeOf(node.description) === undefined ? [] : [nodeId];
+    },
+  };
 }
 
 export function diskLow(): Check {
-  /** The nodes whose last report says that a prune would end their disk pressure. */
-  const prunable = new Map<string, { readonly bytes: number; readonly atMs: number }>();
-  const check = spaceCheck(
+  return spaceCheck(
     'disk-low',
     'disk',
     ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
-    (nodeId, nowMs) => {
-      const { bytes, atMs = -Infinity } = { ...prunable.get(nodeId) };
-      return nowMs < atMs + reportMsMax ? bytes : undefined;
-    },
+    ({ diskBytes, diskTotalBytes, prunableBytes }) => ({
+      usedBytes: diskBytes,
+      totalBytes: diskTotalBytes,
+      prunableBytes,
+    }),
   );
-  return {
-    ...check,
-    observeStats(_, { nodeId, stats }, nowMs) {
-      if (stats === undefined) return [];
-      if (stats.prunableBytes === undefined) return prunable.delete(nodeId) ? [nodeId] : [];
-      prunable.set(nodeId, { bytes: stats.prunableBytes, atMs: nowMs });
-      return [nodeId];
-    },
-  };
 }
 
-export const poolLow = spaceCheck('pool-low', 'volume pool', ({ poolPressure }) => poolPressure);
+export function poolLow(): Check {
+  return spaceCheck(
+    'pool-low',
+    'volume pool',
+    ({ poolPressure }) => poolPressure,
+    ({ poolBytes, poolTotalBytes }) => ({ usedBytes: poolBytes, totalBytes: poolTotalBytes }),
+  );
+}

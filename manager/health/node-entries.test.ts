@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { setNode, startWithNodes } from '../notifications/testing/nodes.ts';
+
+const gibibyte = 1024 ** 3;
+
+test('a disk under pressure has figures, and is called full when nothing is free', async (t) => {
+  const notified = await startWithNodes(t);
+  await setNode(notified, 'a', 'READY', '/data is low on space');
+  const entryFor = async (used: number): Promise<string> => {
+    const stats = { diskBytes: used * gibibyte, diskTotalBytes: 40 * gibibyte };
+    notified.stats.notify(decode('NodeReport', encode('NodeReport', { nodeId: 'a', stats })));
+    await notified.clock.advance(15_000);
+    const { title, cause } = notified.problems()[0] ?? assert.fail();
+    return `${title}: ${cause}`;
+  };
+  assert.match(await entryFor(39), /a is filling up: \/data is low on space, .*; 1.0 GiB of 40.0 GiB are free$/);
+  assert.match(await entryFor(40), /a is full: \/data is full, .*; 0 MiB of 40.0 GiB are free$/);
+});
+
+test('the faulty links of one node are one incident, for as long as there are several', async (t) => {
+  const notified = await startWithNodes(t);
+  const cut = async (peers: string): Promise<void> => {
+    const paths = Array.from('ab', (peerNodeId) => ({ peerNodeId, state: peers.includes(peerNodeId) ? 'down' : 'up' }));
+    for (let count = 0; count < 4; count += 1) {
+      notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId: 'c', paths })));
+      await notified.clock.advance(5000);
+    }
+  };
+  await cut('ab');
+  const [first, second] = notified.problems();
+  assert.deepEqual([first?.causedBy, second?.causedBy], [undefined, 'link-down/a/c']);
+  assert.match(first?.cause ?? '', /2 links of c have this fault/);
+  await cut('b');
+  const [left, ...others] = notified.problems();
+  assert.deepEqual([left?.object, left?.causedBy, others], ['b,c', undefined, []]);
+  assert.doesNotMatch(left?.cause ?? '', /links of/);
+});
+
+test('the entry of an ingress node that is down says what happens to the domains', async (t) => {
+  const notified = await startWithNodes(t);
+  const causeAfter = async (nodeIds: string): Promise<string> => {
+    for (const id of nodeIds) await setNode(notified, id, 'DOWN');
+    await notified.clock.advance(30_000);
+    return notified.problems().find(({ id }) => id === 'node-down/a')?.cause ?? assert.fail();
+  };
+  assert.doesNotMatch(await causeAfter('a'), /domain/);
+  const labels = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80' };
+  await notified.store.update((tx) => void tx.create('SERVICE', { id: 'web', spec: { name: 'web', labels } }));
+  assert.match(await causeAfter(''), /every domain is degraded/);
+  assert.match(await causeAfter('bc'), /every domain is down/);
+});
