@@ -16,6 +16,8 @@ import { selectedGroups, withPlaceFlags, type PlaceFlags } from './groups.ts';
 
 const fields = ['name', 'status', 'role', 'address', 'version', 'ssh', 'vm'] as const;
 interface Row extends Record<(typeof fields)[number] | 'id', string> {
+  /** A node's availability: `active`, `pause` or `drain`. */
+  availability?: string;
   /** This field and those below it are set only for cloud VMs. */
   driver?: string;
   region?: string;
@@ -32,9 +34,14 @@ interface VmRow {
 
 const blank: Row = { id: '', name: '', status: '', role: '', address: '', version: '', ssh: '', vm: '' };
 const columns: Listing<Row>['columns'] = [
-  ...fields.map((field) => ({ title: field.toUpperCase(), value: (row: Row) => row[field] })),
+  ...fields.map((field) => ({
+    title: field.toUpperCase(),
+    value: (row: Row) => (field === 'status' ? statusText(row) : row[field]),
+  })),
   { title: 'ID', wide: true, value: ({ id }) => id },
 ];
+/** Scripts compare `.Status`, so templates get it without the remark that the table adds. */
+const templateFields = { Status: (row: Row) => row.status, Availability: (row: Row) => row.availability ?? '' };
 const cloudColumns: Listing<Row>['columns'] = [
   { title: 'PUBLIC ADDRESS', value: (row) => row.publicAddress ?? '' },
   ...(['driver', 'region', 'group', 'size'] as const).map((field) => ({
@@ -43,6 +50,11 @@ const cloudColumns: Listing<Row>['columns'] = [
     value: (row: Row) => row[field] ?? '',
   })),
 ];
+
+function statusText({ status, availability }: Row): string {
+  if (availability === 'drain') return `${status} (drained)`;
+  return availability === 'pause' ? `${status} (paused)` : status;
+}
 
 export function listCommand(context: Context): Command {
   return withPlaceFlags(withListFlags(new Command('ls').alias('list')))
@@ -64,7 +76,7 @@ export function listCommand(context: Context): Command {
       }
       rows.sort((a, b) => a.name.localeCompare(b.name));
       const shown = groups.length === 0 ? columns : [...columns, ...cloudColumns];
-      await printList(context.io, { id: ({ name }) => name, columns: shown }, rows, flags);
+      await printList(context.io, { id: ({ name }) => name, columns: shown, fields: templateFields }, rows, flags);
       const hasCluster = nodes.length > 0 && nodes.every(({ role }) => role !== '');
       if (hasCluster && flags.driver === undefined && !flags.quiet) await noteListed(context, isOfNodes);
     });
@@ -129,6 +141,7 @@ function rowOf({ id, description, status, spec }: Node, logins: LoginStore): Row
     id,
     name: description.hostname,
     status: nodeStates[status.state],
+    availability: spec.availability.toLowerCase(),
     role: spec.role.toLowerCase(),
     address: status.address,
     version: description.version,

@@ -110,6 +110,14 @@ test('a site that answers 500 quotes its error, and names a database without dis
   assert.equal(entry('domain-failing').causedBy, entry('disk-low').id);
 });
 
+test('machine ls marks a drained node, and keeps the status in JSON', async (t) => {
+  const { cluster, type } = await start(t);
+  await type(`node update --availability drain ${cluster.agents[0]?.nodeId}`);
+  assert.equal((await type('machine ls')).out.match(/ Ready \(drained\) /g)?.length, 1);
+  assert.match((await type('machine ls --format {{.Status}}/{{.Availability}}')).out, /^Ready\/drain$/m);
+  assert.match((await type('machine ls -o json')).out, /"status": "Ready",\s+"availability": "drain"/);
+});
+
 test('what was turned off and forgotten is a risk, and the command turns it on', async (t) => {
   const { stack, cluster, notified, type, find, entry, tasksOf } = await start(t);
   await stack.mustDeploy(
