@@ -29,6 +29,8 @@ export interface WaitOptions {
   readonly timeoutMs: number;
   /** The state that tasks must reach (default: `healthy`). */
   readonly until?: Goal;
+  /** The names of the services that must complete, whatever `until` says. */
+  readonly jobs?: readonly string[];
   /** Whether to hide the progress lines. */
   readonly quiet?: boolean;
 }
@@ -48,10 +50,12 @@ export async function waitForServices(
   const outcome = new Outcome(io.signal, options.timeoutMs + (isDefault ? canaryMs : 0));
   let lines = new LiveLines(io);
   const serviceIds = services.map(({ id }) => id);
+  const goalOf = ({ spec }: Service): Goal | undefined =>
+    options.jobs?.includes(spec.name) ? 'completed' : options.until;
   try {
     for await (const live of watchLive(control, { kinds: ['SERVICE', 'TASK'], serviceIds }, outcome.signal)) {
       const tasks = Map.groupBy(live.TASK.values(), ({ serviceId }) => serviceId);
-      const progress = services.map((service) => judgeIn(live, service, tasks.get(service.id) ?? [], options.until));
+      const progress = services.map((service) => judgeIn(live, service, tasks.get(service.id) ?? [], goalOf(service)));
       for (const service of services) {
         // After printing a warning, start a new block of progress lines below it.
         if (warnOfRestart(io, service, tasks.get(service.id) ?? [])) lines = new LiveLines(io);

@@ -33,7 +33,7 @@ import { ListPages } from './objects/list-pages.ts';
 import { checkChanges, checkDeploy } from './stacks/plan-deploy.ts';
 import { present } from './objects/present.ts';
 import { find } from '../../proto/rpc/objects/find.ts';
-import { listRevisions, recordRevision } from './stacks/stack-history.ts';
+import { awaitedJobsOfStack, listRevisions, recordRevision } from './stacks/stack-history.ts';
 import { restoreRevision } from './stacks/restore-revision.ts';
 import { redactedVariables, stackVariables, updateVariables } from './stacks/stack-variables.ts';
 import { rollbackWarnings } from './services/change-service.ts';
@@ -196,7 +196,10 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: Contr
       await submissions.run(request.stack, () => store.update((tx) => updateVariables(tx, request), actorOf(context)));
       return {};
     },
-    ListStackRevisions: async ({ stack }) => listRevisions(store.view(), stack),
+    ListStackRevisions: async ({ stack }) => ({
+      ...listRevisions(store.view(), stack),
+      awaitedJobs: awaitedJobsOfStack(store.view(), stack),
+    }),
     async RecordStackRevision(request, context) {
       await store.update((tx) => void recordRevision(tx, request, actorOf(context)));
       return listRevisions(store.view(), request.stack);

@@ -4,6 +4,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { isEqual, isGlobal, optionsOf, serviceModes, type Service } from '../../../proto/model/index.ts';
 import { relocateLabels } from '../../../proto/model/labels/check.ts';
 import { isUpgradedDatabase } from '../../../proto/model/services/rollback-hazard.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
@@ -11,6 +12,7 @@ import { withDefaults } from '../../client/defaults.ts';
 import { endingOf, withEnding } from '../../converge/rollout-error.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
+import { callIfSupported } from '../../legacy/managers.ts';
 import { defaultWait, waitForServices, type WaitOptions } from '../../converge/wait.ts';
 import { print } from '../../base/io.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
@@ -60,11 +62,13 @@ export async function follow(
   if (flags.detach) return;
   const timeoutMs = take('--timeout', parseDuration(flags.timeout ?? '10m'));
   const control = await context.control();
+  const jobs = await awaitedJobs(control, services);
   try {
     const wait = (): Promise<void> =>
       waitForServices(context.io, control, services, {
         ...defaultWait,
         ...watch,
+        jobs,
         timeoutMs,
         quiet: flags.quiet ?? false,
       });
@@ -77,6 +81,16 @@ export async function follow(
     if (failed === undefined) throw error;
     throw withEnding(error, { next: `for the state of each task, run: ${tsctl('service', 'ps', failed)}` });
   }
+}
+
+/** The names of the services that others wait for with `service_completed_successfully`, in the stacks of `services`. */
+async function awaitedJobs(control: Control, services: readonly Service[]): Promise<string[]> {
+  const mayExit = services.filter(({ spec }) => spec.task.restart.condition !== 'RESTART_ANY');
+  const stacks = new Set(mayExit.flatMap(({ spec }) => stackOf(spec) ?? []));
+  const histories = await Promise.all(
+    [...stacks].map((stack) => callIfSupported(control, 'listStackRevisions', { stack })),
+  );
+  return histories.flatMap((history) => history?.awaitedJobs ?? []);
 }
 
 /**

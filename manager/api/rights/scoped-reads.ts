@@ -39,9 +39,10 @@ export const scopedReads: Rules = {
       return { previews: Object.fromEntries(Object.entries(previews).filter(([stack]) => hasStack(scope, stack))) };
     },
     async ListStackRevisions(request, { next, store, credential }) {
-      const { revisions = [] } = await next(requireStack(request, credential));
+      const { revisions = [], ...rest } = await next(requireStack(request, credential));
       const view = store.view();
       return {
+        ...rest,
         revisions: revisions.map((one) => ({ ...one, error: conceal(view, credential.scope, one.error ?? '') })),
       };
     },

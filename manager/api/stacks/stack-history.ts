@@ -21,6 +21,15 @@ export function servicesOfStack(view: View, stack: string): Service[] {
   return view.lookup('SERVICE', 'stack', stack).filter(({ removing }) => !removing);
 }
 
+/** The names of the stack's services that others wait for with `service_completed_successfully`. */
+export function awaitedJobsOfStack(view: View, stack: string): string[] {
+  return awaitedJobsAmong(
+    view,
+    stack,
+    servicesOfStack(view, stack).map(({ spec }) => spec),
+  );
+}
+
 /** The stored revisions of a stack, oldest first. */
 export function revisionsOf(view: View, stack: string): Revision[] {
   return view.lookup('REVISION', 'stack', stack);
@@ -30,7 +39,7 @@ export function listRevisions(
   view: View,
   stack: string,
   records: readonly Revision[] = revisionsOf(view, stack),
-): StackHistory {
+): Pick<StackHistory, 'revisions'> {
   const live = liveSpecs(view, stack);
   const running = servicesOfStack(view, stack);
   const revisions = records.map((record) => {

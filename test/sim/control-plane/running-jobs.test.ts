@@ -219,6 +219,23 @@ describe('a running job', { concurrency: 4 }, () => {
       assert.match(await command, /shop_migrate.* failed/);
     });
 
+  for (const [line, exitCode] of [
+    ['service update --no-resolve-image --image slow shop_migrate', 1],
+    ['service rollback shop_migrate', 0],
+  ] as const)
+    it(`is awaited by ${line}`, async (t) => {
+      const shop = await start(t);
+      const host = shop.cluster.agents[0] ?? assert.fail();
+      await shop.deploy(release('quick:2'));
+      shop.cluster.fate = () => 'RUNNING';
+      const jobs = () => host.running().filter(({ serviceName }) => serviceName === 'shop_migrate');
+      const command = shop.run(line, exitCode);
+      await shop.until(() => jobs().length > 0);
+      await shop.sleep(60_000);
+      for (const { status } of jobs()) host.containers.exit(status.containerId, exitCode);
+      assert.match(await command, exitCode === 0 ? /shop_migrate: 1\/1 completed/ : /shop_migrate.* failed/);
+    });
+
   const second = release('quick:2', { web: { ...web, image: 'web:2' } });
   const broken = release('quick:2', { web: { ...web, image: 'bad' } });
   for (const [what, next, exitCode, status] of [

@@ -8,6 +8,10 @@ export interface StackHistoryInput {
    * The stack's revisions, oldest first.
    */
   'revisions'?: (_tallship_v1_StackRevisionInput)[];
+  /**
+   * The stack's current services that others wait for with `service_completed_successfully`. Only `ListStackRevisions` sets this field.
+   */
+  'awaitedJobs'?: (string)[];
 }
 
 export interface StackHistory {
@@ -15,4 +19,8 @@ export interface StackHistory {
    * The stack's revisions, oldest first.
    */
   'revisions': (_tallship_v1_StackRevision)[];
+  /**
+   * The stack's current services that others wait for with `service_completed_successfully`. Only `ListStackRevisions` sets this field.
+   */
+  'awaitedJobs': (string)[];
 }
