@@ -164,19 +164,28 @@ export function routesDown(
   const live = proxies();
   return routed.flatMap(({ one, service }) => {
     const condition = { ...one.condition, id: service.id };
-    return checkRoutes(view, service, live).flatMap((check) => {
+    const faults = checkRoutes(view, service, live).flatMap((check) => {
       const { route, cause } = check;
       const newFlaw = newFlawOf(check, deployment);
       const state = cause === undefined ? (newFlaw ?? describeDoubt(check)) : `is down: ${cause}`;
       if (state === undefined) return [];
       const startEndMs = (): number => startEndOf(view, deployment, suspectsOf(view, service, check, live), live);
       return {
-        assessment: { ...one, condition, problem: `${condition.name}: ${route} ${state}` },
+        route,
+        state,
         isBlamed:
           newFlaw !== undefined || (cause !== undefined && deployment.workingRoutes?.names.includes(route) === true),
         isInService: check.isInService,
         startedAtMs: condition.unchanged ? Infinity : startEndMs(),
       };
+    });
+    // Routes that fail in the same way are one fault, so that its explanation is given once.
+    const groups = Map.groupBy(faults, (fault) => JSON.stringify({ ...fault, route: '' }));
+    return [...groups.values()].flatMap(([first, ...others]) => {
+      if (first === undefined) return [];
+      const { route, state, ...verdict } = first;
+      const more = others.length === 0 ? '' : `; the same applies to ${others.map((other) => other.route).join(', ')}`;
+      return { assessment: { ...one, condition, problem: `${condition.name}: ${route} ${state}${more}` }, ...verdict };
     });
   });
 }

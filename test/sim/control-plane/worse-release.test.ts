@@ -97,6 +97,29 @@ test('a deploy fails while its release answers 404 where a page was, until a lab
   assert.deepEqual(stack.history().slice(-2), ['deploy healthy', 'deploy healthy']);
 });
 
+test('routes that fail in the same way share one explanation', async (t) => {
+  const own = { 'tallship.domain': `${route},${route}/admin` };
+  const { stack } = await start(t, site('v1', own));
+  const proxies = stack.cluster.proxies;
+  const both = <T>(all: readonly T[], copy: (one: T) => T): T[] => [...all, ...all.map(copy)];
+  stack.cluster.proxies = () =>
+    proxies().map((proxy) => {
+      const { tasks } = proxy.status;
+      if (tasks?.answers === undefined) return proxy;
+      const goodRoutes = both(tasks.answers.goodRoutes, (one) => `${one}/admin`);
+      const bad = both(tasks.answers.bad, (one) => ({ ...one, route: `${route}/admin` }));
+      return {
+        ...proxy,
+        status: { ...proxy.status, tasks: { ...tasks, answers: { ...tasks.answers, goodRoutes, bad } } },
+      };
+    });
+  const { error } = await stack.deploy(site('s404', own));
+  assert.match(
+    error?.message ?? '',
+    /^web: shop.test fails: [^;]*; [^;]* to 404; the same applies to shop.test\/admin$/,
+  );
+});
+
 test('a rolling deploy that answers 403 stops at its first task, and is rolled back', async (t) => {
   const { stack, web, images } = await start(t, site('v1', {}, oneByOne));
   const seen = new Set<string>();
