@@ -15,6 +15,8 @@ export interface TsctlOptions {
   readonly cwd?: string;
   /** Makes standard output a terminal. */
   readonly terminal?: boolean;
+  /** Makes standard error a terminal. */
+  readonly errorTerminal?: boolean;
   /** Makes standard input a terminal, on which `stdin` is typed. */
   readonly interactive?: boolean;
   readonly signal?: AbortSignal;
@@ -39,7 +41,7 @@ export async function runTsctl(line: string, options: TsctlOptions = {}): Promis
       options.interactive ? { isTTY: true } : {},
     ),
     stdout: Object.assign(collect('out'), options.terminal ? { isTTY: true, columns: 200, rows: 50 } : {}),
-    stderr: collect('err'),
+    stderr: Object.assign(collect('err'), options.errorTerminal ? { isTTY: true } : {}),
     env: options.env ?? {},
     cwd: options.cwd ?? '/',
     signal: options.signal ?? new AbortController().signal,

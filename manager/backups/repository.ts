@@ -7,6 +7,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { View } from '../store/index.ts';
 import { runStep, untilStored, whenConnected, type StepPorts } from '../store/jobs.ts';
 import { currentNodes } from '../volumes/inventory/node-inventory.ts';
+import { withDirectoryNode } from './directory-error.ts';
 
 export type BackupPorts = StepPorts<BackupStep, BackupReply>;
 
@@ -140,7 +141,11 @@ export class RepositoryClient {
     );
     const server = isLinked ? { nodeId: serverId, step: { action: 'serve', path } as const } : undefined;
     const signal = AbortSignal.any([this.#signal, stop.signal]);
-    return runStep(this.#ports, [call, server], limitsMs[action.action], signal).finally(() => stop.abort());
+    return runStep(this.#ports, [call, server], limitsMs[action.action], signal)
+      .catch((error: unknown) => {
+        throw isLinked ? withDirectoryNode(error, store.view(), serverId) : error;
+      })
+      .finally(() => stop.abort());
   }
 
   #problemOf(nodeId: string): string {

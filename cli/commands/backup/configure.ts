@@ -3,7 +3,7 @@ import type { BackupOverview } from '../../../proto/gen/tallship/v1/BackupOvervi
 import { targetForms } from '../../../proto/model/backups/backup-target.ts';
 import type { BackupRetention } from '../../../proto/model/backups/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { note, print, type Io } from '../../base/io.ts';
+import { isTerminal, note, print, type Io } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { callBackups } from './call.ts';
 import { formatTime } from './list.ts';
@@ -51,6 +51,8 @@ async function configure(context: Context, address: string | undefined, flags: C
     ...((flags.off || flags.resume) && { isPaused: flags.off === true }),
   };
   const isChange = Object.keys(request).length > 0;
+  if (target !== undefined && isTerminal(io.stderr))
+    note(io, 'Opening the repository, and checking it from every node. This can take a minute.');
   const response = isChange
     ? await callBackups(context, (api, options) => api.configureBackups(request, options))
     : undefined;

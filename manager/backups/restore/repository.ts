@@ -6,6 +6,7 @@ import type { StoredObject } from '../../../proto/model/index.ts';
 import type { ReadAction, RestoreReply, RestoreStep } from '../../../proto/model/backups/restore.ts';
 import { AppError, decode } from '../../../proto/rpc/index.ts';
 import { runStep, stepLimitsMs, type StepPorts } from '../../store/jobs.ts';
+import { withDirectoryNode } from '../directory-error.ts';
 
 /** The objects of the cluster at the time of a backup. */
 export class SavedState {
@@ -49,7 +50,9 @@ export class RepositoryReader {
       [call, server],
       stepLimitsMs[dataSteps.has(action.type) ? 'data' : 'other'],
       this.#signal,
-    );
+    ).catch((error: unknown) => {
+      throw isLinked ? withDirectoryNode(error, store.view(), directory.nodeId) : error;
+    });
   }
 
   async runs(nodeId: string, prefix: string, known: readonly BackupRun[] = []): Promise<readonly BackupRun[]> {

@@ -62,6 +62,12 @@ function problem({ data, clock }: BackupCluster): string {
 const onlyLast = '--keep-last 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0';
 
 describe('backup configure', () => {
+  it('says on a terminal that it is opening the repository', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    assert.match(await ok(cluster, 'configure /mnt/usb', { errorTerminal: true }), /^Opening the repository/m);
+    assert.doesNotMatch(await ok(cluster, 'configure /mnt/usb'), /Opening/);
+  });
+
   it('prints the key once, keeps other settings, and shows no credential', async (t) => {
     const cluster = await BackupCluster.start(t);
     assert.match(await ok(cluster, 'configure'), /not configured/);
