@@ -64,6 +64,7 @@ test('your own wildcard is reported once, and only while it is served', async (t
   await notified.expect(hourMs, []);
   await route(store, 'web', 'a.shop.org,b.shop.org');
   await notified.expect(hourMs, ['started certificate-expiring all']);
+  assert.equal(notified.last.command, 'tsctl ingress cert add --help');
   await route(store, 'web', 'a.shop.org', 'off');
   await notified.expect(0, ['ended certificate-expiring all']);
 });

@@ -122,6 +122,22 @@ test('backups that are overdue or failed are a problem until one completes or th
   await notified.expect(0, ['ended backup-failed backups']);
 });
 
+test('failed backups suggest another backup, and a failed verification suggests the same verification', async (t) => {
+  const notified = await startWithNodes(t);
+  const { store, clock } = notified;
+  const adviceAfter = async (id: string, state: BackupRunState): Promise<unknown> => {
+    await store.update((tx) => tx.put('BACKUP_RUN', { id, state, error: '' }));
+    await clock.advance(60_000);
+    const { command, wait } = notified.problems().find(({ kind }) => kind === 'backup-failed') ?? assert.fail();
+    return [command, wait];
+  };
+  const verification = { readPercent: 10, errors: ['a pack is damaged'] };
+  await store.update((tx) => tx.put('BACKUP_CONFIG', { id: 'backups', target: { directory: {} }, verification }));
+  assert.deepEqual(await adviceAfter('1', 'BACKUP_FAILED'), ['tsctl backup run', undefined]);
+  assert.deepEqual(await adviceAfter('2', 'BACKUP_RUNNING'), ['tsctl backup ls', 'another backup is running']);
+  assert.deepEqual(await adviceAfter('2', 'BACKUP_COMPLETE'), ["tsctl backup verify --read-data '10%'", undefined]);
+});
+
 async function replicate({ store }: Notified, fields: ReplicationInput, copies = '2'): Promise<void> {
   await store.update((tx) => {
     tx.put('VOLUME_SETTINGS', { id: 'data', labels: { 'tallship.copies': copies } });

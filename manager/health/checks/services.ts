@@ -122,13 +122,22 @@ export const crashLoop: Check = {
 };
 
 /**
- * Whether a service is in a crash loop. The store's count covers only tasks that have not ended, so tasks that failed to start, which await the next
- * attempt in a final state, are checked separately.
+ * Whether a service is in a crash loop. The store's count covers only tasks that have not ended, so tasks that await the next attempt
+ * in a final state are checked separately: those that failed to start, and those of a job.
  */
 export function isCrashing(view: View, service: Service): boolean {
   if ((view.taskCounts(service).crashing ?? 0) > 0) return true;
   const tasks = view.tasksOfService(service.id);
-  return tasks.some(failedToStart) && hasCrashes(tasks, crashLoopFailuresMin);
+  const isRetried = tasks.some(failedToStart) || (isJob(service.spec.mode) && retriesJob(service, tasks));
+  return isRetried && hasCrashes(tasks, crashLoopFailuresMin);
+}
+
+/** Whether the restart policy allows another attempt after a job's newest task. */
+function retriesJob({ spec, specVersion }: Service, tasks: readonly Task[]): boolean {
+  const { condition, maxAttempts } = spec.task.restart;
+  const newest = tasks.toSorted((a, b) => a.createdAtMs - b.createdAtMs).at(-1);
+  if (newest?.specVersion !== specVersion || condition === 'RESTART_NONE') return false;
+  return maxAttempts === 0 || newest.attemptsAtMs.length < maxAttempts;
 }
 
 /**

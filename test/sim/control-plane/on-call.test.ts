@@ -2,12 +2,15 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Outcome } from '../../../cli/testing/run-tsctl.ts';
+import { backupsService } from '../../../manager/api/backups/backups.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
+import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
+import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
 import { BackupCluster } from './backup-cluster.ts';
 import { attachCli } from './cli-cluster.ts';
 import type { SimulatedCluster } from './cluster.ts';
@@ -18,8 +21,8 @@ async function watch(t: TestContext, cluster: SimulatedCluster) {
   const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
   /** The log lines of each task or service, by its ID. */
   const logs = new Map<string, string[]>();
-  const type = async (command: string, code = 0): Promise<Outcome> => {
-    const services = { Notifications: notificationsService(cluster.store, () => notified.detector) };
+  const type = async (command: string, code = 0, more: Implementations = {}): Promise<Outcome> => {
+    const services = { Notifications: notificationsService(cluster.store, () => notified.detector), ...more };
     const cli = await attachCli(cluster, services, undefined, {
       async *Logs({ taskIds, serviceIds }) {
         for (const line of [...taskIds, ...serviceIds].flatMap((id) => logs.get(id) ?? []))
@@ -214,4 +217,55 @@ test('a task that cannot pull its image stays listed between attempts, and is no
   await cluster.clock.advance(60_000);
   for (let seconds = 0; seconds < 60; seconds += 1) await notified.expectListed(1000, ['crash-loop web']);
   assert.equal(entry('crash-loop').command, 'tsctl service ps --no-trunc web');
+});
+
+test('backup ls, and stack status of a stack with backups, print the entry of a lost repository', async (t) => {
+  const backups = await BackupCluster.start(t);
+  const { cluster, notified, type } = await watch(t, backups.data.sim);
+  await cluster.create(service('db', 'v1', { volume: 'data' }));
+  await backups.data.settle();
+  for (const node of [1, 2, 3]) await backups.data.setDisk(node, 'data', 'STORAGE_USED');
+  notified.openRepository = () => backups.leader.open();
+  assert.equal((await backups.tsctl('configure /mnt/backups')).code, 0);
+  await backups.run();
+  const more = { Backups: backupsService({ store: cluster.store, backups: () => backups.leader }) };
+  const commands = ['backup ls', 'stack status s'];
+  for (const command of commands) assert.doesNotMatch((await type(command, 0, more)).err, /cannot be reached/);
+  backups.password = undefined;
+  await notified.expectListed(200_000, ['backup-unreachable backups']);
+  for (const command of commands)
+    assert.match(
+      (await type(command, 0, more)).err,
+      /^! the backups cannot be reached .*\n {2}there is no repository at [^]*^ {2}run: tsctl backup run$/m,
+    );
+});
+
+test('ingress nodes prints the entry of a proxy whose port is blocked', async (t) => {
+  const { cluster, notified, type, entry } = await startSite(t);
+  const [prober = '', nodeId = ''] = cluster.agents.map((agent) => agent.nodeId);
+  const unused = (): never => assert.fail('the test makes no certificate');
+  const options = { store: cluster.store, proxies: () => [], openTunnel: unused, dnsHook: { check: unused } };
+  const more = { Ingress: createIngress(options) };
+  notified.reportProxy(nodeId, {});
+  assert.equal((await type('ingress nodes', 0, more)).err, '');
+  const report = { nodeId: prober, audit: { proxyProbes: [{ nodeId, blockedPorts: [80] }] } };
+  for (let seconds = 0; seconds < 60; seconds += 5) {
+    notified.reports.notify(decode('NodeReport', encode('NodeReport', report)));
+    await cluster.clock.advance(5000);
+  }
+  const { title, command } = entry('proxy-blocked');
+  const { err } = await type('ingress nodes', 0, more);
+  assert.ok(err.includes(title) && err.includes(`run: ${command}`), err);
+});
+
+test('a job in a crash loop is called a job, and keeps that entry until it has no attempt left', async (t) => {
+  const { cluster, notified, entry } = await start(t);
+  const restart = { condition: 'RESTART_ON_FAILURE', maxAttempts: 10 } as const;
+  const task = { container: { image: 'bad' }, restart };
+  await cluster.create({ name: 'migrate', mode: 'REPLICATED_JOB', replicas: 1, task });
+  await cluster.clock.advance(25_000);
+  for (let seconds = 0; seconds < 15; seconds += 1) await notified.expectListed(1000, ['crash-loop migrate']);
+  assert.equal(entry('crash-loop').title, 'job migrate keeps failing');
+  await notified.expectListed(60_000, ['tasks-failing migrate']);
+  assert.equal(entry('tasks-failing').title, 'job migrate has failed');
 });
