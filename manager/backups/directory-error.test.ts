@@ -4,18 +4,13 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { createMemoryStore } from '../store/index.ts';
 import { withDirectoryNode } from './directory-error.ts';
 
-test('an error about the directory names its node, and other errors keep the node that failed', async () => {
+test('a missing repository names the node of its directory, and other errors are unchanged', async () => {
   const store = createMemoryStore();
   await store.update((tx) => void tx.create('NODE', { id: 'n3', description: { hostname: 'vm3' } }));
-  const missing = 'there is no repository at /mnt/b';
-  for (const [message, expected] of [
-    [`vm1: ${missing}`, `vm3: ${missing}`],
-    [`vm1: ${missing} on the node that serves it; check`, `vm3: ${missing}; check`],
-    ['vm1: /mnt/b holds another repository than ours', 'vm3: /mnt/b holds another repository than ours'],
-    ['vm1: restic is not installed', 'vm1: restic is not installed'],
-  ] as const) {
-    const error = withDirectoryNode(new AppError('notFound', message), store.view(), 'n3');
-    assert.ok(error instanceof AppError);
-    assert.deepEqual([error.code, error.message], ['notFound', expected]);
-  }
+  const error = withDirectoryNode(new AppError('notFound', 'vm1: there is no repository at /b'), store.view(), 'n3');
+  assert.ok(error instanceof AppError);
+  assert.equal(error.code, 'notFound');
+  assert.equal(error.message, 'vm1: there is no repository at /b (the backup directory is on vm3)');
+  const other = new AppError('unavailable', 'vm1: restic timed out');
+  assert.equal(withDirectoryNode(other, store.view(), 'n3'), other);
 });

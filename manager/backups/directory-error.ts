@@ -2,13 +2,11 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { View } from '../store/index.ts';
 
 /**
- * Makes an error about a backup directory's contents name the node that has the directory. The error comes from the node that reads the
- * directory through the relay, and so begins with that node's name. Other errors are returned unchanged.
+ * Adds the node that has the backup directory to an error that may be about that directory. The error comes from the node that reads the
+ * directory through the relay, and names only that node.
  */
 export function withDirectoryNode(error: unknown, view: View, directoryNodeId: string): unknown {
   const hostname = view.get('NODE', directoryNodeId)?.description.hostname;
-  if (!(error instanceof AppError) || hostname === undefined) return error;
-  const text = /^(?:\S+: )?(there is no repository at .*|\/.* holds another repository .*)$/s.exec(error.message)?.[1];
-  if (text === undefined) return error;
-  return new AppError(error.code, `${hostname}: ${text.replace(' on the node that serves it', '')}`, error);
+  if (!(error instanceof AppError) || error.code !== 'notFound' || hostname === undefined) return error;
+  return new AppError(error.code, `${error.message} (the backup directory is on ${hostname})`, error);
 }
