@@ -30,7 +30,7 @@ function adviceOf(node: Node, sign: SignOfLife): HostAdvice {
       };
     case 'host':
       return {
-        finding: `the host answers, so its agent has probably stopped; a restart of the agent stops no container, and if it does not help, \`${tsctl('doctor', name)}\` says why`,
+        finding: `the host answers, so its agent has probably stopped; containers keep running while the agent restarts; if that does not help, \`${tsctl('doctor', name)}\` says why`,
         step: { command: tsctl('machine', 'ssh', name, 'sudo', 'systemctl', 'restart', 'tsagent') },
       };
     case 'nothing':
