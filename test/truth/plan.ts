@@ -98,7 +98,7 @@ const table = {
   'link-broken': {
     suspects: ({ host, peer }) => [host, peer, ...services],
     lapse: { subjects: ({ host, peer }) => [host, peer], dueMs: minuteMs },
-    clue: /lost|loss|unreachable|no answer|no reply/i,
+    clue: /lost|loss|unreachable|no answer|no reply|do not reach/i,
     group: 'host',
   },
   /** Every replica of `web` exits a few seconds after each start. */
