@@ -85,8 +85,11 @@ function readServiceFiles(
   });
   const found = readEnvFiles(sources, outer, context);
   for (const [name, { at, text }] of found) {
-    if (childOf(childOf(service, 'environment'), name) === undefined)
-      log.serviceFiles.get(at.file)?.values.set(name, text);
+    const own = childOf(childOf(service, 'environment'), name);
+    if (own === undefined) log.serviceFiles.get(at.file)?.values.set(name, text);
+    const [winner, value] = own === undefined ? [at.file, text] : [undefined, textOf(own)];
+    const losers = sources.filter(({ path, names }) => path !== winner && names?.has(name)).map(({ path }) => path);
+    if (losers.length > 0) log.replacements.push({ name, value, winner, losers });
   }
   return found;
 }

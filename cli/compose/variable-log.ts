@@ -14,6 +14,16 @@ export interface ServiceFile {
   readonly services: Set<string>;
 }
 
+/** A value that a service gets in place of the values of one or more of its env files. */
+interface Replacement {
+  readonly name: string;
+  readonly value: string | undefined;
+  /** The absolute path of the env file that wins. Undefined if the service's `environment` wins. */
+  readonly winner: string | undefined;
+  /** The absolute paths of the env files that lose, in the service's order. */
+  readonly losers: readonly string[];
+}
+
 interface LogOptions {
   /** Returns the variables that replace a service's missing env file, if there are any. The path is absolute. */
   readonly standInFor?: (path: string) => Values | undefined;
@@ -41,6 +51,8 @@ export class VariableLog {
   readonly assignments: (readonly [string, Scalar])[] = [];
   /** The env files that services name, by absolute path. */
   readonly serviceFiles = new Map<string, ServiceFile>();
+  /** The values must not be stored or printed. */
+  readonly replacements: Replacement[] = [];
   readonly options: LogOptions;
   /** Whether the project has a `.env` file, or the user has named another env file or disabled env files. */
   hasEnvFile = false;

@@ -62,7 +62,7 @@ jobs:
     if: github.event_name == 'push'
     runs-on: ubuntu-latest
     environment: production
-    # One deploy at a time. A cancelled deploy is not rolled back.
+    # One deploy at a time. If this job is cancelled, the cluster still finishes the deploy, or rolls it back.
     concurrency:
       group: production
       cancel-in-progress: false

@@ -154,7 +154,7 @@ export class VariableSources {
   list(log: VariableLog, shell: Variables): VariableSource[] {
     const fallbacks = this.fallbacks(log);
     const interpolated = log.local.flatMap(({ name, value }): VariableSource[] => {
-      const status = this.#compare(name, value, valueIn(fallbacks, name));
+      const status = this.#compareAt(log, undefined, [name, value], valueIn(fallbacks, name));
       if (status === undefined) return [];
       if (lookupIn(shell)(name) === value) return [{ name, status, source: 'shell' }];
       // A value that has no assignment comes from an earlier line of a service's env file, and is compared with that file below.
@@ -166,7 +166,9 @@ export class VariableSources {
         return [...names].toSorted().map((name) => ({ name, status: 'stored', source: 'stack-env', file }));
       const omitted = Object.keys(variablesOfFile(this.#stored, file) ?? {}).filter((name) => !names.has(name));
       return [
-        ...[...values].map(([name, value]) => [name, this.#compare(name, value, this.#valueFor(file, name))] as const),
+        ...[...values].map(
+          ([name, value]) => [name, this.#compareAt(log, file, [name, value], this.#valueFor(file, name))] as const,
+        ),
         ...omitted.map((name) => [name, 'omitted'] as const),
       ].flatMap(([name, status]) => (status === undefined ? [] : { name, status, source: 'file', file }));
     });
@@ -201,6 +203,25 @@ export class VariableSources {
     const files = [...(this.#stored.inputs?.serviceFiles ?? []), ...this.deployedFiles(log).serviceFiles];
     if (files.some((file) => file.path !== path && file.names.includes(name))) return true;
     return path !== projectFile && (log.missed.has(name) || log.local.some((one) => one.name === name));
+  }
+
+  /**
+   * Compares a local value with `own`, the value that is stored for the same place. If there is none, it compares the local value with the
+   * stored values of the env files that it replaces in a service. `path` is the value's env file, or undefined for an interpolated value.
+   */
+  #compareAt(
+    log: VariableLog,
+    path: string | undefined,
+    [name, value]: readonly [string, string],
+    own: string | undefined,
+  ): 'overridden' | 'unverified' | undefined {
+    if (own !== undefined) return this.#compare(name, value, own);
+    const storedFor = (file: string): string[] | string =>
+      valueIn(variablesOfFile(this.#stored, this.#pathOf(file)), name) ?? [];
+    return log.replacements
+      .filter((one) => one.name === name && one.value === value && (one.winner && this.#pathOf(one.winner)) === path)
+      .map(({ losers }) => this.#compare(name, value, losers.flatMap(storedFor).at(-1)))
+      .find((status) => status !== undefined);
   }
 
   #compare(name: string, local: string, stored: string | undefined): 'overridden' | 'unverified' | undefined {

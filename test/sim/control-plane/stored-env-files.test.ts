@@ -234,6 +234,33 @@ describe("a plan's variables", { concurrency: true }, () => {
     assert.deepEqual(shop.cli.cluster.store.view().get('STACK', 'shop')?.lockedVariables, []);
   });
 
+  it("cannot be overridden by a service's later env file or its environment while they are locked", async (t) => {
+    const layered = { env_file: ['app.env', { path: 'local.env', required: false }] };
+    const shop = await Checkout.start(t, layered);
+    for (const line of ['set --for app.env PAY=live', 'lock PAY']) await shop.run(`stack env ${line}`);
+    await shop.run(deploy);
+    await shop.write('local.env', 'PAY=dev');
+    for (const text of ['PAY=live', undefined]) {
+      await shop.write('app.env', text);
+      for (const line of [diff, deploy])
+        assert.match(await shop.run(line, 1), /cannot be overridden: PAY\nvariable PAY from local\.env overrides/);
+    }
+    await shop.write('local.env', 'PAY=live');
+    await shop.run(diff);
+    await shop.write('local.env');
+    await shop.write('.env', 'PAY=dev');
+    for (const environment of [['PAY'], { PAY: '${PAY:-live}' }]) {
+      await shop.compose({ ...layered, environment });
+      assert.match(await shop.run(deploy, 1), /cannot be overridden: PAY\nvariable PAY from \.env overrides/);
+    }
+    assert.deepEqual(shop.container.env, ['PAY=live']);
+    // The same name in another service's env file is another variable.
+    await shop.write('db.env', 'PAY=other');
+    await shop.compose({}, twoFiles);
+    await shop.run(deploy);
+    assert.deepEqual(environmentOf(shop, 'shop_db'), ['PAY=other']);
+  });
+
   it('come with a command that sets them for the right stack, if they are unset', async (t) => {
     const shop = await Checkout.start(t, { image: 'app:${TAG:?}', command: ['$A'], secrets: ['key'] }, secrets);
     for (const code of [2, 2, 0]) {
