@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tellingLine } from './log-evidence.ts';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import type { Context } from '../../context.ts';
+import { readEvidence, tellingLine } from './log-evidence.ts';
 
 const ofTask = (text: string): string | undefined => tellingLine(text.split('\n'), { isOfTask: true });
 
@@ -18,4 +21,16 @@ test('without an error message, a failed task is quoted by its last line, and a 
   assert.equal(ofTask('starting\nplease set URL\n'), 'please set URL');
   assert.equal(tellingLine(['started', '"GET /error HTTP/1.1" 500'], { isOfTask: false }), undefined);
   assert.equal(ofTask(''), undefined);
+});
+
+test('a log that is not read in time is quoted as far as it has arrived, or said to be late', async () => {
+  async function* logs({ taskIds }: { taskIds: string[] }, { signal }: { signal: AbortSignal }) {
+    if (taskIds.includes('partial')) yield { line: Buffer.from('FATAL: no space'), atMs: 0 };
+    signal.throwIfAborted();
+  }
+  const io = { signal: new AbortController().signal };
+  const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
+  const entryOf = (id: string): OpenProblem => decode('OpenProblem', encode('OpenProblem', { id, logSource: id }));
+  const found = await readEvidence(context, ['partial', 'silent'].map(entryOf), AbortSignal.abort());
+  assert.deepEqual(Object.fromEntries(found), { partial: 'FATAL: no space', silent: '(not read in time)' });
 });

@@ -7,7 +7,7 @@ import type { Context } from '../../context.ts';
 const entriesMax = 10;
 const linesMax = 50;
 const lengthMax = 240;
-const waitMsMax = 2000;
+const waitMsMax = 4000;
 /** A running service's lines count from this long before its entry began, because a fault is seen only after it has lasted. */
 const leadMs = 60_000;
 const errorWords =
@@ -23,23 +23,35 @@ export function tellingLine(lines: readonly string[], { isOfTask }: { isOfTask: 
   return line && oneLine(line, lengthMax);
 }
 
-/** The telling log line of each entry that has one, by the entry's ID. It never throws, and leaves out what it cannot read in time. */
-export async function readEvidence(context: Context, entries: readonly OpenProblem[]): Promise<Map<string, string>> {
+/** The telling log line of each entry that has one, by the entry's ID. It never throws, and says so if a log is not read in time. */
+export async function readEvidence(
+  context: Context,
+  entries: readonly OpenProblem[],
+  timeout: AbortSignal = AbortSignal.timeout(waitMsMax),
+): Promise<Map<string, string>> {
   const found = new Map<string, string>();
-  const signal = AbortSignal.any([context.io.signal, AbortSignal.timeout(waitMsMax)]);
+  const signal = AbortSignal.any([context.io.signal, timeout]);
   const read = async ({ id, logSource = '', serviceIds, sinceMs }: OpenProblem): Promise<void> => {
     const isOfTask = !serviceIds.includes(logSource);
     const selector = isOfTask
       ? { taskIds: [logSource] }
       : { serviceIds: [logSource], sinceMs: Math.floor(sinceMs - leadMs) };
     const { api } = await context.control();
-    const records = await Array.fromAsync(api.logs({ ...selector, tail: linesMax }, { signal }));
+    const records = [];
+    let isLate = false;
+    try {
+      for await (const record of api.logs({ ...selector, tail: linesMax }, { signal })) records.push(record);
+    } catch {
+      // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
+      isLate = timeout.aborted;
+    }
     const lines = records
       .filter(({ gap }) => !gap)
       .toSorted((a, b) => a.atMs - b.atMs)
       .map(({ line }) => line.toString());
     const line = tellingLine(lines, { isOfTask });
     if (line !== undefined) found.set(id, line);
+    else if (isLate) found.set(id, '(not read in time)');
   };
   const wanted = entries.filter(({ logSource }) => logSource !== undefined).slice(0, entriesMax);
   await Promise.allSettled(wanted.map(read));
