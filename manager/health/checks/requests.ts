@@ -62,6 +62,9 @@ const afterUpdateMs = 60_000;
 /** A new leader without stored reports needs this long to tell whether an open incident continues. */
 const listenMs = 60_000;
 
+/** For this long after an outage has interrupted an incident, a domain that still fails in part is the only entry. */
+const relapseMs = 120_000;
+
 /** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
 const calmMs = 25_000;
 const expectedErrorsMin = 3;
@@ -88,6 +91,8 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
     const incidents = new Map<string, Incident>();
     /** When a service's last incident ended. The requests before that must not start another one. */
     const endedAt = new Map<string, number>();
+    /** When an outage that interrupted a service's incident was last seen. */
+    const interruptedAt = new Map<string, number>();
     return {
       kind: kind.kind,
       delayMs: () => flapMs,
@@ -106,19 +111,27 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         if (kind.symptom === errors) erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
-          for (const map of [incidents, endedAt, excusedUntil]) map.delete(id);
+          for (const map of [incidents, endedAt, interruptedAt, excusedUntil]) map.delete(id);
           aftermath.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
         const expiresAtMs = nowMs + reportPeriodMs;
+        if (Math.abs(nowMs - (interruptedAt.get(id) ?? nowMs)) > relapseMs) interruptedAt.delete(id);
         if (isExcused(view, service, nowMs)) {
-          incidents.delete(id);
+          if (incidents.delete(id) || interruptedAt.has(id)) interruptedAt.set(id, nowMs);
           endedAt.set(id, nowMs);
           if (isInMaintenance(view, service)) aftermath.forget(id);
           else aftermath.noteOutage(id, nowMs);
           excusedUntil.set(id, nowMs + 2 * reportPeriodMs);
           return { ...covered, ...(isOpen && { expiresAtMs }) };
         }
+        // A domain may alternate between down and failing in part, which must not start and end this entry each time.
+        if (
+          interruptedAt.has(id) &&
+          !incidents.has(id) &&
+          ofDomains.judge(view, id, { nowMs, isOpen: false }).state === 'failing'
+        )
+          return { ...covered, expiresAtMs };
         const buckets = history.of(id, nowMs);
         const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);

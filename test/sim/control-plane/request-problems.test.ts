@@ -120,6 +120,27 @@ test('a domain that is down is one entry, which ends with the outage', async (t)
   assert.deepEqual([(await visit(5, { failed: 20 })).at(-1), await visit(60, { ok: 20 })], ['', ['']]);
 });
 
+test('errors are not listed again each time that a domain goes from down to failing in part', async (t) => {
+  const { cluster, notified, serviceId, visit } = await start(t, 2);
+  const half = { ok: 5, failed: 5 };
+  const fault = { routes: ['shop.test'], reason: 'no answer', isUnreachable: true };
+  const loseTasks = (count: number): void => {
+    const lost = cluster.tasks(serviceId).filter(isServing).slice(0, count);
+    const status = { serving: true, tasks: { faults: lost.map(({ id }) => ({ ...fault, taskId: id })) } };
+    for (const { nodeId } of cluster.agents)
+      notified.reportProxy(nodeId, decode('ProxyStatus', encode('ProxyStatus', status)));
+  };
+  assert.equal((await visit(30, half)).at(-1), 'requests-failing');
+  for (let round = 0; round < 2; round += 1) {
+    loseTasks(2);
+    assert.equal((await visit(10, half)).at(-1), 'domain-failing');
+    loseTasks(1);
+    assert.deepEqual(await visit(70, half), ['domain-failing']);
+  }
+  loseTasks(0);
+  assert.equal((await visit(30, half)).at(-1), 'requests-failing');
+});
+
 test('a site is not down while every proxy reaches a task, or visitors are served', async (t) => {
   const { cluster, notified, serviceId, lines } = await start(t, 3);
   const tasks = cluster.tasks(serviceId).filter(isServing);
