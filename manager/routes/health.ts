@@ -4,7 +4,7 @@ import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { RouteFaultKind } from '../../proto/gen/tallship/v1/RouteFaultKind.ts';
 import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
 import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
-import { obstacleOf, routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
+import { isConnectTimeout, obstacleOf, routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
 import { servedCertificate } from '../../proto/model/routes/certificates.ts';
 import { formatRoute, matchRoute, wildcardOf } from '../../proto/model/routes/domain-name.ts';
 import { isOlderThan } from '../../proto/model/cluster/format-version.ts';
@@ -40,6 +40,8 @@ export interface RouteFault {
   readonly isUnreachable?: boolean;
   /** Whether some of the route's ready tasks do not have the fault. */
   readonly hasSoundTasks?: boolean;
+  /** The node of a task to which every proxy's connections time out, while that is not so for all tasks. */
+  readonly hungNodeId?: string;
   /** For each connection that fails, the nodes of the proxy and of the task. */
   readonly links?: readonly (readonly [string, string])[];
 }
@@ -179,6 +181,10 @@ function judgeVersions(view: View, service: Service): RouteFault | undefined {
 
 type Report = TaskFault & { readonly nodeId: string; readonly task: Task };
 
+function isTimeout({ isUnreachable, reason }: Report): boolean {
+  return isUnreachable && isConnectTimeout(reason);
+}
+
 /**
  * Returns what the proxies report about the route's ready tasks. Other tasks are filtered out, because a report outlasts its task for a
  * moment.
@@ -262,6 +268,12 @@ function judgeRequests(
   const which =
     failing < ready ? `${failing} of ${ready} tasks fail, such as that on ${nameOf(first.task.nodeId)}: ` : '';
   const where = isLocal ? ` (seen from ${nodeIds.map(nameOf).join(', ')})` : '';
+  // A process that hangs accepts connections until its listen queue is full. No link explains a timeout on the task's own node.
+  const silent = [...Map.groupBy(faults.filter(isTimeout), ({ task }) => task.id).values()].filter(
+    (own) => own.length >= proxies && own.some(({ nodeId, task }) => nodeId === task.nodeId),
+  );
+  const hungNodeId = silent.length < ready ? silent[0]?.[0]?.task.nodeId : undefined;
+  const unreached = hungNodeId === undefined ? faults.filter(({ isUnreachable }) => isUnreachable) : [];
   return {
     health: failing < ready || isLocal || isPartial ? 'degraded' : 'down',
     error: `${which}${first.reason}${where}`,
@@ -269,6 +281,7 @@ function judgeRequests(
     nodeIds,
     isUnreachable: first.isUnreachable,
     hasSoundTasks: failing < ready,
-    links: faults.flatMap(({ isUnreachable, nodeId, task }) => (isUnreachable ? [[nodeId, task.nodeId] as const] : [])),
+    ...(hungNodeId !== undefined && { hungNodeId }),
+    links: unreached.map(({ nodeId, task }) => [nodeId, task.nodeId] as const),
   };
 }

@@ -82,13 +82,28 @@ function neededServices(view: View, { id, spec }: Service): Service[] {
   });
 }
 
+/** The number of replicas that a service should have: that of its stack's last deploy, or else the one before it was last changed. */
+export function intendedReplicas(view: View, { spec, previousSpec }: Service): number {
+  const stack = stackOf(spec);
+  if (stack === undefined) return previousSpec?.replicas ?? 0;
+  const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+  const revision = view.get('REVISION', `${stack}/${last?.status.rollback?.revision ?? last?.status.revision}`);
+  return revision?.services.find(({ name }) => name === spec.name)?.replicas ?? 0;
+}
+
+/** The command that brings back the replicas of a service that was scaled to 0. */
+export function scaleCommand(view: View, service: Service): string {
+  return tsctl('service', 'scale', `${service.spec.name}=${Math.max(1, intendedReplicas(view, service))}`);
+}
+
 /** The command that starts a service which a user has stopped or scaled to 0. There is none during a deployment, which would refuse it. */
-export function startCommand(view: View, { spec, stopped, awaitedDeployment }: Service): string | undefined {
+export function startCommand(view: View, service: Service): string | undefined {
+  const { spec, stopped, awaitedDeployment } = service;
   const stack = stackOf(spec) ?? '';
   if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return undefined;
   if (stopped === true)
     return awaitedDeployment === undefined ? tsctl('stack', 'start', '-p', stack, spec.name) : undefined;
-  return !isGlobal(spec.mode) && spec.replicas === 0 ? tsctl('service', 'scale', `${spec.name}=1`) : undefined;
+  return !isGlobal(spec.mode) && spec.replicas === 0 ? scaleCommand(view, service) : undefined;
 }
 
 /** The IDs of the problems that report the failure of the update or deploy which gave the service its current spec. */

@@ -22,6 +22,7 @@ import {
 } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, tsctl, type Check, type Verdict } from '../check.ts';
+import { scaleCommand } from './causes.ts';
 import type { Denials } from './denials.ts';
 import { hangCommand } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
@@ -159,6 +160,11 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         ...failing(service, affected, { ...fault, error }, command),
         listDelayMs: 0,
       });
+      if (fault.hungNodeId !== undefined) {
+        const node = view.get('NODE', fault.hungNodeId);
+        const finding = `the task on ${node ? nameOf(node) : fault.hungNodeId} accepts no connection even from its own node, so it probably hangs`;
+        return confirmed(`${fault.error}; ${finding}`, hangCommand(view, service, fault));
+      }
       const port = fault.kind === 'ROUTE_FAULT_REFUSED' ? portAdvice(view, service) : undefined;
       if (port !== undefined) return confirmed(`${fault.error}; ${port.finding}`, port.command);
       if (fault.isUnreachable === true || fault.kind === 'ROUTE_FAULT_LABELS')
@@ -192,7 +198,7 @@ function judgeOutage(
   if (isCrashing(view, service) || faultOf(view, service, nowMs) !== undefined) return covered;
   const { name, mode, replicas } = service.spec;
   const verdict = (command: string): Failing => failing(service, fault.routes, fault, command);
-  if (!isGlobal(mode) && replicas === 0) return verdict(tsctl('service', 'scale', `${name}=1`));
+  if (!isGlobal(mode) && replicas === 0) return verdict(scaleCommand(view, service));
   const isStarting = view.tasksOfService(service.id).some(isActive);
   return { ...verdict(tsctl('service', 'ps', '--no-trunc', name)), ...(isStarting && slowStart) };
 }

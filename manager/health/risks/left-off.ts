@@ -6,18 +6,9 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, nameOf, tsctl, type Check } from '../check.ts';
-import { startCommand } from '../checks/causes.ts';
+import { intendedReplicas, startCommand } from '../checks/causes.ts';
 import { allServices, serviceOf, serviceRemoved } from '../checks/services.ts';
 import { isMember, risk, riskDelays } from './risk.ts';
-
-/** The number of replicas that a service should have: that of its stack's last deploy, or else the one before it was last changed. */
-function intendedReplicas(view: View, { spec, previousSpec }: Service): number {
-  const stack = stackOf(spec);
-  if (stack === undefined) return previousSpec?.replicas ?? 0;
-  const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
-  const revision = view.get('REVISION', `${stack}/${last?.status.rollback?.revision ?? last?.status.revision}`);
-  return revision?.services.find(({ name }) => name === spec.name)?.replicas ?? 0;
-}
 
 function hasRoutedTraffic(view: View, service: Service): boolean {
   return (
@@ -56,7 +47,7 @@ export const serviceStopped: Check = {
       object: name,
       title: `service ${name} is ${isStopped ? 'stopped' : 'scaled to 0'}`,
       cause: `it does no work until you start it${isStopped ? ', although the rest of its stack runs' : ''}`,
-      command: isStopped ? start : tsctl('service', 'scale', `${name}=${intended}`),
+      command: start,
       serviceIds: [id],
     });
   },

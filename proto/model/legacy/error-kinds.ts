@@ -32,6 +32,11 @@ export function routeFaultKindOf(kind: RouteFaultKind | undefined, text: string)
   return /port \d+: connection refused/.test(text) ? 'ROUTE_FAULT_REFUSED' : 'ROUTE_FAULT_OTHER';
 }
 
+/** Whether a proxy's attempt to connect to a task got no answer. Agents report that only in the reason of the fault. */
+export function isConnectTimeout(reason: string): boolean {
+  return /port \d+: connection timed out/.test(reason);
+}
+
 /** Whether the OOM killer ended a process of the task. Agents report that only at the start of the task's error. */
 export function ranOutOfMemory({ error }: { readonly error: string }): boolean {
   return error.startsWith('out of memory');

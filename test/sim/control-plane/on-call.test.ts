@@ -47,14 +47,14 @@ async function start(t: TestContext) {
 }
 
 /** A stack whose `web` serves `shop.test` and needs `db`. */
-async function startSite(t: TestContext) {
+async function startSite(t: TestContext, replicas = 1) {
   const all = await start(t);
   const { stack, cluster, notified, tasksOf } = all;
   for (const agent of cluster.agents) agent.capabilities.push(ingressCapability);
   await notified.elect();
   await cluster.clock.advance(5000);
   const domain = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
-  const web = { ...service('web', 'v1', { network: 'net' }), labels: { ...labels, ...domain } };
+  const web = { ...service('web', 'v1', { network: 'net' }), replicas, labels: { ...labels, ...domain } };
   const desired = chain(service('db', 'postgres:17', { volume: 'data' }), web);
   await stack.deploy({ ...desired, dependencies: [{ service: 'web', on: { name: 'db' } }] });
   const report = async (reason: string, isUnreachable: boolean): Promise<void> => {
@@ -268,4 +268,27 @@ test('a job in a crash loop is called a job, and keeps that entry until it has n
   assert.equal(entry('crash-loop').title, 'job migrate keeps failing');
   await notified.expectListed(60_000, ['tasks-failing migrate']);
   assert.equal(entry('tasks-failing').title, 'job migrate has failed');
+});
+
+test('a site that was scaled to 0 gets back the replicas of its Compose file', async (t) => {
+  const { cluster, type, entry } = await startSite(t, 2);
+  await type('service scale -d web=0');
+  await cluster.clock.advance(15_000);
+  assert.equal(entry('domain-failing').command, 'tsctl service scale web=2');
+});
+
+test('a task that its own node cannot connect to hangs, and one that only others miss does not', async (t) => {
+  const { cluster, notified, entry, tasksOf } = await startSite(t, 2);
+  const task = tasksOf('web').find(isServing) ?? assert.fail();
+  await cluster.update(task.serviceId, (spec) => ({ ...spec, update: { ...spec.update, order: 'START_FIRST' } }));
+  const reason = 'the proxy cannot connect to port 80: connection timed out';
+  const faults = [{ taskId: task.id, routes: ['shop.test'], reason, isUnreachable: true, failedRequests: 0 }];
+  const tasks = { faults, suspects: [], servedRoutes: ['shop.test'], flaws: [], drops: [], newTaskIds: [] };
+  for (const { nodeId } of cluster.agents) if (nodeId !== task.nodeId) notified.reportProxy(nodeId, { tasks });
+  await cluster.clock.advance(1000);
+  assert.equal(entry('domain-failing').command, 'tsctl network trace http://shop.test');
+  notified.reportProxy(task.nodeId, { tasks });
+  await cluster.clock.advance(1000);
+  assert.match(entry('domain-failing').cause, /^1 of 2 tasks fail.* even from its own node, so it probably hangs$/);
+  assert.equal(entry('domain-failing').command, 'tsctl service update --force web');
 });
