@@ -19,7 +19,7 @@ import { applyDomainDefaults } from './domain-defaults.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
 import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags, type ResolvedImage } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
-import { reportUrls } from '../shared/urls.ts';
+import { awaitProxies, reportUrls } from '../shared/urls.ts';
 
 interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
   readonly rollback?: boolean;
@@ -80,6 +80,7 @@ export function rollbackCommand(context: Context): Command {
     const service = await rollBack(context, reference);
     print(context.io, service.spec.name);
     await follow(context, [service], flags);
+    if (!flags.detach) await awaitProxies(context, [service.spec]);
   });
 }
 

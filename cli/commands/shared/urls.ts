@@ -72,6 +72,13 @@ export async function reportUrls(
   }
 }
 
+/** Waits briefly until the proxies have the services' present routes, such as a restored password. Never fails. */
+export async function awaitProxies(context: Context, specs: readonly ServiceSpec[]): Promise<void> {
+  if (specs.every((spec) => optionsOf(spec).domain === undefined)) return;
+  // With no service names, only the proxies' own state counts. The change is already made, so a failed request is no reason to fail.
+  await settledRoutes(context, [], { quiet: true }).catch(() => undefined);
+}
+
 async function settledRoutes(
   context: Context,
   names: readonly string[],

@@ -1,9 +1,11 @@
 import { Command } from 'commander';
 import { listChanges, planLines } from '../../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
+import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import { awaitProxies } from '../shared/urls.ts';
 import { loadStack } from './deploy/changes.ts';
 import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './revision-flags.ts';
 import { followDeployment, submit } from './follow.ts';
@@ -34,7 +36,13 @@ export function rollbackCommand(context: Context): Command {
             report,
           );
         const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
-        return await followDeployment(context, status, flags, report);
+        await followDeployment(context, status, flags, report);
+        if (flags.detach) return;
+        const services = await (await context.control()).list('SERVICE', inStack(stack));
+        await awaitProxies(
+          context,
+          services.map(({ spec }) => spec),
+        );
       }),
   );
 }

@@ -2,8 +2,9 @@ import { Command } from 'commander';
 import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
+import { getIngress } from '../../client/ingress.ts';
 import type { Context } from '../../context.ts';
-import { reportUrls } from '../shared/urls.ts';
+import { describeDown, isBroken, reportUrls } from '../shared/urls.ts';
 import { followDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { addRoutes, reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
@@ -33,5 +34,12 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   // A stop, start, restart or removal records no revision, and reports on no domain.
   if (report.revision === null) return;
   const specs = (await (await context.control()).list('SERVICE', inStack(stack))).map(({ spec }) => spec);
-  addRoutes(report, await reportUrls(context, specs, { quiet: true, skipsCertificates: true }));
+  const routes = await reportUrls(context, specs, { quiet: true, skipsCertificates: true });
+  addRoutes(report, routes);
+  if (!latest.needsWorkingRoutes || !routes.some(isBroken)) return;
+  // The leader has judged the routes unless no node runs a proxy. A route that went down afterwards does not change the deploy's outcome.
+  if ((await getIngress(await context.control())).nodes.some(({ state }) => !['unsupported', 'down'].includes(state)))
+    return;
+  report.outcome = 'failed';
+  throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
 }

@@ -45,7 +45,8 @@ export async function* watchDeployment(
       const what = number === 0 ? 'no deployment' : `no deployment ${number}`;
       throw new AppError('notFound', `stack ${stack} has ${what}; see \`tsctl stack history ${stack}\``);
     }
-    const status = view === last?.view ? last.status : statusOf(view, deployment);
+    const demands = deployment.options.rollbackOnFailure && { needsWorkingRoutes: true };
+    const status: DeploymentStatus = view === last?.view ? last.status : { ...statusOf(view, deployment), ...demands };
     if (!isEqual(status, last?.status)) yield status;
     if (status.state !== 'DEPLOYMENT_RUNNING') return;
     last = { view, status };

@@ -39,7 +39,7 @@ async function start(t: TestContext, { hasProxy = true, version = formatVersion 
     }
   });
   /** `isMigrated` repairs the image `errors`. A proxy that `isOld` is that of version 0.3.0, which reports no answers. */
-  const proxy = { error: '', isMigrated: false, isOld: false };
+  const proxy = { error: '', isMigrated: false, isOld: false, stalePolls: 0 };
   /** The proxy gets each configuration a second late, and until then reports on the one before. */
   let { feed } = ProxyFeed.build(store.view());
   const reconfigure = (): void => {
@@ -83,7 +83,13 @@ async function start(t: TestContext, { hasProxy = true, version = formatVersion 
   };
   cluster.proxies = proxies;
   const unused = (): never => assert.fail('the tests make no certificate');
-  const Ingress = createIngress({ store, proxies, openTunnel: unused, dnsHook: { check: unused } });
+  /** The next `stalePolls` requests of a client find the proxies on an earlier configuration. */
+  const polled = (): IngressNodeState[] => {
+    const current = proxy.stalePolls === 0;
+    if (!current) proxy.stalePolls -= 1;
+    return proxies().map((one) => ({ ...one, current }));
+  };
+  const Ingress = createIngress({ store, proxies: polled, openTunnel: unused, dnsHook: { check: unused } });
   const cli = await attachCli(cluster, { Ingress });
   t.after(() => cli.stop().then(() => cluster.stop()));
   const run = async (line: string, status: number, file?: object) => {
@@ -320,6 +326,24 @@ describe('other commands', { concurrency: 4 }, () => {
     await run('stack stop -p shop', 0);
     assert.doesNotMatch((await run('stack wait shop', 0)).err, /warning/);
   });
+
+  it('stack wait fails a deploy with --rollback-on-failure if no node runs a proxy', async (t) => {
+    const { deploy, run } = await start(t, { hasProxy: false });
+    await deploy({ web: site('v1') }, ' --detach');
+    await run('stack wait shop', 0);
+    await deploy({ web: site('v2') }, strict, 1);
+    const { outcome, failingRoutes } = JSON.parse((await run('stack wait -o json shop', 1)).out);
+    assert.deepEqual([outcome, failingRoutes.length], ['failed', 1]);
+  });
+
+  for (const line of ['stack rollback shop', 'service rollback shop_web'])
+    it(`${line} ends only when the proxies have the restored routes`, async (t) => {
+      const { deploy, run, proxy } = await start(t);
+      for (const image of ['v1', 'v2']) await deploy({ web: site(image) });
+      proxy.stalePolls = 3;
+      await run(line, 0);
+      assert.equal(proxy.stalePolls, 0);
+    });
 
   it('an update gives a task with a short start period 90 seconds while old tasks serve', async (t) => {
     const { deploy, image } = await start(t);

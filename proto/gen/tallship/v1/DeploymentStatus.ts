@@ -49,6 +49,10 @@ export interface DeploymentStatusInput {
    */
   'results'?: (string)[];
   'isRemoval'?: (boolean);
+  /**
+   * True if the deploy was submitted with `rollback_on_failure`. Only `WatchDeployment` sets this field, and it is never stored.
+   */
+  'needsWorkingRoutes'?: (boolean);
 }
 
 /**
@@ -93,4 +97,8 @@ export interface DeploymentStatus {
    */
   'results': (string)[];
   'isRemoval'?: (boolean);
+  /**
+   * True if the deploy was submitted with `rollback_on_failure`. Only `WatchDeployment` sets this field, and it is never stored.
+   */
+  'needsWorkingRoutes'?: (boolean);
 }
