@@ -201,7 +201,8 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const { canary } = service.update;
   const isPreparing = canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0;
   const [job] = state === 'working' && progress.waitsFor === undefined ? runningJobsOf(view, service) : [];
-  const advice = job === undefined ? '' : `; the job keeps running; if it hangs, end it with \`${commandToEnd(job)}\``;
+  const advice =
+    job === undefined ? '' : `; the job was not stopped; if it hangs, end it with \`${commandToEnd(job)}\``;
   const problem = progressProblem(service.spec, progress) + advice;
   return { condition, state, problem, shown, isUnplaced, failedTask, isPreparing };
 }

@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { FakeEngine, type Answer } from '../../testing/fake-engine.ts';
 import { FakeManager, runTasks } from '../../testing/fake-manager.ts';
 import { runTsctl, type Outcome } from '../../testing/run-tsctl.ts';
+import { LookupError } from './failed-lookup.ts';
 
 const image = 'registry:5000/web:1';
 const [digest, newDigest] = ['a', 'b'].map((letter) => `sha256:${letter.repeat(64)}`);
@@ -82,6 +83,13 @@ test('every command that ships an image fails, and works with the flag that it n
     assert.deepEqual([code, site.images()], [1, before], `${line}: ${err}`);
     await site.succeeds(line.replace('FLAG', /use (.*) to go on without a lookup/.exec(err)?.[1] ?? assert.fail(err)));
   }
+});
+
+test('a tag that the registry lacks is not answered with advice to try again', () => {
+  const messageFor = (error: string): string =>
+    new LookupError([{ service: 'web', image, keptImage: null, error }]).message;
+  assert.match(messageFor(`${image} not found: manifest unknown`), /; correct the tag or push the image, or use /);
+  assert.match(messageFor('registry registry:5000 returned HTTP 503: busy'), /; try again, or use /);
 });
 
 test('a service that was deployed without a digest is not called unchanged', async (t) => {

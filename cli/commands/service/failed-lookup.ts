@@ -25,7 +25,8 @@ export class LookupError extends AppError {
     const reasons = new Set(images.map(({ error }) => error));
     const kept = images.flatMap(({ service, keptImage }) => (keptImage === null ? [] : service));
     const effect = kept.length === 0 ? 'the image was not deployed' : `the old image stays in ${kept.join(', ')}`;
-    const advice = `try again, or use ${noLookupFlag} to go on without a lookup`;
+    const isAbsent = images.every(({ error }) => error.includes(' not found: '));
+    const advice = `${isAbsent ? 'correct the tag or push the image' : 'try again'}, or use ${noLookupFlag} to go on without a lookup`;
     super('failedPrecondition', [...reasons, effect, advice].join('; '));
     this.images = images;
   }

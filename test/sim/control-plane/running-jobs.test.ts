@@ -123,7 +123,7 @@ describe('a running job', { concurrency: 4 }, () => {
       const shop = await start(t, file('quick'));
       assert.match(
         await shop.deploy(file('slow'), '--timeout 10s', 5),
-        /the job keeps running; if it hangs, end it with/,
+        /the job was not stopped; if it hangs, end it with/,
       );
       const before = shop.running();
       const said = await shop.run(`${command} --detach`);
