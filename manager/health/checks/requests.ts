@@ -64,6 +64,8 @@ const listenMs = 60_000;
 
 /** For this long after an outage has interrupted an incident, a domain that still fails in part is the only entry. */
 const relapseMs = 120_000;
+/** An open incident lasts through this long without a ready task, because no other entry reports a restart that is so short. */
+const restartMs = 20_000;
 
 /** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
 const calmMs = 25_000;
@@ -93,6 +95,8 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
     const endedAt = new Map<string, number>();
     /** When an outage that interrupted a service's incident was last seen. */
     const interruptedAt = new Map<string, number>();
+    /** Since when a service with an open incident has had no ready task. */
+    const idleSince = new Map<string, number>();
     return {
       kind: kind.kind,
       delayMs: () => flapMs,
@@ -111,13 +115,17 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         if (kind.symptom === errors) erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
-          for (const map of [incidents, endedAt, interruptedAt, excusedUntil]) map.delete(id);
+          for (const map of [incidents, endedAt, interruptedAt, idleSince, excusedUntil]) map.delete(id);
           aftermath.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
         const expiresAtMs = nowMs + reportPeriodMs;
         if (Math.abs(nowMs - (interruptedAt.get(id) ?? nowMs)) > relapseMs) interruptedAt.delete(id);
-        if (isExcused(view, service, nowMs)) {
+        const isIdle = incidents.has(id) && !view.tasksOfService(id).some(isServing) && !isCrashing(view, service);
+        if (isIdle) idleSince.set(id, Math.min(idleSince.get(id) ?? nowMs, nowMs));
+        else idleSince.delete(id);
+        const isRestarting = nowMs - (idleSince.get(id) ?? -Infinity) < restartMs;
+        if (!isRestarting && isExcused(view, service, nowMs)) {
           if (incidents.delete(id) || interruptedAt.has(id)) interruptedAt.set(id, nowMs);
           endedAt.set(id, nowMs);
           if (isInMaintenance(view, service)) aftermath.forget(id);

@@ -141,6 +141,18 @@ test('errors are not listed again each time that a domain goes from down to fail
   assert.equal((await visit(30, half)).at(-1), 'requests-failing');
 });
 
+test('errors stay listed through a short time without tasks', async (t) => {
+  const { cluster, serviceId, visit } = await start(t);
+  const fifth = { ok: 4, failed: 1 };
+  await visit(30, fifth);
+  await cluster.update(serviceId, (spec) => ({ ...spec, replicas: 0 }));
+  assert.deepEqual(await visit(5, { failed: 5 }), ['requests-failing']);
+  await cluster.update(serviceId, (spec) => ({ ...spec, replicas: 1 }));
+  assert.deepEqual(await visit(60, fifth), ['requests-failing']);
+  await cluster.update(serviceId, (spec) => ({ ...spec, replicas: 0 }));
+  assert.equal((await visit(30, { failed: 5 })).at(-1), 'domain-failing');
+});
+
 test('a site is not down while every proxy reaches a task, or visitors are served', async (t) => {
   const { cluster, notified, serviceId, lines } = await start(t, 3);
   const tasks = cluster.tasks(serviceId).filter(isServing);
