@@ -5,7 +5,8 @@ import {
   type BackupConfig,
   type BackupRun,
 } from '../../../proto/model/backups/backups.ts';
-import { tsctl, unknown, type Check, type Description } from '../check.ts';
+import { nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { lostRepositoryHost } from './data-advice.ts';
 
 /** How often the backups are checked again, because a backup can become late without any change in the store. */
 const recheckMs = 60_000;
@@ -29,7 +30,10 @@ export const backupFailed: Check = {
   // Wait a minute before notifying, because after an outage the new leader needs a moment to start the overdue backup.
   delayMs: (_, state) => (state === 'ok' ? 0 : 60_000),
   subjects: () => [backupConfigId],
-  affected: ({ kind }) => (kind === 'BACKUP_CONFIG' || kind === 'BACKUP_RUN' ? [backupConfigId] : []),
+  affected: ({ kind, object, previous }) => {
+    if (kind === 'NODE') return object.status.state === previous?.status.state ? [] : [backupConfigId];
+    return kind === 'BACKUP_CONFIG' || kind === 'BACKUP_RUN' ? [backupConfigId] : [];
+  },
   judge(view, id, { nowMs }) {
     const config = view.get('BACKUP_CONFIG', id);
     if (config?.target === undefined || config.paused !== '') return { state: 'removed', cause: 'backups are off' };
@@ -39,7 +43,14 @@ export const backupFailed: Check = {
     if (cause === undefined)
       return { ...(runs.every(isFinished) ? { state: 'ok', cause: 'backups work again' } : unknown), expiresAtMs };
     const causedBy = [`backup-unreachable/${id}`];
-    const advice = adviceOf(config, runs, nowMs);
+    const host = lostRepositoryHost(view);
+    const advice =
+      host === undefined
+        ? adviceOf(config, runs, nowMs)
+        : {
+            command: tsctl('backup', 'ls'),
+            wait: `no backup works until ${nameOf(host)}, which has the backup directory, is back`,
+          };
     const title = 'backups are late or failing';
     const description = { object: id, title, cause, ...advice, causedBy };
     return { state: 'failing', description, expiresAtMs };

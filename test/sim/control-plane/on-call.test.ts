@@ -292,3 +292,17 @@ test('a task that its own node cannot connect to hangs, and one that only others
   assert.match(entry('domain-failing').cause, /^1 of 2 tasks fail.* even from its own node, so it probably hangs$/);
   assert.equal(entry('domain-failing').command, 'tsctl service update --force web');
 });
+
+test('another backup is suggested only while the node of the backup directory is up', async (t) => {
+  const backups = await BackupCluster.start(t);
+  const { cluster, entry } = await watch(t, backups.data.sim);
+  assert.equal((await backups.tsctl('configure /mnt/backups')).code, 0);
+  await backups.data.power(1, 'off');
+  await cluster.clock.advance(30_000);
+  await backups.tsctl('run');
+  await cluster.clock.advance(30_000);
+  assert.match(entry('backup-failed').wait ?? '', /^no backup works until node1/);
+  await backups.data.power(1, 'on');
+  await cluster.clock.advance(20_000);
+  assert.equal(entry('backup-failed').command, 'tsctl backup run');
+});
