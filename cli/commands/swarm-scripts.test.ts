@@ -172,6 +172,21 @@ test('log flags change the prefix', async () => {
   assert.equal(await tsctl('service ps --no-resolve --format {{.Name}}@{{.Node}} web'), 's1.1@n1');
 });
 
+test('service logs puts the lines of different tasks in time order', async () => {
+  await manager.stop();
+  async function* logs() {
+    for (const [taskId, atMs] of [
+      ['t1', 3],
+      ['t2', 1],
+      ['t2', 2],
+    ] as const)
+      yield { taskId, serviceId: 's1', nodeId: 'n1', atMs, stream: 1, line: Buffer.from(`line${atMs}`) };
+  }
+  manager = await FakeManager.start({ methods: { Logs: logs } });
+  manager.put('SERVICE', { id: 's1', spec: { name: 'web' } });
+  assert.equal(await tsctl('service logs --raw web'), 'line1\nline2\nline3');
+});
+
 test('tasks from before a rejoin show the hostname, unless their node still exists', async () => {
   manager.put('NODE', { id: 'n3', description: { hostname: 'h3', storage: { formerNodeIds: ['former', 'n1'] } } });
   manager.put('SERVICE', { id: 's1', spec: { name: 'web' } });

@@ -7,6 +7,7 @@ import { ifFound } from '../../base/if-found.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { printable } from '../../base/io.ts';
+import { LineSorter } from '../shared/line-sorter.ts';
 import { rangeOf, withRangeFlags, type RangeFlags } from '../shared/log-range.ts';
 import { showAccessLog } from './access-logs.ts';
 import { hostnames } from './show.ts';
@@ -39,11 +40,22 @@ export function logsCommand(context: Context): Command {
       const prefixes = flags.raw && !flags.details ? undefined : new Prefixes(control, flags);
       const request = { ...(await selectorOf(control, reference)), ...rangeOf(flags) };
       const { signal } = context.io;
-      for await (const record of resumeLogs((next) => control.api.logs(next, { signal }), request, signal)) {
-        const prefix = prefixes === undefined ? '' : await prefixes.of(record);
+      const write = (record: LogRecord): void => {
         const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
         const stream = record.stream === 2 ? context.io.stderr : context.io.stdout;
-        stream.write(Buffer.concat([Buffer.from(time + printable(prefix)), record.line, Buffer.from('\n')]));
+        const prefix = printable(prefixes?.of(record) ?? '');
+        stream.write(Buffer.concat([Buffer.from(time + prefix), record.line, Buffer.from('\n')]));
+      };
+      // Sort a log that ends, because its reader takes the last lines for the newest. A followed log is not delayed.
+      const sorter = flags.follow ? undefined : new LineSorter(write, false);
+      try {
+        for await (const record of resumeLogs((next) => control.api.logs(next, { signal }), request, signal)) {
+          await prefixes?.prepare(record);
+          if (sorter === undefined) write(record);
+          else sorter.add(record);
+        }
+      } finally {
+        sorter?.flush();
       }
     });
 }
@@ -93,15 +105,18 @@ class Prefixes {
     this.#control = control;
   }
 
-  async of(record: LogRecord): Promise<string> {
-    const known = this.#prefixes.get(record.taskId);
-    if (known !== undefined) return known;
+  /** The prefix of a record that `prepare` has seen. */
+  of({ taskId }: LogRecord): string {
+    return this.#prefixes.get(taskId) ?? '';
+  }
+
+  async prepare(record: LogRecord): Promise<void> {
+    if (this.#prefixes.has(record.taskId)) return;
     if (!this.#tasks.has(record.taskId)) await this.#load(record.serviceId);
     const task = this.#tasks.get(record.taskId);
     const details = this.#flags.details && task !== undefined ? `${detailsOf(task)} ` : '';
     const prefix = (this.#flags.raw ? '' : this.#nameOf(record, task?.slot ?? record.slot)) + details;
     this.#prefixes.set(record.taskId, prefix);
-    return prefix;
   }
 
   /**

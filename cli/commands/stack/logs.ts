@@ -1,5 +1,4 @@
 import { Command } from 'commander';
-import { systemClock } from '../../../proto/base/clock.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import { printable } from '../../base/io.ts';
@@ -7,6 +6,7 @@ import type { Context } from '../../context.ts';
 import { painterOf } from '../../output/paint.ts';
 import { shortId } from '../../output/units.ts';
 import { hostnames } from '../service/show.ts';
+import { LineSorter } from '../shared/line-sorter.ts';
 import { rangeOf, withRangeFlags, type RangeFlags } from '../shared/log-range.ts';
 import { selectByArguments, shortName, withStackFlags, type Selection, type StackFlags } from './select.ts';
 
@@ -15,11 +15,6 @@ interface LogsFlags extends RangeFlags, StackFlags {
   readonly color: boolean;
 }
 
-/** While following, a line waits this long for earlier lines from other nodes. */
-const holdMs = 300;
-/** Bounds the memory for sorting a long history. */
-const heldBytesMax = 64 * 2 ** 20;
-const lineOverheadBytes = 300;
 const colors = ['cyan', 'yellow', 'green'] as const;
 
 export function logsCommand(context: Context): Command {
@@ -74,49 +69,4 @@ async function prefixer(
     const text = `${nameOf(serviceId, nodeId, slots.get(taskId) ?? slot).padEnd(width)} | `;
     return hasColor ? paint(colors[(indexes.get(serviceId) ?? 0) % colors.length] ?? 'cyan', text) : text;
   };
-}
-
-/**
- * Sorts log lines by time, because nodes send them in batches and they arrive out of order. A task's own lines keep their order even if its
- * clock goes back.
- */
-export class LineSorter {
-  readonly #write: (record: LogRecord) => void;
-  readonly #follows: boolean;
-  readonly #startedMs = systemClock.now();
-  readonly #latestMs = new Map<string, number>();
-  readonly #held: { readonly atMs: number; readonly record: LogRecord }[] = [];
-  #heldBytes = 0;
-  #heldSinceMs = 0;
-  #cancel: (() => void) | undefined;
-
-  constructor(write: (record: LogRecord) => void, follows: boolean) {
-    this.#write = write;
-    this.#follows = follows;
-  }
-
-  add(record: LogRecord): void {
-    const atMs = Math.max(record.atMs, this.#latestMs.get(record.taskId) ?? 0);
-    this.#latestMs.set(record.taskId, atMs);
-    if (this.#held.length === 0) this.#heldSinceMs = systemClock.now();
-    this.#held.push({ atMs, record });
-    this.#heldBytes += record.line.length + lineOverheadBytes;
-    if (this.#heldBytes > heldBytesMax) this.flush(Math.ceil(this.#held.length / 2));
-    // Keep holding lines while they are from before the command started, so that the history is sorted as a whole. The time limit covers a
-    // node whose clock is so far behind that its history never seems to end.
-    const isHistory = atMs < this.#startedMs && systemClock.now() - this.#heldSinceMs < 10 * holdMs;
-    if (!this.#follows || (this.#cancel !== undefined && !isHistory)) return;
-    this.#cancel?.();
-    this.#cancel = systemClock.after(holdMs, () => this.flush());
-  }
-
-  flush(count = this.#held.length): void {
-    this.#cancel?.();
-    this.#cancel = undefined;
-    this.#held.sort((a, b) => a.atMs - b.atMs);
-    for (const { record } of this.#held.splice(0, count)) {
-      this.#heldBytes -= record.line.length + lineOverheadBytes;
-      this.#write(record);
-    }
-  }
 }

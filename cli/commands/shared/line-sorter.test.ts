@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { withDefaults } from '../../client/defaults.ts';
-import { LineSorter } from './logs.ts';
+import { LineSorter } from './line-sorter.ts';
 
 function recordOf(taskId: string, atMs: number): LogRecord {
   return withDefaults('LogRecord', { taskId, atMs });
