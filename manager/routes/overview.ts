@@ -1,5 +1,6 @@
 /** Pure functions that compute the state of every route and ingress node, as users see it. */
 import { command } from '../../proto/base/text/command-line.ts';
+import { listSome } from '../../proto/base/text/list-some.ts';
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { IngressNodeStatus } from '../../proto/gen/tallship/v1/IngressNodeStatus.ts';
 import type { IngressOverview } from '../../proto/gen/tallship/v1/IngressOverview.ts';
@@ -46,7 +47,7 @@ export function ingressOverview(
     .filter((node) => isIngressNode(node, settings))
     .map((node) => nodeStatus(node, byNode.get(node.id), served.size > 0))
     .toSorted((a, b) => a.hostname.localeCompare(b.hostname));
-  const ofNodes = judgeNodes(nodes);
+  const ofNodes = withBlockedProxies(judgeNodes(nodes), problems);
   const routes = services.flatMap((service): RouteStatus[] => {
     const { id, spec } = service;
     const counts = countTasks(view, service);
@@ -129,6 +130,14 @@ function judgeNodes(nodes: readonly IngressNodeStatus[]): RouteFault | undefined
   const others = broken.length > 1 ? ` (and ${broken.length - 1} more; see \`tsctl ingress nodes\`)` : '';
   const health = broken.length === nodes.length ? 'down' : 'degraded';
   return { health, error: `${first.hostname}: ${first.error}${others}` };
+}
+
+/** Adds the proxies that run but cannot be reached, which only the health list knows of. */
+function withBlockedProxies(fault: RouteFault | undefined, problems: readonly OpenProblem[]): RouteFault | undefined {
+  const names = problems.filter(({ kind }) => kind === 'proxy-blocked').map(({ object }) => object);
+  if (names.length === 0) return fault;
+  const error = `${listSome(names, 3)}: the proxy cannot be reached`;
+  return fault === undefined ? { health: 'degraded', error } : { ...fault, error: `${fault.error}; ${error}` };
 }
 
 function judgeMaintenance(view: View, route: DomainRoute): Pick<RouteStatus, 'health' | 'error'> | undefined {

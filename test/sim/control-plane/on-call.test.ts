@@ -256,6 +256,9 @@ test('ingress nodes prints the entry of a proxy whose port is blocked', async (t
   const { title, command } = entry('proxy-blocked');
   const { err } = await type('ingress nodes', 0, more);
   assert.ok(err.includes(title) && err.includes(`run: ${command}`), err);
+  const listed = [entry('proxy-blocked')];
+  const { out } = await type('ingress ls', 0, { Ingress: createIngress({ ...options, problems: () => listed }) });
+  assert.match(out, /degraded[^]*node\d: the proxy cannot be reached/);
 });
 
 test('a job in a crash loop is called a job, and keeps that entry until it has no attempt left', async (t) => {
