@@ -18,6 +18,8 @@ export const freshMs = 60_000;
 export const confirmMs = 45_000;
 /** For how long a request that a proxy has served shows that its ports are reachable. */
 const servedMs = 10 * 60_000;
+/** How long a restarted agent may need to confirm the findings about its host again. It reports none until then. */
+const reexaminedMs = 180_000;
 const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
 
 /** A check of each node's own audit. `isFaulty` selects the audits that `describe` is called for. */
@@ -98,7 +100,7 @@ export function kernelTableFull(): Check {
 
 /** Lists what the checks of `doctor` find on a node. They are risks, because any harm that they cause is listed by its symptom. */
 export function hostUnfit(): Check {
-  return nodeCheck(
+  const ofFindings = nodeCheck(
     'host-unfit',
     ({ hostFindings }) => hostFindings.length > 0,
     ({ hostFindings }, node, view) => {
@@ -118,6 +120,7 @@ export function hostUnfit(): Check {
       };
     },
   );
+  return { ...ofFindings, delayMs: (_, state) => (state === 'ok' ? reexaminedMs : 60_000) };
 }
 
 /** Detects services that do not listen on a published port. */

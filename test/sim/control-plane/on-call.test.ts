@@ -309,3 +309,23 @@ test('another backup is suggested only while the node of the backup directory is
   await cluster.clock.advance(20_000);
   assert.equal(entry('backup-failed').command, 'tsctl backup run');
 });
+
+test('an acknowledged finding about a host stays so while its restarted agent has none to report', async (t) => {
+  const { cluster, notified, type, find, entry } = await start(t);
+  const { nodeId } = cluster.agents[0] ?? assert.fail();
+  const audit = async (seconds: number, hostFindings: object[]): Promise<void> => {
+    for (let at = 0; at < seconds; at += 10) {
+      notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId, audit: { hostFindings } })));
+      await cluster.clock.advance(10_000);
+    }
+  };
+  const findings = [{ check: 'kernel', status: 'warning', detail: 'cgroups are missing' }];
+  await audit(70, findings);
+  await type(`status ack ${entry('host-unfit').id}`);
+  await audit(120, []);
+  await audit(70, findings);
+  assert.equal(find('host-unfit'), undefined);
+  await audit(200, []);
+  await audit(70, findings);
+  assert.ok(find('host-unfit'));
+});
