@@ -86,10 +86,13 @@ test('every command that ships an image fails, and works with the flag that it n
 });
 
 test('a tag that the registry lacks is not answered with advice to try again', () => {
-  const messageFor = (error: string): string =>
-    new LookupError([{ service: 'web', image, keptImage: null, error }]).message;
-  assert.match(messageFor(`${image} not found: manifest unknown`), /; correct the tag or push the image, or use /);
-  assert.match(messageFor('registry registry:5000 returned HTTP 503: busy'), /; try again, or use /);
+  const messageFor = (error: string, isAbsent: boolean): string =>
+    new LookupError([{ service: 'web', image, keptImage: null, error }], isAbsent).message;
+  assert.match(
+    messageFor(`${image} not found: manifest unknown`, true),
+    /; correct the tag or push the image, or use /,
+  );
+  assert.match(messageFor('registry registry:5000 returned HTTP 503: busy', false), /; try again, or use /);
 });
 
 test('a service that was deployed without a digest is not called unchanged', async (t) => {

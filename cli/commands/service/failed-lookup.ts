@@ -20,27 +20,31 @@ export interface UnresolvedImage {
 /** The failure of a command that could not look up the tags of images that come from a registry. */
 export class LookupError extends AppError {
   readonly images: readonly UnresolvedImage[];
+  /** Whether the registry has answered that it has none of the tags. */
+  readonly isAbsent: boolean;
 
-  constructor(images: readonly UnresolvedImage[], noLookupFlag = '--no-resolve-image') {
+  constructor(images: readonly UnresolvedImage[], isAbsent: boolean, noLookupFlag = '--no-resolve-image') {
     const reasons = new Set(images.map(({ error }) => error));
     const kept = images.flatMap(({ service, keptImage }) => (keptImage === null ? [] : service));
     const effect = kept.length === 0 ? 'the image was not deployed' : `the old image stays in ${kept.join(', ')}`;
-    const isAbsent = images.every(({ error }) => error.includes(' not found: '));
     const advice = `${isAbsent ? 'correct the tag or push the image' : 'try again'}, or use ${noLookupFlag} to go on without a lookup`;
     super('failedPrecondition', [...reasons, effect, advice].join('; '));
     this.images = images;
+    this.isAbsent = isAbsent;
   }
 }
 
 /** Like `Promise.all`, but waits for every promise, and throws all failed lookups as one `LookupError`. */
 export async function allLookups<T>(promises: readonly Promise<T>[], noLookupFlag: string | undefined): Promise<T[]> {
   const results = await Promise.allSettled(promises);
-  const images = results.flatMap((result) => {
+  const errors = results.flatMap((result) => {
     if (result.status === 'fulfilled') return [];
-    if (result.reason instanceof LookupError) return result.reason.images;
+    if (result.reason instanceof LookupError) return result.reason;
     throw result.reason;
   });
-  if (images.length > 0) throw new LookupError(images, noLookupFlag);
+  const images = errors.flatMap((error) => error.images);
+  const isAbsent = errors.every((error) => error.isAbsent);
+  if (images.length > 0) throw new LookupError(images, isAbsent, noLookupFlag);
   return Promise.all(promises);
 }
 

@@ -98,9 +98,10 @@ async function queryRegistry(
   } catch (error) {
     if (context.io.signal.aborted) throw error;
     if (isPinned) return { image, platforms: [] };
-    const { message } = toAppError(error);
+    const { code, message } = toAppError(error);
+    const unresolved = { service, image, keptImage: deployed?.image ?? null, error: message };
     if (isRequired ?? (await cameFromRegistry(context, image, deployed)))
-      throw new LookupError([{ service, image, keptImage: deployed?.image ?? null, error: message }], noLookupFlag);
+      throw new LookupError([unresolved], code === 'notFound', noLookupFlag);
     note(context.io, `warning: ${message}; each node resolves the tag itself`);
     return { image, platforms: [] };
   }
