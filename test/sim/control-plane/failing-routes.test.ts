@@ -418,7 +418,7 @@ test('a service that is pruned keeps its route until an older service works on i
   await stack.mustDeploy(sites(['admin', 'v0', 'admin.test'], ['web', 'v1', 'shop.test']));
   const seen = watchImages();
   const { error } = await stack.deploy(sites(['admin', 'errors', 'admin.test shop.test']));
-  assert.match(error?.message ?? '', /shop.test is down/);
+  assert.match(error?.message ?? '', /admin.test is down: .*; the same applies to shop.test$/);
   assert.deepEqual([...seen], ['v1']);
   await stack.mustDeploy(sites(['admin', 'v2', 'admin.test shop.test']));
   assert.deepEqual([...seen], ['v1', 'v2']);
