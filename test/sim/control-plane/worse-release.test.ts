@@ -100,7 +100,7 @@ test('a deploy fails while its release answers 404 where a page was, until a lab
 test('routes that fail in the same way share one explanation', async (t) => {
   const own = { 'tallship.domain': `${route},${route}/admin` };
   const { stack } = await start(t, site('v1', own));
-  const proxies = stack.cluster.proxies;
+  const proxies = stack.cluster.proxies ?? assert.fail();
   const both = <T>(all: readonly T[], copy: (one: T) => T): T[] => [...all, ...all.map(copy)];
   stack.cluster.proxies = () =>
     proxies().map((proxy) => {
