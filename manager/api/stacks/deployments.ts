@@ -320,9 +320,10 @@ function newDeployment(
   const last = deploymentsOf(view, stack).at(-1);
   const number = nextNumber(view, stack);
   const replaced = new Set(desired?.services.map(({ name }) => name));
+  // A deploy says nothing about dependencies on the services that it leaves out, as with `--no-deps`, so those are kept too.
   const kept = (last?.dependencies ?? []).filter(
     ({ service, on }) =>
-      !replaced.has(service) &&
+      (!replaced.has(service) || desired?.omittedServices.includes(on.name) === true) &&
       view.byName('SERVICE', service) &&
       !desired?.dependencies.some((one) => one.service === service && one.on.name === on.name),
   );

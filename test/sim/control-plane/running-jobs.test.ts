@@ -219,14 +219,17 @@ describe('a running job', { concurrency: 4 }, () => {
       assert.match(await command, /shop_migrate.* failed/);
     });
 
-  for (const [line, exitCode] of [
-    ['service update --no-resolve-image --image slow shop_migrate', 1],
-    ['service rollback shop_migrate', 0],
+  for (const [line, exitCode, before] of [
+    ['service update --no-resolve-image --image slow shop_migrate', 1, ''],
+    ['service update --no-resolve-image --image slow shop_migrate', 1, '--service web --no-deps'],
+    ['stack restart migrate', 1, '--service web --no-deps'],
+    ['service rollback shop_migrate', 0, ''],
   ] as const)
-    it(`is awaited by ${line}`, async (t) => {
+    it(`is awaited by ${line}${before && `, after a deploy with ${before}`}`, async (t) => {
       const shop = await start(t);
       const host = shop.cluster.agents[0] ?? assert.fail();
       await shop.deploy(release('quick:2'));
+      if (before !== '') await shop.deploy(release('quick:2'), before);
       shop.cluster.fate = () => 'RUNNING';
       const jobs = () => host.running().filter(({ serviceName }) => serviceName === 'shop_migrate');
       const command = shop.run(line, exitCode);
