@@ -8,7 +8,7 @@ import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { checkPorts } from '../service/listeners.ts';
-import { describeDown, isBroken, reportUrls } from '../shared/urls.ts';
+import { awaitProxies, describeDown, isBroken, reportUrls } from '../shared/urls.ts';
 import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { loadWithTasks } from './deploy/changes.ts';
 import { withFileFlags } from './deploy/content.ts';
@@ -82,6 +82,9 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   await reportPreview(context, prepared.desired, status, flags, report);
   try {
     await followDeployment(context, status, flags, report);
+  } catch (error) {
+    if (report.outcome === 'rolled-back') await awaitProxies(context, specs.services);
+    throw error;
   } finally {
     // Check for deleted volumes as late as possible, because the nodes take a moment to list the volumes of a stack that has just been
     // removed.

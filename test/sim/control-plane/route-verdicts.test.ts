@@ -345,6 +345,14 @@ describe('other commands', { concurrency: 4 }, () => {
       assert.equal(proxy.stalePolls, 0);
     });
 
+  it('an automatic rollback ends only when the proxies have the restored routes', async (t) => {
+    const { deploy, proxy } = await start(t);
+    await deploy({ web: site('v1') });
+    proxy.stalePolls = 3;
+    await deploy({ web: site('errors') }, strict, 6);
+    assert.equal(proxy.stalePolls, 0);
+  });
+
   it('an update gives a task with a short start period 90 seconds while old tasks serve', async (t) => {
     const { deploy, image } = await start(t);
     const healthcheck = { test: 'true', interval: '1s', start_period: '5s' };
