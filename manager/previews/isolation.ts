@@ -117,7 +117,7 @@ function forbiddenOptions(spec: ServiceSpec, { name, isPublic }: PreviewSettings
   const routes = (domain?.routes ?? []).flatMap((route) => {
     if (!isPreviewHost(route.host, name)) return `the domain ${route.host}, whose first label does not end in ${name}`;
     const isOpen = !isPublic && route.passwordSecret === undefined && route.redirectTo === undefined;
-    return isOpen ? `the route ${formatRoute(route)} without a password, except with --no-password` : [];
+    return isOpen ? `the route ${formatRoute(route)} without a password, unless it is deployed with --no-password` : [];
   });
   return [
     ...(schedule ? ['a schedule'] : []),
