@@ -61,3 +61,28 @@ test('the timeout cuts a long monitor period short, and does not fail tasks that
   assert.equal(await watchedSeconds(t, 5000, [0], 1000), 5);
   assert.equal(await watchedSeconds(t, 3_600_000, [0], 10_000), 15);
 });
+
+test('a task that ended before the wait causes no warning about its exit', async (t) => {
+  const spec = { name: 'db', replicas: 1, task: { restart: { condition: 'RESTART_ANY' } } } as const;
+  const service = withDefaults('Service', { id: 's', spec });
+  const common = { serviceId: 's', slot: 1, spec: service.spec.task };
+  const ended = withDefaults('Task', { ...common, id: 'old', desiredState: 'SHUTDOWN', status: { state: 'COMPLETE' } });
+  const status = { state: 'RUNNING', healthy: true } as const;
+  const next = withDefaults('Task', { ...common, id: 'new', desiredState: 'RUNNING', status });
+  async function* watch(_: unknown, { signal }: { signal: AbortSignal }): AsyncGenerator<object> {
+    yield* [{ service }, { task: ended }].map((object) => ({ action: 'CREATED', object }));
+    yield { action: 'CAUGHT_UP' };
+    await sleep(systemClock, 50, signal);
+    yield { action: 'CREATED', object: { task: next } };
+    await sleep(systemClock, Infinity, signal);
+  }
+  const printed = async (endedTaskIds: readonly string[]): Promise<string> => {
+    let text = '';
+    const io = { signal: t.signal, env: {}, stderr: { write: (chunk: string) => (text += chunk) } } as unknown as Io;
+    const options = { settleMs: 0, timeoutMs: 600_000, quiet: true, endedTaskIds };
+    await waitForServices(io, { api: { watch } } as unknown as Control, [service], options);
+    return text;
+  };
+  assert.match(await printed([]), /db exited with code 0/);
+  assert.equal(await printed(['old']), '');
+});

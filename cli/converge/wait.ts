@@ -26,6 +26,8 @@ export interface WaitOptions {
    * because no rolling update does.
    */
   readonly monitored?: readonly Service[];
+  /** The IDs of tasks that ended before the wait, as when they were stopped for a restore. Their exit causes no warning. */
+  readonly endedTaskIds?: readonly string[];
   readonly timeoutMs: number;
   /** The state that tasks must reach (default: `healthy`). */
   readonly until?: Goal;
@@ -57,8 +59,9 @@ export async function waitForServices(
       const tasks = Map.groupBy(live.TASK.values(), ({ serviceId }) => serviceId);
       const progress = services.map((service) => judgeIn(live, service, tasks.get(service.id) ?? [], goalOf(service)));
       for (const service of services) {
+        const recent = (tasks.get(service.id) ?? []).filter(({ id }) => !options.endedTaskIds?.includes(id));
         // After printing a warning, start a new block of progress lines below it.
-        if (warnOfRestart(io, service, tasks.get(service.id) ?? [])) lines = new LiveLines(io);
+        if (warnOfRestart(io, service, recent)) lines = new LiveLines(io);
       }
       if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
       outcome.consider(services, progress, options.settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));

@@ -106,7 +106,8 @@ export async function waitForRestarted(context: Context, services: readonly Serv
   const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
   const { defaultWait, waitForServices } = await import('../../converge/wait.ts');
   const awaited = services.map((service) => ({ ...service, version: Math.max(service.version, latest) }));
-  await waitForServices(context.io, control, awaited, { ...defaultWait, monitored: awaited });
+  const endedTaskIds = tasks.filter(({ status }) => status.state === 'COMPLETE').map(({ id }) => id);
+  await waitForServices(context.io, control, awaited, { ...defaultWait, monitored: awaited, endedTaskIds });
 }
 
 async function waitForCleanUp(context: Context, ended: VolumeMoveStatus): Promise<void> {
