@@ -139,7 +139,8 @@ export async function readCompose(
     ...kept.keys().map((name): VariableSource => ({ name, status: 'kept', source: 'last-deploy' })),
   ];
   if (!options.isLocal) sources.refuseIncomplete(log);
-  sources.refuseLocked(listed);
+  const { name: own } = loaded.project;
+  sources.refuseLocked(options.preview === undefined ? own : previewStackOf(own, options.preview), listed);
   for (const line of options.hasPlan ? [] : describeSources(listed)) note(io, `note: the ${line}`);
   for (const [name, at] of log.defaulted) {
     if (deployed.has(name))

@@ -10,7 +10,7 @@ import type { BlockedFlow } from '../network/policy-preview.ts';
 import { LookupError, type UnresolvedImage } from '../service/failed-lookup.ts';
 import { requireAdmin } from '../shared/require-admin.ts';
 import { isDown, urlOf } from '../shared/urls.ts';
-import type { VariableSource } from './variable-sources.ts';
+import { LockedError, type VariableSource } from './variable-sources.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/reference/deployments.md describes the fields. */
 export interface Report {
@@ -87,6 +87,10 @@ export async function reporting(
   } catch (error) {
     report.error ??= toAppError(error).message;
     if (error instanceof LookupError) report.unresolvedImages = error.images;
+    if (error instanceof LockedError) {
+      report.stack = error.stack;
+      report.variables = error.sources;
+    }
     report.exitCode = io.signal.aborted ? exitCodes.interrupted : context.exitCode || exitCodeOf(toAppError(error));
     if (io.signal.aborted) report.outcome = 'interrupted';
     throw error;

@@ -32,6 +32,18 @@ export interface VariableSource {
   readonly file?: string;
 }
 
+/** The refusal of a local value that overrides a locked variable. It carries what the JSON report of a deploy needs. */
+export class LockedError extends AppError {
+  readonly stack: string;
+  readonly sources: readonly VariableSource[];
+
+  constructor(message: string, stack: string, sources: readonly VariableSource[]) {
+    super('failedPrecondition', message);
+    this.stack = stack;
+    this.sources = sources;
+  }
+}
+
 export function isOverride({ status }: VariableSource): boolean {
   return status === 'overridden' || status === 'omitted';
 }
@@ -176,18 +188,19 @@ export class VariableSources {
   }
 
   /** Throws if a local value overrides a locked variable. */
-  refuseLocked(sources: readonly VariableSource[]): void {
+  refuseLocked(stack: string, sources: readonly VariableSource[]): void {
     const refused = sources.filter((one) => isOverride(one) && this.#stored.lockedVariables.includes(one.name));
     if (refused.length === 0) return;
     const names = [...new Set(refused.map(({ name }) => name))];
-    throw new AppError(
-      'failedPrecondition',
+    throw new LockedError(
       [
         `a locked variable cannot be overridden: ${names.join(', ')}`,
         ...describeSources(refused),
         'to use the stored value, unset the variable in the shell and move the env file away; ' +
           `to allow the override, run ${this.#command('unlock', ...names)}`,
       ].join('\n'),
+      stack,
+      sources,
     );
   }
 

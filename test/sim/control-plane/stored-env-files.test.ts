@@ -227,9 +227,13 @@ describe("a plan's variables", { concurrency: true }, () => {
     for (const line of [diff, `${deploy} --dry-run`, 'compose up -d', 'stack run app true'])
       assert.match(await shop.run(line, 1), /cannot be overridden: KEY\nvariable KEY from \.env/);
     assert.deepEqual(shop.container, before);
+    assert.match(await shop.run(`${deploy} -o json`, 1), /"stack": "shop",[^]*"variables": \[[^]*"name": "KEY"/);
     await shop.run(suggestion(await shop.run(deploy, 1), 'stack env unlock'));
     await shop.run(deploy);
     assert.notDeepEqual(shop.container, before);
+    await shop.run('stack env set OTHER=hush');
+    await shop.run('stack env lock OTHER');
+    assert.match(await shop.run('stack env unset OTHER'), /the lock of OTHER was removed too/);
     await shop.run('stack env unset F');
     assert.deepEqual(shop.cli.cluster.store.view().get('STACK', 'shop')?.lockedVariables, []);
   });

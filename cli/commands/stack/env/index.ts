@@ -117,6 +117,12 @@ async function unsetVariables(context: Context, names: readonly string[], flags:
     context.io,
     `removed ${names.join(', ')} from the variables of ${envFile === undefined ? '' : `${envFile} in `}stack ${stack}`,
   );
+  const locked = names.filter((name) => stored.lockedVariables.includes(name));
+  if (locked.length === 0) return;
+  // A name stays locked while a value is stored for it in another place.
+  const { lockedVariables } = await fetchVariables(context, stack, true);
+  for (const name of locked.filter((one) => !lockedVariables.includes(one)))
+    note(context.io, `warning: the lock of ${name} was removed too, so the shell and env files can set it`);
 }
 
 async function changeLocks(
