@@ -9,7 +9,7 @@ const specOf = (project: ProjectSourceInput, readOnly = false) =>
 
 test('a restart names the project files that only a deploy sends', () => {
   const file = { key: 'shop/app.conf', digest: 'sha256:1' };
-  assert.match(restartNote([specOf(file, true)]) ?? '', /local edits of \.\/app\.conf;/);
+  assert.match(restartNote([specOf(file, true)]) ?? '', /deployed copy of \.\/app\.conf; if you have local edits/);
   assert.equal(restartNote([specOf({ ...file, nodeId: 'here' }), specOf({ ...file, seedOnly: true })]), undefined);
 });
 

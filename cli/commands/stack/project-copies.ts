@@ -16,7 +16,7 @@ function namesOf(mounts: readonly Mount[]): string {
 export function restartNote(specs: readonly ServiceSpec[]): string | undefined {
   const sent = copiedMounts(specs).filter(({ project }) => project?.digest !== '' && project?.seedOnly === false);
   if (sent.length === 0) return undefined;
-  return `note: a restart does not send local edits of ${namesOf(sent)}; \`tsctl stack deploy\` does`;
+  return `note: a restart keeps the deployed copy of ${namesOf(sent)}; if you have local edits, \`tsctl stack deploy\` sends them`;
 }
 
 export function runNote(spec: ServiceSpec): string | undefined {
