@@ -7,6 +7,8 @@ import {
   hasRunOtherImage,
   isUpgradedDatabase,
 } from '../../../proto/model/services/rollback-hazard.ts';
+import { completedTasks } from '../../../proto/model/services/convergence.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { tsctl, type Description } from '../check.ts';
 
@@ -22,6 +24,14 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     const crashed = crashedService(view, deployment)?.spec.name;
     const history = tsctl('stack', 'history', '--no-trunc', stack);
     return { cause, command: crashed === undefined ? history : tsctl('service', 'logs', '--tail', '50', crashed) };
+  }
+  const job = lateJob(view, deployment)?.spec.name;
+  if (job !== undefined) {
+    const what = rollback === undefined ? 'the deploy' : 'the rollback';
+    return {
+      cause: `${what} timed out while it waited for job ${job}, which has completed since; deploy again to finish the release`,
+      command: tsctl('service', 'logs', '--tail', '50', job),
+    };
   }
   const target = view.get('REVISION', `${stack}/${workingRevision}`);
   const services = view.lookup('SERVICE', 'stack', stack);
@@ -42,6 +52,18 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   return hazard === undefined
     ? { cause, command: tsctl('stack', 'rollback', stack, String(workingRevision)) }
     : { cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
+}
+
+/** The job for which a deployment waited until its timeout, if every service that it waited for has completed since. */
+function lateJob(view: View, { status, blamedServices }: Deployment): Service | undefined {
+  if ((status.rollback?.error ?? status.error)?.code !== 'timeout') return undefined;
+  const services = blamedServices.map((name) => view.byName('SERVICE', name));
+  const hasCompleted = (service: Service | undefined): boolean => {
+    if (service === undefined) return false;
+    const tasks = view.tasksOfService(service.id);
+    return !tasks.some(isActive) && completedTasks(service, tasks).length >= Math.max(service.spec.replicas, 1);
+  };
+  return services.every(hasCompleted) ? services[0] : undefined;
 }
 
 /** The service that a deploy's error names, if its program exited during that deploy. Only the program's log says why it did. */
