@@ -303,7 +303,8 @@ export class DeploymentUpdate {
     const losses = rollBack(this.#tx, service, update, this.#tx.nowMs, restoreMountLabels);
     if (this.#tx.get('SERVICE', id)?.update.state === 'ROLLING_BACK')
       this.#warn([
-        `service ${service.spec.name} is being rolled back, because its failure_action is rollback`,
+        `service ${service.spec.name} is being rolled back, because its failure_action is rollback; ` +
+          `to see how the rollback ends, run: tsctl stack status ${status.stack}`,
         ...losses,
       ]);
   }

@@ -5,6 +5,7 @@ import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts'
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { optionsOf } from '../../../proto/model/services/service-options.ts';
+import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note, printMessage } from '../../base/io.ts';
 import { getIngress } from '../../client/ingress.ts';
@@ -42,6 +43,8 @@ export interface UrlOptions {
   readonly skipsCertificates?: boolean;
   /** How long to wait for a broken route to recover. */
   readonly recoveryMs?: number;
+  /** Whether to warn only of the routes that are down, and not of lesser problems such as a missing certificate. */
+  readonly isBrief?: boolean;
 }
 
 /**
@@ -58,7 +61,7 @@ export async function reportUrls(
   if (names.length === 0) return [];
   try {
     const routes = await settledRoutes(context, names, options);
-    for (const route of routes) {
+    for (const route of options.isBrief ? routes.filter(isDown) : routes) {
       const problems = [route.error, route.certificate?.error].filter(Boolean);
       for (const problem of problems) note(io, `warning: ${formatRoute(route)}: ${problem}`);
     }
@@ -70,6 +73,13 @@ export async function reportUrls(
     note(io, `note: the domains were not checked: ${toAppError(error).message}; see \`tsctl ingress ls\``);
     return [];
   }
+}
+
+/** Warns of a stack's domains that are down, and returns its routes. Stopped services are left out, because they are down on purpose. */
+export async function warnOfDomains(context: Context, stack: string, options: UrlOptions = {}): Promise<RouteStatus[]> {
+  const services = await (await context.control()).list('SERVICE', inStack(stack));
+  const specs = services.filter(({ stopped }) => !stopped).map(({ spec }) => spec);
+  return reportUrls(context, specs, { quiet: true, skipsCertificates: true, ...options });
 }
 
 /** Waits briefly until the proxies have the services' present routes, such as a restored password. Never fails. */

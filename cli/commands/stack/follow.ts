@@ -26,9 +26,14 @@ export async function submit(context: Context, request: SubmitDeploymentRequestI
 }
 
 /** Throws `notFound` if the stack has had no deployment. */
-export async function latestDeployment(context: Context, stack: string): Promise<DeploymentStatus> {
+export function latestDeployment(context: Context, stack: string): Promise<DeploymentStatus> {
+  return getDeployment(context, stack, 0);
+}
+
+/** The present status of a deployment. The number 0 selects the latest one. */
+export async function getDeployment(context: Context, stack: string, number: number): Promise<DeploymentStatus> {
   return (await context.control()).call(async (api, options) => {
-    for await (const first of api.watchDeployment({ stack }, options)) return first;
+    for await (const first of api.watchDeployment({ stack, number }, options)) return first;
     throw new AppError('unavailable', 'the manager closed the connection');
   });
 }

@@ -4,12 +4,16 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { withWaitFlags, type WaitFlags } from '../service/create.ts';
+import { warnOfDomains } from '../shared/urls.ts';
 import { deploymentOptionsOf } from './revision-flags.ts';
 import { followDeployment, submit } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { restartNote } from './project-copies.ts';
 import { reporting } from './report.ts';
 import { selectByArguments, withStackFlags, type StackFlags } from './select.ts';
+
+/** How long a domain may stay down after a start, because the proxies take a moment to notice that it works again. */
+const recoveryMs = 10_000;
 
 type LifecycleFlags = StackFlags & WaitFlags & { readonly deps?: boolean };
 
@@ -30,6 +34,8 @@ export function lifecycleCommands(context: Context): Command[] {
         await reporting(context, stack, {}, async (report) =>
           followDeployment(context, await submit(context, { stack, lifecycle, options }), flags, report),
         );
+        if (action !== 'LIFECYCLE_STOP' && !flags.detach)
+          await warnOfDomains(context, stack, { isBrief: true, recoveryMs });
       });
   return [
     command('stop', 'LIFECYCLE_STOP', 'Stop services, and keep their data, ports and replica counts'),

@@ -1,18 +1,19 @@
 import { Command } from 'commander';
-import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import { getIngress } from '../../client/ingress.ts';
 import type { Context } from '../../context.ts';
-import { describeDown, isBroken, reportUrls } from '../shared/urls.ts';
-import { followDeployment, latestDeployment, type FollowFlags } from './follow.ts';
+import { describeDown, isBroken, warnOfDomains } from '../shared/urls.ts';
+import { followDeployment, getDeployment, latestDeployment, statusAdvice, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { addRoutes, reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function waitCommand(context: Context): Command {
   const command = new Command('wait')
-    .description("Follow a stack's latest deploy or rollback, and exit with its outcome")
+    .description(
+      "Follow a stack's latest deploy or rollback, or a running stop, start or restart, and exit with its outcome",
+    )
     .argument(...stackArgument)
     .option('-q, --quiet', 'do not print progress');
   return withStackFlags(withReportFlag(command)).action(
@@ -30,11 +31,17 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   const latest = await latestDeployment(context, stack);
   if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet)
     note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
+  if (latest.failedBefore !== undefined) {
+    const failed = await getDeployment(context, stack, latest.failedBefore);
+    note(context.io, 'the latest stop, start or restart succeeded, but the deploy or rollback before it failed');
+    addRoutes(report, await warnOfDomains(context, stack));
+    return followDeployment(context, failed, flags, report);
+  }
   await followDeployment(context, latest, flags, report);
-  // A stop, start, restart or removal records no revision, and reports on no domain.
-  if (report.revision === null) return;
-  const specs = (await (await context.control()).list('SERVICE', inStack(stack))).map(({ spec }) => spec);
-  const routes = await reportUrls(context, specs, { quiet: true, skipsCertificates: true });
+  // A script that waits for its own stop, start or restart gets the outcome of that. Such a deployment records no revision.
+  if (report.revision === null && (await getDeployment(context, stack, latest.number)).failedBefore !== undefined)
+    note(context.io, `warning: the latest deploy or rollback failed; ${statusAdvice(stack)}`);
+  const routes = await warnOfDomains(context, stack);
   addRoutes(report, routes);
   if (!latest.needsWorkingRoutes || !routes.some(isBroken)) return;
   // The leader has judged the routes unless no node runs a proxy. A route that went down afterwards does not change the deploy's outcome.

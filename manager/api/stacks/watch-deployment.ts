@@ -1,7 +1,7 @@
 import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { WatchDeploymentRequest } from '../../../proto/gen/tallship/v1/WatchDeploymentRequest.ts';
-import { isEqual } from '../../../proto/model/index.ts';
+import { isEqual, type Deployment } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { statusOf } from '../../deployments/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
@@ -46,11 +46,31 @@ export async function* watchDeployment(
       throw new AppError('notFound', `stack ${stack} has ${what}; see \`tsctl stack history ${stack}\``);
     }
     const demands = deployment.options.rollbackOnFailure && { needsWorkingRoutes: true };
-    const status: DeploymentStatus = view === last?.view ? last.status : { ...statusOf(view, deployment), ...demands };
+    const status: DeploymentStatus =
+      view === last?.view
+        ? last.status
+        : { ...statusOf(view, deployment), ...demands, ...failureBefore(view, deployment) };
     if (!isEqual(status, last?.status)) yield status;
     if (status.state !== 'DEPLOYMENT_RUNNING') return;
     last = { view, status };
     await sleep(clock, periodMs, signal);
     if (elapsedMs % confirmPeriodMs === 0) await raft.linearizableRead(signal);
   }
+}
+
+/** Names the failed deploy or rollback that a successful stop, start or restart would otherwise hide. */
+function failureBefore(view: View, { recorded, status }: Deployment): Pick<DeploymentStatus, 'failedBefore'> {
+  if (recorded !== 'exempt' || status.isRemoval || status.state !== 'DEPLOYMENT_SUCCEEDED') return {};
+  const before = deploymentsOf(view, status.stack).findLast(
+    (one) => one.status.number < status.number && (one.recorded !== 'exempt' || one.status.isRemoval === true),
+  );
+  if (before === undefined || before.status.isRemoval) return {};
+  const { number, error, rollback, revision } = before.status;
+  if (error === undefined && rollback?.error === undefined) return {};
+  // The leader marks an unverified revision as healthy once it has seen it work, as it may after a restart.
+  const isRepaired =
+    rollback === undefined &&
+    before.recorded === 'unverified' &&
+    view.get('REVISION', `${status.stack}/${revision}`)?.summary.status === 'healthy';
+  return isRepaired ? {} : { failedBefore: number };
 }

@@ -327,6 +327,29 @@ describe('other commands', { concurrency: 4 }, () => {
     assert.doesNotMatch((await run('stack wait shop', 0)).err, /warning/);
   });
 
+  it('a deploy that leaves a service rolling back names the command that shows the end', async (t) => {
+    const { deploy, run } = await start(t);
+    const more = { deploy: { update_config: { failure_action: 'rollback' } } };
+    await deploy({ web: site('v1', {}, more) });
+    const { err } = await deploy({ web: site('errors', {}, more) }, ' --timeout 30s', 1);
+    assert.match(err, /to see how the rollback ends, run: tsctl stack status shop\n/);
+    assert.match((await run('stack status shop', 0)).out, /^web /m);
+  });
+
+  it('a restart hides neither a failed deploy nor a domain that is down', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('v1') });
+    await deploy({ web: site('errors') }, ' --timeout 30s', 1);
+    const down = /warning: visitors of shop.test get errors/;
+    assert.match((await run('stack restart -p shop', 0)).err, down);
+    const { out, err } = await run('stack wait -o json shop', 1);
+    assert.match(err, down);
+    assert.deepEqual([JSON.parse(out).outcome, JSON.parse(out).failingRoutes.length], ['failed', 1]);
+    await deploy({ web: site('v1') });
+    await run('stack restart -p shop', 0);
+    await run('stack wait shop', 0);
+  });
+
   it('stack wait fails a deploy with --rollback-on-failure if no node runs a proxy', async (t) => {
     const { deploy, run } = await start(t, { hasProxy: false });
     await deploy({ web: site('v1') }, ' --detach');

@@ -164,6 +164,17 @@ describe('a running job', { concurrency: 4 }, () => {
     await until(() => images().includes('db:2'));
   });
 
+  it('that completes after the timeout leaves the deploy failed, also after a stop', async (t) => {
+    const shop = await start(t);
+    await shop.deploy(release('slow'), '--timeout 10s', 5);
+    await shop.outlast();
+    await shop.sleep(10_000);
+    await shop.run('stack stop web');
+    await shop.run('stack wait', 5);
+    await shop.deploy(release('slow'));
+    await shop.run('stack wait');
+  });
+
   it('outlasts a cancelled CI job, which interrupts the deploy', async (t) => {
     const shop = await start(t);
     const cancelled = new AbortController();

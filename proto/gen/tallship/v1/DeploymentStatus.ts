@@ -53,6 +53,11 @@ export interface DeploymentStatusInput {
    * True if the deploy was submitted with `rollback_on_failure`. Only `WatchDeployment` sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
+  /**
+   * For a stop, start or restart that has succeeded: the number of the deploy or rollback before it, if that one failed and has not been
+   * repaired. Only `WatchDeployment` sets this field, and it is never stored.
+   */
+  'failedBefore'?: (number);
 }
 
 /**
@@ -101,4 +106,9 @@ export interface DeploymentStatus {
    * True if the deploy was submitted with `rollback_on_failure`. Only `WatchDeployment` sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
+  /**
+   * For a stop, start or restart that has succeeded: the number of the deploy or rollback before it, if that one failed and has not been
+   * repaired. Only `WatchDeployment` sets this field, and it is never stored.
+   */
+  'failedBefore'?: (number);
 }
