@@ -88,7 +88,7 @@ export async function reporting(
     report.error ??= toAppError(error).message;
     if (error instanceof LookupError) report.unresolvedImages = error.images;
     if (error instanceof LockedError) {
-      report.stack = error.stack;
+      report.stack = error.stackName;
       report.variables = error.sources;
     }
     report.exitCode = io.signal.aborted ? exitCodes.interrupted : context.exitCode || exitCodeOf(toAppError(error));

@@ -34,12 +34,12 @@ export interface VariableSource {
 
 /** The refusal of a local value that overrides a locked variable. It carries what the JSON report of a deploy needs. */
 export class LockedError extends AppError {
-  readonly stack: string;
+  readonly stackName: string;
   readonly sources: readonly VariableSource[];
 
-  constructor(message: string, stack: string, sources: readonly VariableSource[]) {
+  constructor(message: string, stackName: string, sources: readonly VariableSource[]) {
     super('failedPrecondition', message);
-    this.stack = stack;
+    this.stackName = stackName;
     this.sources = sources;
   }
 }
