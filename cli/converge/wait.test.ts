@@ -31,7 +31,7 @@ async function watchedSeconds(
   }
   const timers = new Set<{ atMs: number; callback: () => void }>();
   let nowMs = 0;
-  t.mock.method(systemClock, 'after', (delayMs: number, callback: () => void) => {
+  const after = t.mock.method(systemClock, 'after', (delayMs: number, callback: () => void) => {
     const timer = { atMs: nowMs + delayMs, callback };
     timers.add(timer);
     return () => void timers.delete(timer);
@@ -46,6 +46,7 @@ async function watchedSeconds(
     next.callback();
   }
   await waiting;
+  after.mock.restore();
   return nowMs / 1000;
 }
 
