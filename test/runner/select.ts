@@ -13,9 +13,10 @@ export const mainClusterTest = 'test/e2e/getting-started.test.ts';
 export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
 /** The lab tests of the gate that have a lab of their own: released commands still work, and the latest release upgrades. */
 const releaseTests = ['test/compat/transcript.test.ts', 'test/e2e/upgrade.test.ts'];
-/** Integration tests and files on the shared clusters that are too slow for the gate's 25 minutes, and that protect no data. */
+/** Integration tests, simulations and files on the shared clusters that are too slow for the gate's 25 minutes, and that protect no data. */
 const beyondGate = [
   /^test\/clouds\/(?!guards\.)/,
+  /^test\/sim\/(truth\/truth|control-plane\/(autoscale|plan-agreement))\.test\.ts$/,
   /^test\/e2e\/(bad-input|bundle-commands|compose-keys|dashboard|docker-api|docker-socket|flows)\./,
   /^test\/e2e\/(host-ties|logs-and-disks|network-kinds|one-off|remote-access|rotation|shared-networks)\./,
 ];
