@@ -37,8 +37,10 @@ export class RevisionVerifier {
     const { store, clock, writer } = this.#options;
     const [view, nowMs] = [store.view(), clock.now()];
     if (!this.#hasCandidates && view.version === this.#checkedVersion) return undefined;
+    const unverified = view.lookup('REVISION', 'route-down');
+    if (!this.#hasCandidates && unverified.length === 0) return undefined;
     if (nowMs >= this.#checkedAtMs && nowMs < this.#checkedAtMs + pollMs) return this.#checkedAtMs + pollMs;
-    const candidates = view.list('REVISION').filter((one) => this.#isCandidate(view, one));
+    const candidates = unverified.filter((one) => this.#isCandidate(view, one));
     const working = candidates.filter((one) => this.#works(view, one));
     this.#workingSinceMs = new Map(working.map(({ id }) => [id, this.#workingSinceMs.get(id) ?? nowMs]));
     [this.#checkedAtMs, this.#checkedVersion, this.#hasCandidates] = [nowMs, view.version, candidates.length > 0];

@@ -7,6 +7,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
 import { ingressPortsOf } from '../../proto/model/routes/ingress-settings.ts';
 import { hostsOf, passwordsInForce } from '../../proto/model/routes/routes.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
@@ -53,7 +54,10 @@ const lookupKeys: KeysOfKind = {
   CONFIG: stackKeys,
   CERTIFICATE: ({ names }) => names.map((name) => joinKey('name', name)),
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
-  REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],
+  REVISION: ({ stack, summary }) => [
+    joinKey('stack', stack, String(summary.revision).padStart(10, '0')),
+    ...(summary.status === 'unverified' && hadRouteDown(summary) ? [joinKey('route-down')] : []),
+  ],
   DEPLOYMENT: ({ status }) => [
     joinKey('stack', status.stack, String(status.number).padStart(10, '0')),
     ...(status.state === 'DEPLOYMENT_RUNNING' ? [joinKey('running')] : []),
