@@ -16,3 +16,18 @@ test('volume inspect shows the labels in effect, and without a manager those fro
   const inEffect = await labelsWith({ ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket });
   assert.deepEqual(inEffect, { team: 'a', 'tallship.copies': '2' });
 });
+
+test('volume ls tells a user at a terminal that other nodes have more volumes', async (t) => {
+  const engine = await FakeEngine.start({ 'GET /volumes': { Volumes: [{ Name: 'here', Driver: 'local' }] } });
+  const copies = ['here', '/srv/bind'].map((source) => ({ source, status: 'active' }));
+  const manager = await FakeManager.start({ methods: { ListVolumes: async () => ({ copies }) } });
+  t.after(() => Promise.all([engine.stop(), manager.stop()]));
+  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket };
+  const noteOf = async (line: string, terminal = true): Promise<string> =>
+    (await runTsctl(line, { env, terminal })).err;
+  assert.equal(await noteOf('volume ls'), '');
+  copies.push({ source: 'there', status: 'active' });
+  assert.match(await noteOf('volume ls'), /^note: other nodes have more volumes; .*`tsctl volume ls --cluster`\n$/);
+  assert.equal(await noteOf('volume ls', false), '');
+  for (const flag of ['-q', '-o json', '--filter name=here']) assert.equal(await noteOf(`volume ls ${flag}`), '');
+});

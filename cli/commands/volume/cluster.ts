@@ -144,6 +144,14 @@ export async function locationHint(context: Context, name: string): Promise<stri
   return hostnames.length === 0 ? undefined : `it is on ${hostnames.join(', ')}: select the node with --node`;
 }
 
+/** Tells the user if the cluster has volumes besides `listed`, which are those of one node. */
+export async function noteVolumesElsewhere(context: Context, listed: readonly string[]): Promise<void> {
+  const isElsewhere = ({ source, status }: VolumeCopy): boolean =>
+    status !== 'missing' && !source.startsWith('/') && !listed.includes(source);
+  if ((await copiesIfAvailable(context)).some(isElsewhere))
+    note(context.io, 'note: other nodes have more volumes; to list them, run `tsctl volume ls --cluster`');
+}
+
 /** Runs a request for a volume of one node. If the volume is not there, the error says which nodes have it. */
 export async function withLocationHint<Result>(
   context: Context,

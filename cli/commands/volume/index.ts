@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import type { VolumeInspectInfo as Volume } from 'dockerode';
 import type { Context } from '../../context.ts';
 import { ifFound } from '../../base/if-found.ts';
-import { note, print } from '../../base/io.ts';
+import { isTerminal, note, print } from '../../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { labelText } from '../../output/units.ts';
 import { pairsOf } from '../../values/pairs.ts';
@@ -15,6 +15,7 @@ import {
   adoptCommand,
   forgetCommand,
   locationHint,
+  noteVolumesElsewhere,
   printClusterVolumes,
   warnIfStale,
   withLabelsInEffect,
@@ -114,6 +115,12 @@ function listCommand(context: Context): Command {
       query: filtersOf(flags),
     });
     await printList(context.io, listing, volumes ?? [], flags);
+    const isTable = !flags.quiet && flags.format === undefined && flags.output !== 'json' && flags.output !== 'yaml';
+    if (isTable && isTerminal(context.io.stdout) && (flags.filter ?? []).length === 0)
+      await noteVolumesElsewhere(
+        context,
+        (volumes ?? []).map(({ Name: name }) => name),
+      );
   });
 }
 
