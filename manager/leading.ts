@@ -170,7 +170,7 @@ export function startLeading({
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),
     notifier,
-    startEvents({ ...common('events'), raft, publish }),
+    startEvents({ ...common('events'), raft, audit, publish }),
   ];
   const restores = new RestoreRequests({ ...restoring, latestReports });
   return { dispatcher, floating, backups, restores, detector: notifier, running };

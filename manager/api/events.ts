@@ -4,6 +4,8 @@ import { compareTaskStates } from '../../proto/model/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Batch, ChangeEvent, Store } from '../store/index.ts';
+import type { AuditLog } from './audit/audit-log.ts';
+import { AutomaticRollbacks } from './audit/automatic-rollbacks.ts';
 import { isVisible, toWatchEvent } from './objects/watch.ts';
 
 export interface EventsOptions {
@@ -11,12 +13,15 @@ export interface EventsOptions {
   readonly raft: Pick<RaftNode, 'status'>;
   readonly clock: Clock;
   readonly log: Log;
+  /** Gets an entry for each automatic rollback. */
+  readonly audit?: Pick<AuditLog, 'record'> | undefined;
   /** Publishes a message on the bus, with no guarantee of delivery. */
   readonly publish: (subject: string, data: Uint8Array) => void;
 }
 
 /** Publishes store changes on the bus under the subject `ts.event.<kind>.<id>`. Runs on the leader, for one term. */
-export function startEvents({ store, raft, clock, log, publish }: EventsOptions): Running {
+export function startEvents({ store, raft, clock, log, audit, publish }: EventsOptions): Running {
+  const rollbacks = new AutomaticRollbacks();
   const pace = new Pace();
   const waiting: (readonly [subject: string, data: Uint8Array])[] = [];
   let cancelTimer: (() => void) | undefined;
@@ -41,6 +46,8 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
         const events = batches.splice(0).flat();
         const status = raft.status();
         for (const event of events) logChange(log, event);
+        const records = events.flatMap((event) => rollbacks.observe(event) ?? []);
+        if (records.length > 0) audit?.record(() => records);
         for (const event of events.filter(isVisible).filter(isNotable)) {
           // Never publish the cluster object. It holds the join tokens, and managers of format version 1 store events unencrypted.
           if (event.kind === 'CLUSTER') continue;
