@@ -58,6 +58,7 @@ export function withComposeFlags(command: Command): Command {
 
 export interface ReadProject extends LoadedCompose {
   readonly inputs: DeployInputs;
+  readonly stored: StackVariables;
   /** The unset variables that became empty, but may have had a value in the deployed specs. Absent if there are none. */
   readonly blanks?: Blanks;
   readonly unrecordedFiles: readonly UnrecordedFile[];
@@ -127,7 +128,8 @@ export async function readCompose(
     if (before < kept.size) attempt = await load(stored, { ...Object.fromEntries(kept), ...variables });
   }
   const { log, result } = attempt;
-  if (options.isPeek) return { ...reported(io, result, true), inputs: noInputs, unrecordedFiles: [], sources: [] };
+  if (options.isPeek)
+    return { ...reported(io, result, true), inputs: noInputs, stored, unrecordedFiles: [], sources: [] };
   const hidden = [...log.used, ...log.serviceFiles.values().flatMap(({ values }) => values)].filter(
     ([name, value]) => stored.isRedacted && value === placeholderOf(name),
   );
@@ -153,6 +155,7 @@ export async function readCompose(
   const read = {
     ...loaded,
     inputs: { variables: Object.fromEntries(log.used), ...sources.deployedFiles(log), blanks, fromFiles },
+    stored,
     unrecordedFiles: sources.unrecordedFiles(log),
     sources: listed,
   };

@@ -1,10 +1,18 @@
 /**
- * Enforces `stack env lock` when a deploy is stored. A plan is not checked here, because the answer would let a read-only credential test
- * its guesses of a value.
+ * Enforces `stack env lock` when a deploy is stored or a service is updated. A plan is not checked here, because the answer would let a
+ * read-only credential test its guesses of a value.
  */
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Stack } from '../../../proto/gen/tallship/v1/Stack.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import {
+  describeReplacedValues,
+  replacedValues,
+  storedValuesOf,
+  type ReplacedValue,
+} from '../../../proto/model/stacks/locked-environment.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { filesWith, valueIn } from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
@@ -14,7 +22,13 @@ export function refuseLockedOverrides(view: View, stack: string, desired: Desire
   const stored = view.get('STACK', stack);
   if (stored === undefined || desired?.inputs === undefined) return;
   const names = stored.lockedVariables.filter((name) => isOverridden(view, stored, desired, name));
-  if (names.length === 0) return;
+  if (names.length === 0) {
+    const replaced = desired.services.flatMap((after) => {
+      const before = view.byName('SERVICE', after.name)?.spec;
+      return before === undefined ? [] : replacedValues(stored, { before, after }, desired.inputs);
+    });
+    return refuseReplaced(stack, replaced);
+  }
   throw new AppError(
     'failedPrecondition',
     `a locked variable cannot be overridden: ${names.join(', ')}\n` +
@@ -23,32 +37,28 @@ export function refuseLockedOverrides(view: View, stack: string, desired: Desire
   );
 }
 
+/** Throws `failedPrecondition` if an update outside a deploy replaces or removes a locked variable's value. `view` precedes the update. */
+export function refuseLockedUpdate(view: View, { id, spec: after }: Service): void {
+  const before = view.get('SERVICE', id)?.spec;
+  const stack = before && stackOf(before);
+  const stored = stack === undefined ? undefined : view.get('STACK', stack);
+  if (before !== undefined && stored !== undefined)
+    refuseReplaced(stored.id, replacedValues(stored, { before, after }));
+}
+
+function refuseReplaced(stack: string, replaced: readonly ReplacedValue[]): void {
+  if (replaced.length > 0) throw new AppError('failedPrecondition', describeReplacedValues(stack, replaced));
+}
+
 function isOverridden(view: View, stored: Stack, desired: DesiredStack, name: string): boolean {
   const { inputs, overrides } = desired;
-  const values = [stored, ...stored.envFiles].flatMap(({ variables }) => valueIn(variables, name) ?? []);
+  const values = storedValuesOf(stored, name);
   const substituted = valueIn(inputs?.variables, name);
   const differs = Object.hasOwn(stored.variables, name) && substituted !== undefined && !values.includes(substituted);
   // A name that is stored for an env file may have an unrelated value in another file, which only the client can tell.
   if (overrides !== undefined)
     return overrides.names.includes(name) || (differs && filesWith(stored, name).length === 0);
-  return (
-    differs || replacesInEnvironment(view, desired, name, values) || replacesSecret(view, stored.id, desired, values)
-  );
-}
-
-/** Whether a service that has a stored value of the variable would get another value. */
-function replacesInEnvironment(
-  view: View,
-  { services }: DesiredStack,
-  name: string,
-  values: readonly string[],
-): boolean {
-  const isStored = (entry: string): boolean => values.some((value) => entry === `${name}=${value}`);
-  return services.some(
-    (spec) =>
-      view.byName('SERVICE', spec.name)?.spec.task.container.env.some(isStored) === true &&
-      spec.task.container.env.some((entry) => entry.startsWith(`${name}=`) && !isStored(entry)),
-  );
+  return differs || replacesSecret(view, stored.id, desired, values);
 }
 
 /** Whether a secret that is in use and holds a stored value would get other content. */

@@ -51,3 +51,50 @@ for (const client of ['current', '0.3.0'])
     // A restore deploys its backup's values regardless of locks.
     assert.ok((await submitDeployment(cluster.store, raft, refused, 'backup restore')).number > 0);
   });
+
+test('a deployed service keeps a locked value, wherever another value comes from', async (t) => {
+  const environment = {
+    PASS: '${PASS}',
+    PGPASSWORD: '${PASS}',
+    URL: 'db://u:${PASS}@db',
+    MODE: '${MODE}',
+    TIER: 'live',
+  };
+  const shop = await Checkout.start(t, {});
+  const compose = (changed: object, file = 'app.env', own = 'own'): Promise<void> => {
+    const main = { image: 'app', environment: { ...environment, ...changed }, env_file: file };
+    return shop.compose({}, { services: { app: main, other: { image: 'app', environment: { PASS: own } } } });
+  };
+  await compose({});
+  for (const line of ['set PASS=hush-1 MODE=live', 'set --for app.env F=hush', 'lock PASS MODE F'])
+    await shop.run(`stack env ${line}`);
+  await shop.run(deploy);
+  const before = shop.container;
+  const refuses = async (line: string, key: string, name: string): Promise<string> => {
+    const said = await shop.run(line, 1);
+    assert.match(said, new RegExp(`overridden: ${name}\\n${key} of service shop_app would lose`));
+    assert.doesNotMatch(said, /hush/);
+    return said;
+  };
+  for (const key of ['PASS', 'PGPASSWORD', 'URL']) {
+    await compose({ [key]: 'dev' });
+    for (const line of [`${deploy} --dry-run`, deploy]) await refuses(line, key, 'PASS');
+  }
+  await shop.write('dev.env', 'F=dev');
+  await compose({}, 'dev.env');
+  await refuses(deploy, 'F', 'F');
+  for (const flag of ['--env-add PASS=dev', '--env-rm PASS'])
+    await refuses(`service update -d ${flag} shop_app`, 'PASS', 'PASS');
+  assert.deepEqual(shop.container, before);
+
+  // A new stored value, a removal, an equal word and another service's own value are not overrides.
+  await shop.run('stack env set PASS=hush-2');
+  await compose({ TIER: 'test', PGPASSWORD: undefined }, 'app.env', 'changed');
+  await shop.run(deploy);
+  assert.ok(shop.container.env.includes('URL=db://u:hush-2@db'));
+  await shop.run('service update -d --env-add PASS=third shop_other');
+  const update = 'service update -d --env-add MODE=dev shop_app';
+  await shop.run(suggestion(await refuses(update, 'MODE', 'MODE'), 'stack env unlock'));
+  await shop.run(update);
+  assert.ok(shop.container.env.includes('MODE=dev'));
+});

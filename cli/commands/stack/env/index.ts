@@ -51,12 +51,12 @@ export function envCommand(context: Context): Command {
         .action((path: string | undefined, flags: EnvFlags) => importVariables(context, path, flags)),
     )
     .addCommand(
-      verb('lock', 'Refuse deploys in which the shell or an env file overrides these stored variables')
+      verb('lock', 'Refuse deploys and service updates that override these stored variables')
         .argument('<name...>')
         .action((names: string[], flags: StackFlags) => changeLocks(context, 'lock', names, flags)),
     )
     .addCommand(
-      verb('unlock', 'Let the shell and env files override these stored variables')
+      verb('unlock', 'Let deploys and service updates override these stored variables')
         .argument('<name...>')
         .action((names: string[], flags: StackFlags) => changeLocks(context, 'unlock', names, flags)),
     );
