@@ -17,6 +17,7 @@ import { acceptRelease, declareReplicas, protectionLostBy, retainSettings, rollB
 import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { describeVolumeRollback, restoreMountLabels } from '../volumes/settings/index.ts';
+import { describeReruns } from './job-wait.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { forgetPreview } from './preview-removal.ts';
@@ -68,6 +69,8 @@ export class DeploymentUpdate {
         if (decision.progress.length > 0) this.#setStatus({ progress: [...decision.progress] });
         this.#warn(decision.warnings);
         return this.#next();
+      case 'explainWait':
+        return this.#setStatus({ progress: [decision.line] });
       case 'skipOptional':
         this.#set({ failedServices: [...this.#deployment.failedServices, ...decision.names] });
         return this.#warn(decision.warnings);
@@ -206,6 +209,7 @@ export class DeploymentUpdate {
 
   #restore(step: DeploymentStep): void {
     const { targetRevision: revision, status } = this.#deployment;
+    const reruns = describeReruns(this.#tx.view, this.#deployment, step);
     const { services, warnings } = this.#writer.restore(this.#tx, status.stack, revision, step.ids);
     // If the revision is already restored, only add this step's warnings. It is the second restore step, which only removed the services
     // that the first step left running.
@@ -216,7 +220,10 @@ export class DeploymentUpdate {
     const specs = services.map(({ spec }) => withoutRegistryAuth(withNames(spec, namesIn(this.#tx))));
     const plan = planStack({ ...others, services: specs }, { ...storedStack(this.#tx.view, status.stack), ...others });
     this.#set({ services: services.map((service) => expectationOf(service, 0)) });
-    this.#setStatus({ rollback: { revision, restored: true, plan: planLines(plan, true) }, progress: [] });
+    this.#setStatus({
+      rollback: { revision, restored: true, plan: [...planLines(plan, true), ...reruns] },
+      progress: [],
+    });
     // Show the rollback's changes only for a requested rollback. After a failed deploy, the status keeps the changes that failed.
     if (status.error === undefined) this.#setStatus({ changes: changesFor(plan, true) });
     this.#warn(warnings);

@@ -7,7 +7,7 @@ import { restoredSpec } from '../../proto/model/stacks/kept-scale.ts';
 import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import { replacesTasks } from '../orchestrator/index.ts';
-import { describeJobWait, isJobTask, mayUse, runningJobs, type View } from '../store/index.ts';
+import { awaitedJobsAmong, describeJobWait, isJobTask, mayUse, runningJobs, type View } from '../store/index.ts';
 import { storedStack } from './stored-stack.ts';
 
 /** The steps that can stop tasks. The steps of `stack stop` and `stack rm` are not among them, because those commands end jobs. */
@@ -81,6 +81,22 @@ function effectsOf(view: View, deployment: Deployment, step: DeploymentStep, ser
     return own?.action === 'update' && stopsTasks(service.spec, own.spec);
   };
   return { interrupted: services.filter(stops), written: plan.flatMap((one) => ('spec' in one ? one.spec : [])) };
+}
+
+/** A line of a rollback's plan for each job that its restore step runs again. */
+export function describeReruns(view: View, deployment: Deployment, step: DeploymentStep): string[] {
+  const { status, targetRevision } = deployment;
+  const { services } = storedStack(view, status.stack);
+  const { interrupted, written } = effectsOf(view, deployment, step, services);
+  const recorded = view.get('REVISION', `${status.stack}/${targetRevision}`)?.awaitedJobs;
+  const awaited = awaitedJobsAmong(view, status.stack, written, recorded);
+  const runs = ({ name }: ServiceSpec): boolean => {
+    const service = services.find(({ spec }) => spec.name === name);
+    return service === undefined || (!service.stopped && interrupted.includes(service));
+  };
+  return written
+    .filter((spec) => (startsJob(spec, deployment) || awaited.includes(spec.name)) && runs(spec))
+    .map(({ name }) => `job ${name} runs again, with the image and settings of revision ${targetRevision}`);
 }
 
 function restoredSpecs(view: View, { status, targetRevision }: Deployment): ServiceSpec[] {

@@ -4,14 +4,14 @@ import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import { compareTaskStates, isEqual, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
-import { stuckMs } from '../../proto/model/services/convergence.ts';
+import { startWaitPrefix, stuckMs } from '../../proto/model/services/convergence.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
 import { awaitedJob } from './job-wait.ts';
-import { assess, isOpen, type Assessment } from './progress.ts';
+import { assess, isOpen, routeWaitName, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes.ts';
 import { isRunningCheck } from './steps.ts';
@@ -23,6 +23,8 @@ const leaderGraceMs = 30_000;
 const probeWaitMs = 10_000;
 /** How often a wait step polls the ingress proxies' reports. The reports do not pass through the store, so no watch announces them. */
 const proxyPollMs = 100;
+/** How long a wait step waits for a route before it says why, so that a release that starts promptly gets no such line. */
+const explainAfterMs = 3000;
 
 /**
  * The current state of a wait step (`key`), and since when it has been unchanged. This is kept only in the leader's memory, so a new leader
@@ -35,6 +37,8 @@ export interface Stable {
    * When one of the services was last seen preparing a volume for replication or running a canary. The default timeout counts from then.
    */
   readonly preparingAtMs?: number | undefined;
+  /** When the jobs of an automatic rollback ended, or Infinity while one runs. The timeout counts from then. */
+  readonly jobEndMs?: number;
 }
 
 export interface Moment {
@@ -55,6 +59,7 @@ export type Decision =
       readonly progress: readonly WaitProgress[];
       readonly hasRouteDown?: boolean;
     }
+  | { readonly type: 'explainWait'; readonly line: WaitProgress }
   | { readonly type: 'skipOptional'; readonly names: readonly string[]; readonly warnings: readonly string[] }
   | {
       readonly type: 'fail';
@@ -161,10 +166,15 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     all.map(({ condition, failedTask }) => condition.unchanged || failedTask?.id),
   ]);
   const preparingAtMs = open.some(({ isPreparing }) => isPreparing) ? nowMs : moment.stable?.preparingAtMs;
-  const stable = { key, sinceMs: moment.stable?.key === key ? moment.stable.sinceMs : nowMs, preparingAtMs };
+  const plainMs = deadlineOf(deployment, moment.leaderSinceMs);
+  // Skip a run that began after the timeout, or a job that fails and is retried would hold the rollback up for ever.
+  const hasJob = open.some(({ rollbackJob }) => rollbackJob !== undefined && rollbackJob.createdAtMs <= plainMs);
+  const jobEndMs = hasJob ? Infinity : Math.min(moment.stable?.jobEndMs ?? -Infinity, nowMs);
+  const stable = { key, sinceMs: moment.stable?.key === key ? moment.stable.sinceMs : nowMs, preparingAtMs, jobEndMs };
   const isDefault = [0, defaultTimeoutMs].includes(deployment.options.timeoutMs);
   const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
-  const deadlineMs = Math.max(deadlineOf(deployment, moment.leaderSinceMs), extendedMs);
+  const afterJobMs = Math.min(jobEndMs, nowMs) + (deployment.options.timeoutMs || defaultTimeoutMs);
+  const deadlineMs = Math.max(plainMs, extendedMs, afterJobMs);
   if (open.length === 0) {
     // All conditions are met, so the step cannot time out. Keep watching the tasks until their monitor period ends, which the deadline
     // shortens only if the period is long.
@@ -188,9 +198,10 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
     const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
     if (broken.length > 0) {
-      const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
-      if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs)) return poll;
       const culprits = broken.map(({ assessment }) => assessment);
+      const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
+      if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs))
+        return nowMs < untilMs + explainAfterMs ? poll : (explainWait(deployment, culprits) ?? poll);
       const decision = giveUp(deployment, culprits, failureCode, progress);
       const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
       const isOld = blamed.length === 0 && (brokenIds.length === 0 || hasOldRouteDown(view, deployment.status.stack));
@@ -223,6 +234,13 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
   if (!isStopping(view, deployment.status.stack)) return giveUp(deployment, open, failureCode, progress);
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
+}
+
+/** Decides to store the progress line that names the awaited routes, unless it is stored. Clients cannot work it out from the tasks. */
+function explainWait({ status }: Deployment, culprits: readonly Assessment[]): Decision | undefined {
+  if (status.progress.some(({ name }) => name === routeWaitName)) return undefined;
+  const summary = startWaitPrefix + culprits.map(({ problem }) => problem).join('; ');
+  return { type: 'explainWait', line: { name: routeWaitName, summary, detail: '', warning: '' } };
 }
 
 function tasksOf(view: View, all: readonly Assessment[]): Task[] {

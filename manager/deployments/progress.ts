@@ -19,12 +19,15 @@ import {
 } from '../../proto/model/services/convergence.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { hasFailed, isActive } from '../../proto/model/services/task-status.ts';
-import { commandToEnd, runningJobsOf, type View } from '../store/index.ts';
+import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
 import { holdsOldPort } from './handover.ts';
 import { awaitedJob, explainJobHold, progressOfJob } from './job-wait.ts';
 import { hasOldTask } from './release.ts';
+
+/** The name of the progress line of a wait for routes. No service can have this name. */
+export const routeWaitName = '(routes)';
 
 /** The progress of one condition of a wait step. */
 export interface Assessment {
@@ -40,6 +43,8 @@ export interface Assessment {
    */
   readonly isPreparing?: boolean;
   readonly failedTask?: Task | undefined;
+  /** The service's running job, if an automatic rollback waits for it. */
+  readonly rollbackJob?: Task | undefined;
 }
 
 /**
@@ -82,7 +87,12 @@ export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
   const waiting = assessments.some(
     (one) => isOpen(one) && !(deployment.options.detach && one.condition.until === 'UNTIL_NETWORK_REMOVED'),
   );
-  return { ...deployment.status, progress: assessments.map(({ shown }) => shown), waiting: waiting && mayDetach };
+  const routeWait = deployment.status.progress.filter(({ name }) => name === routeWaitName);
+  return {
+    ...deployment.status,
+    progress: [...assessments.map(({ shown }) => shown), ...routeWait],
+    waiting: waiting && mayDetach,
+  };
 }
 
 function assessOne(view: View, deployment: Deployment, condition: WaitCondition): Assessment {
@@ -204,7 +214,9 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const advice =
     job === undefined ? '' : `; the job was not stopped; if it hangs, end it with \`${commandToEnd(job)}\``;
   const problem = progressProblem(service.spec, progress) + advice;
-  return { condition, state, problem, shown, isUnplaced, failedTask, isPreparing };
+  const rollbackJob = deployment.status.error === undefined ? undefined : job;
+  const warning = shown.warning || (rollbackJob === undefined ? '' : describeJobWait(rollbackJob));
+  return { condition, state, problem, shown: { ...shown, warning }, isUnplaced, failedTask, isPreparing, rollbackJob };
 }
 
 function simple(

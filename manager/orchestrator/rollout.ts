@@ -2,6 +2,7 @@ import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { isFailingCheck } from '../../proto/model/services/task-status.ts';
 import type { Plan } from './action.ts';
@@ -122,9 +123,19 @@ export function assessRollout(
     report(complete(update, nowMs, caveatOf(service, slots, failures, regression)));
     return { ...base, allowance: 0 };
   }
-  report(update);
+  report(withStartWait(update, slots, regression));
   const allowance = policy.parallelism === 0 ? Infinity : policy.parallelism - busy.length;
   return { ...base, isOnTrial, allowance: Math.max(0, allowance) };
+}
+
+/** Names the fault of a new task that still has time to start in the update's message, and clears that message once the fault is gone. */
+function withStartWait(update: UpdateStatus, slots: readonly Slot[], regression: RegressionCheck): UpdateStatus {
+  if (update.state !== 'UPDATING' || !(update.message === '' || update.message.startsWith(startWaitPrefix)))
+    return update;
+  const found = slots.flatMap(({ runners }) => runners.map(regression));
+  const cause = found.find((one) => one?.isFinal === false && one.cause !== undefined)?.cause;
+  const message = cause === undefined ? '' : startWaitPrefix + cause;
+  return message === update.message ? update : { ...update, message };
 }
 
 /**

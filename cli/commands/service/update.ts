@@ -53,8 +53,16 @@ export function updateCommand(context: Context): Command {
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
       await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
+      if (!flags.detach && (flags.rollback || image !== undefined)) await requireImageKept(control, service);
       if (!flags.detach) await reportUrls(context, [service.spec], { quiet: flags.quiet });
     });
+}
+
+/** Fails if another client has replaced the image that this command stored, because the wait has then judged that client's release. */
+async function requireImageKept(control: Control, { id, spec }: Service): Promise<void> {
+  const { image } = (await control.get('SERVICE', id)).spec.task.container;
+  if (image !== spec.task.container.image)
+    throw new AppError('conflict', `${spec.name} was changed by another client during the update, and runs ${image}`);
 }
 
 async function resolveFor(context: Context, reference: string, image: string, flags: PinFlags): Promise<ResolvedImage> {
@@ -80,7 +88,9 @@ export function rollbackCommand(context: Context): Command {
     const service = await rollBack(context, reference);
     print(context.io, service.spec.name);
     await follow(context, [service], flags);
-    if (!flags.detach) await awaitProxies(context, [service.spec]);
+    if (flags.detach) return;
+    await requireImageKept(await context.control(), service);
+    await awaitProxies(context, [service.spec]);
   });
 }
 

@@ -84,9 +84,20 @@ export async function warnOfDomains(context: Context, stack: string, options: Ur
 
 /** Waits briefly until the proxies have the services' present routes, such as a restored password. Never fails. */
 export async function awaitProxies(context: Context, specs: readonly ServiceSpec[]): Promise<void> {
-  if (specs.every((spec) => optionsOf(spec).domain === undefined)) return;
-  // With no service names, only the proxies' own state counts. The change is already made, so a failed request is no reason to fail.
-  await settledRoutes(context, [], { quiet: true }).catch(() => undefined);
+  const names = specs.filter((spec) => optionsOf(spec).domain !== undefined).map(({ name }) => name);
+  if (names.length === 0) return;
+  // The change is already made, so a failed request is no reason to fail.
+  await settledRoutes(context, names, { quiet: true, skipsCertificates: true }).catch(() => undefined);
+}
+
+/** Waits briefly until the proxies have a stack's routes after a rollback, and have dropped those of the `undone` specs. Never fails. */
+export async function awaitStackProxies(
+  context: Context,
+  stack: string,
+  undone: readonly ServiceSpec[] = [],
+): Promise<void> {
+  const services = await (await context.control()).list('SERVICE', inStack(stack)).catch(() => []);
+  await awaitProxies(context, [...undone, ...services.map(({ spec }) => spec)]);
 }
 
 async function settledRoutes(

@@ -8,7 +8,7 @@ import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { checkPorts } from '../service/listeners.ts';
-import { awaitProxies, describeDown, isBroken, reportUrls } from '../shared/urls.ts';
+import { awaitStackProxies, describeDown, isBroken, reportUrls } from '../shared/urls.ts';
 import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { loadWithTasks } from './deploy/changes.ts';
 import { withFileFlags } from './deploy/content.ts';
@@ -83,7 +83,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   try {
     await followDeployment(context, status, flags, report);
   } catch (error) {
-    if (report.outcome === 'rolled-back') await awaitProxies(context, specs.services);
+    if (report.outcome === 'rolled-back') await awaitStackProxies(context, project.name, specs.services);
     throw error;
   } finally {
     // Check for deleted volumes as late as possible, because the nodes take a moment to list the volumes of a stack that has just been

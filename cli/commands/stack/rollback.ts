@@ -1,11 +1,10 @@
 import { Command } from 'commander';
 import { listChanges, planLines } from '../../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
-import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
-import { awaitProxies } from '../shared/urls.ts';
+import { awaitStackProxies } from '../shared/urls.ts';
 import { loadStack } from './deploy/changes.ts';
 import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './revision-flags.ts';
 import { followDeployment, submit } from './follow.ts';
@@ -37,12 +36,7 @@ export function rollbackCommand(context: Context): Command {
           );
         const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
         await followDeployment(context, status, flags, report);
-        if (flags.detach) return;
-        const services = await (await context.control()).list('SERVICE', inStack(stack));
-        await awaitProxies(
-          context,
-          services.map(({ spec }) => spec),
-        );
+        if (!flags.detach) await awaitStackProxies(context, stack);
       }),
   );
 }

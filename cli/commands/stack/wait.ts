@@ -1,10 +1,11 @@
 import { Command } from 'commander';
-import { AppError } from '../../../proto/rpc/error.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import { getIngress } from '../../client/ingress.ts';
 import type { Context } from '../../context.ts';
-import { describeDown, isBroken, warnOfDomains } from '../shared/urls.ts';
-import { followDeployment, getDeployment, latestDeployment, statusAdvice, type FollowFlags } from './follow.ts';
+import { awaitStackProxies, describeDown, isBroken, warnOfDomains } from '../shared/urls.ts';
+import { followDeployment, getDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { addRoutes, reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
@@ -12,7 +13,7 @@ import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './
 export function waitCommand(context: Context): Command {
   const command = new Command('wait')
     .description(
-      "Follow a stack's latest deploy or rollback, or a running stop, start or restart, and exit with its outcome",
+      "Follow a stack's latest deploy or rollback, and any stop, start or restart after it; fail if either failed",
     )
     .argument(...stackArgument)
     .option('-q, --quiet', 'do not print progress');
@@ -33,14 +34,20 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
   if (latest.failedBefore !== undefined) {
     const failed = await getDeployment(context, stack, latest.failedBefore);
-    note(context.io, 'the latest stop, start or restart succeeded, but the deploy or rollback before it failed');
+    if (latest.state === 'DEPLOYMENT_RUNNING') await followLifecycle(context, latest, flags, report);
+    note(
+      context.io,
+      'the deploy or rollback before the latest stop, start or restart failed; deploy again to repair it',
+    );
     addRoutes(report, await warnOfDomains(context, stack));
     return followDeployment(context, failed, flags, report);
   }
-  await followDeployment(context, latest, flags, report);
-  // A script that waits for its own stop, start or restart gets the outcome of that. Such a deployment records no revision.
-  if (report.revision === null && (await getDeployment(context, stack, latest.number)).failedBefore !== undefined)
-    note(context.io, `warning: the latest deploy or rollback failed; ${statusAdvice(stack)}`);
+  try {
+    await followDeployment(context, latest, flags, report);
+  } catch (error) {
+    if (report.outcome === 'rolled-back') await awaitStackProxies(context, stack);
+    throw error;
+  }
   const routes = await warnOfDomains(context, stack);
   addRoutes(report, routes);
   if (!latest.needsWorkingRoutes || !routes.some(isBroken)) return;
@@ -49,4 +56,19 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     return;
   report.outcome = 'failed';
   throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
+}
+
+/** Shows a stop, start or restart until it has ended. Its failure is only a warning, because the failed deploy before it is the outcome. */
+async function followLifecycle(
+  context: Context,
+  status: DeploymentStatus,
+  flags: FollowFlags,
+  report: Report,
+): Promise<void> {
+  try {
+    await followDeployment(context, status, flags, { ...report });
+  } catch (error) {
+    if (context.io.signal.aborted) throw error;
+    note(context.io, `warning: ${toAppError(error).message}`);
+  }
 }

@@ -50,7 +50,7 @@ import { refuseLockedOverrides } from './variable-locks.ts';
 
 /** How many deployments are kept for each stack. Finished ones are kept so that a client that was disconnected still learns the outcome. */
 const deploymentsMax = 10;
-/** After this long, only the newest deployment of a stack that still exists is kept. */
+/** After this long, a stack that still exists keeps only its newest deployment and its `latestRelease`. */
 const retentionMs = 24 * 3600_000;
 
 type Raft = Pick<RaftNode, 'status'>;
@@ -108,6 +108,14 @@ export async function submitDeployment(
 /** The stored deployments of a stack, oldest first. */
 export function deploymentsOf(view: View, stack: string): Deployment[] {
   return view.lookup('DEPLOYMENT', 'stack', stack);
+}
+
+/**
+ * The newest deployment that is not a stop, start or restart. It is kept however many of those follow, because `stack wait` reports its
+ * outcome, and the next deploy is compared with the routes that worked before it.
+ */
+export function latestRelease(deployments: readonly Deployment[]): Deployment | undefined {
+  return deployments.findLast(({ recorded, status }) => recorded !== 'exempt' || status.isRemoval === true);
 }
 
 function problemsOf(request: SubmitDeploymentRequest): string[] {
@@ -340,12 +348,14 @@ function newDeployment(
 
 function trim(tx: Transaction, stack: string): void {
   const { view, nowMs } = tx;
-  for (const { id } of deploymentsOf(view, stack).slice(0, 1 - deploymentsMax)) tx.remove('DEPLOYMENT', id);
+  const own = deploymentsOf(view, stack);
+  for (const one of own.slice(0, 1 - deploymentsMax)) if (one !== latestRelease(own)) tx.remove('DEPLOYMENT', one.id);
   const expired = view
     .list('DEPLOYMENT')
     .filter(({ status, updatedAtMs }) => status.state !== 'DEPLOYMENT_RUNNING' && nowMs - updatedAtMs > retentionMs);
   for (const { id, status } of expired) {
     const isRemoved = view.lookup('SERVICE', 'stack', status.stack).length === 0;
-    if (isRemoved || deploymentsOf(view, status.stack).at(-1)?.id !== id) tx.remove('DEPLOYMENT', id);
+    const all = deploymentsOf(view, status.stack);
+    if (isRemoved || ![all.at(-1)?.id, latestRelease(all)?.id].includes(id)) tx.remove('DEPLOYMENT', id);
   }
 }

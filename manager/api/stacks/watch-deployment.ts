@@ -6,7 +6,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { statusOf } from '../../deployments/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import type { Store, View } from '../../store/index.ts';
-import { deploymentsOf } from './deployments.ts';
+import { deploymentsOf, latestRelease } from './deployments.ts';
 import { servicesOfStack } from './stack-history.ts';
 
 const periodMs = 100;
@@ -45,11 +45,8 @@ export async function* watchDeployment(
       const what = number === 0 ? 'no deployment' : `no deployment ${number}`;
       throw new AppError('notFound', `stack ${stack} has ${what}; see \`tsctl stack history ${stack}\``);
     }
-    const demands = deployment.options.rollbackOnFailure && { needsWorkingRoutes: true };
     const status: DeploymentStatus =
-      view === last?.view
-        ? last.status
-        : { ...statusOf(view, deployment), ...demands, ...failureBefore(view, deployment) };
+      view === last?.view ? last.status : { ...statusOf(view, deployment), ...releaseOf(view, deployment) };
     if (!isEqual(status, last?.status)) yield status;
     if (status.state !== 'DEPLOYMENT_RUNNING') return;
     last = { view, status };
@@ -58,19 +55,14 @@ export async function* watchDeployment(
   }
 }
 
-/** Names the failed deploy or rollback that a successful stop, start or restart would otherwise hide. */
-function failureBefore(view: View, { recorded, status }: Deployment): Pick<DeploymentStatus, 'failedBefore'> {
-  if (recorded !== 'exempt' || status.isRemoval || status.state !== 'DEPLOYMENT_SUCCEEDED') return {};
-  const before = deploymentsOf(view, status.stack).findLast(
-    (one) => one.status.number < status.number && (one.recorded !== 'exempt' || one.status.isRemoval === true),
-  );
-  if (before === undefined || before.status.isRemoval) return {};
-  const { number, error, rollback, revision } = before.status;
-  if (error === undefined && rollback?.error === undefined) return {};
-  // The leader marks an unverified revision as healthy once it has seen it work, as it may after a restart.
-  const isRepaired =
-    rollback === undefined &&
-    before.recorded === 'unverified' &&
-    view.get('REVISION', `${status.stack}/${revision}`)?.summary.status === 'healthy';
-  return isRepaired ? {} : { failedBefore: number };
+/** What a client needs to know of the deploy or rollback that a deployment is, or that a stop, start or restart follows. */
+function releaseOf(view: View, { status }: Deployment): Pick<DeploymentStatus, 'needsWorkingRoutes' | 'failedBefore'> {
+  const release = latestRelease(deploymentsOf(view, status.stack).filter((one) => one.status.number <= status.number));
+  if (release === undefined || release.status.isRemoval) return {};
+  const { number, error, rollback } = release.status;
+  const hasFailed = error !== undefined || rollback?.error !== undefined;
+  return {
+    ...(release.options.rollbackOnFailure && { needsWorkingRoutes: true }),
+    ...(hasFailed && number !== status.number && { failedBefore: number }),
+  };
 }

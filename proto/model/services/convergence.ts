@@ -46,6 +46,8 @@ export interface Progress {
   readonly canary?: string;
   /** Why an outdated task has not been replaced yet: it waits for a running job, or for its turn among the members of a group. */
   readonly waitsFor?: string | undefined;
+  /** Why the update waits for new tasks that are running: they fail their domain, but may still be starting. */
+  readonly startWait?: string;
 }
 
 /**
@@ -53,6 +55,9 @@ export interface Progress {
  * `completed`: they have exited with code 0.
  */
 export type Goal = 'started' | 'healthy' | 'completed';
+
+/** How the message begins that explains why an update or a deploy waits for new tasks that fail their domain. */
+export const startWaitPrefix = 'waiting in case the app is still starting: ';
 
 /** The number of failed tasks after which a slot counts as failed. `rejectionsMax` is the same limit for rejected tasks. */
 const failuresMax = 3;
@@ -143,7 +148,9 @@ export function judge(
   if (done) return { state: 'done', ...shown, detail: '' };
   const due = current.filter(({ slot }) => !held.some((task) => task.slot === slot));
   const waiting = unhealthy[0] ?? due.find((task) => !isGood(task, goal) && !hasOldPort(task, service));
-  const working = { state: 'working', ...shown, ...(held[0] && { waitsFor: held[0].waitsFor }) } as const;
+  const { state, message } = service.update;
+  const starting = state === 'UPDATING' && message.startsWith(startWaitPrefix) && { startWait: message };
+  const working = { state: 'working', ...shown, ...starting, ...(held[0] && { waitsFor: held[0].waitsFor }) } as const;
   if (waiting === undefined) return { ...working, detail: '' };
   const crashed = crashBefore(waiting, own);
   const detail = crashed === undefined ? waitingFor(waiting) : `restarting after ${reasonOf(crashed)}`;
@@ -274,7 +281,7 @@ export const stuckMs = 15_000;
 /** Formats a service's progress as one line, such as `shop_web: 1/2 running`. */
 export function progressLine({ name }: ServiceSpec, progress: Progress): string {
   const { outdated, isBack, idle } = progress;
-  const remark = progress.canary ?? progress.waitsFor;
+  const remark = progress.canary ?? progress.waitsFor ?? progress.startWait;
   const previous = outdated === undefined ? '' : `, and ${outdated} of the ${isBack ? 'failed' : 'previous'} version`;
   return `${name}: ${idle ?? countsOf(progress)}${previous}${remark ? `; ${remark}` : ''}`;
 }

@@ -376,6 +376,44 @@ describe('other commands', { concurrency: 4 }, () => {
     assert.equal(proxy.stalePolls, 0);
   });
 
+  it('an automatic rollback ends only when the proxies have a domain that the deploy had removed', async (t) => {
+    const { deploy, run, proxy } = await start(t);
+    await deploy({ web: site('v1') });
+    proxy.stalePolls = 3;
+    await deploy({ web: { image: 'bad' } }, strict, 6);
+    assert.equal(proxy.stalePolls, 0);
+    proxy.stalePolls = 3;
+    await run('stack wait shop', 6);
+    assert.equal(proxy.stalePolls, 0);
+  });
+
+  it('a deploy says why it waits for a domain', async (t) => {
+    const { deploy } = await start(t);
+    await deploy({ web: site('v1') });
+    const { err } = await deploy({ web: site('errors') }, ' --timeout 30s', 1);
+    assert.equal(
+      err.match(/^waiting in case the app is still starting: shop_web: shop.test .*HTTP 500/gm)?.length,
+      1,
+      err,
+    );
+  });
+
+  it('an update says why it waits for a domain', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('v1') });
+    const { err } = await run('service update --no-resolve-image --image overdue shop_web', 1);
+    assert.match(err, /^shop_web: 1\/1 running; waiting in case the app is still starting: shop.test: .*HTTP 500/m);
+  });
+
+  it('an update fails if another client replaces its image', async (t) => {
+    const { cluster, deploy, run, image } = await start(t);
+    await deploy({ web: site('v1') });
+    const first = run('service update --no-resolve-image --image slow shop_web', 1);
+    while (image() !== 'slow') await sleep(cluster.clock, 500);
+    await run('service update --no-resolve-image --image v3 shop_web', 0);
+    assert.match((await first).err, /shop_web was changed by another client during the update, and runs v3/);
+  });
+
   it('an update gives a task with a short start period 90 seconds while old tasks serve', async (t) => {
     const { deploy, image } = await start(t);
     const healthcheck = { test: 'true', interval: '1s', start_period: '5s' };

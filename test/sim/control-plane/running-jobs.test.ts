@@ -147,6 +147,27 @@ describe('a running job', { concurrency: 4 }, () => {
     assert.match(await deploying, waiting);
   });
 
+  it('of the earlier release is announced and awaited by an automatic rollback, whatever the timeout', async (t) => {
+    const shop = await start(t);
+    shop.cluster.fate = () => 'RUNNING';
+    const deploying = shop.deploy(release('slow'), '--timeout 5s --rollback-on-failure', 6);
+    await shop.until(() => shop.images().includes('slow'));
+    await shop.outlast();
+    await shop.until(() => shop.images().includes('quick'));
+    await shop.sleep(30_000);
+    const host = shop.cluster.agents[0] ?? assert.fail();
+    const job = host.running().find(({ serviceName }) => serviceName === 'shop_migrate') ?? assert.fail();
+    host.containers.exit(job.status.containerId, 0);
+    assert.match(await deploying, /job shop_migrate runs again, with the image and settings of revision 1\n/);
+  });
+
+  it('that keeps failing and being retried does not hold up an automatic rollback for ever', async (t) => {
+    const deploy = { mode: 'replicated-job', restart_policy: { condition: 'on-failure', delay: '1s' } };
+    const shop = await start(t, { migrate: { image: 'quick', deploy } });
+    shop.cluster.fate = () => 'FAILED';
+    await shop.deploy({ migrate: { image: 'bad', deploy } }, '--timeout 5s --rollback-on-failure', 7);
+  });
+
   it('does not hold up a deploy for ever by overlapping with the next scheduled runs', async (t) => {
     const labels = { 'tallship.schedule': '* * * * * *' };
     const job = (image: string): object => ({ image, depends_on: ['db'], labels, deploy: { mode: 'replicated-job' } });
@@ -173,6 +194,23 @@ describe('a running job', { concurrency: 4 }, () => {
     await shop.run('stack wait', 5);
     await shop.deploy(release('slow'));
     await shop.run('stack wait');
+  });
+
+  it('that fails is reported by `stack wait` during a restart, after many restarts, and a day later', async (t) => {
+    const shop = await start(t);
+    shop.cluster.fate = ({ spec }) => (spec.container.image === 'bad' ? 'FAILED' : 'RUNNING');
+    await shop.deploy(release('bad'), '', 1);
+    await shop.run('stack restart --detach web');
+    assert.match(await shop.run('stack wait', 1), /shop_web: 1\/1 running[^]*shop_migrate.* failed/);
+    for (let count = 0; count < 11; count += 1) await shop.run('stack stop web');
+    await shop.run('stack wait', 1);
+    const { store, clock } = shop.cluster;
+    const now = clock.now.bind(clock);
+    t.mock.method(clock, 'now', () => now() + 25 * 3600_000);
+    await shop.run('stack stop --detach web');
+    t.mock.restoreAll();
+    assert.equal(store.view().count('DEPLOYMENT'), 3);
+    assert.match(await shop.run('stack wait', 1), /shop_migrate.* failed/);
   });
 
   it('outlasts a cancelled CI job, which interrupts the deploy', async (t) => {

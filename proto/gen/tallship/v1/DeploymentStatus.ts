@@ -50,12 +50,13 @@ export interface DeploymentStatusInput {
   'results'?: (string)[];
   'isRemoval'?: (boolean);
   /**
-   * True if the deploy was submitted with `rollback_on_failure`. Only `WatchDeployment` sets this field, and it is never stored.
+   * True if the deploy, or the deploy before this stop, start or restart, was submitted with `rollback_on_failure`.
+   * Only `WatchDeployment` sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
   /**
-   * For a stop, start or restart that has succeeded: the number of the deploy or rollback before it, if that one failed and has not been
-   * repaired. Only `WatchDeployment` sets this field, and it is never stored.
+   * For a stop, start or restart: the number of the deploy or rollback before it, if that one failed.
+   * Only `WatchDeployment` sets this field, and it is never stored.
    */
   'failedBefore'?: (number);
 }
@@ -103,12 +104,13 @@ export interface DeploymentStatus {
   'results': (string)[];
   'isRemoval'?: (boolean);
   /**
-   * True if the deploy was submitted with `rollback_on_failure`. Only `WatchDeployment` sets this field, and it is never stored.
+   * True if the deploy, or the deploy before this stop, start or restart, was submitted with `rollback_on_failure`.
+   * Only `WatchDeployment` sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
   /**
-   * For a stop, start or restart that has succeeded: the number of the deploy or rollback before it, if that one failed and has not been
-   * repaired. Only `WatchDeployment` sets this field, and it is never stored.
+   * For a stop, start or restart: the number of the deploy or rollback before it, if that one failed.
+   * Only `WatchDeployment` sets this field, and it is never stored.
    */
   'failedBefore'?: (number);
 }
