@@ -1,3 +1,4 @@
+import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { isDockerSocket } from '../../../proto/model/containers/docker-socket.ts';
 import {
   lackingPlacement,
@@ -120,14 +121,16 @@ function findObstacle(user: VolumeUser, pins: readonly Pin[], volumes: Volumes):
 /** Why no node can satisfy both the service's spec and its data, even when all nodes are up. */
 export function findContradiction(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): string | undefined {
   const data = pins.filter(({ type }) => type === 'data');
-  if (data.length > 1 && commonNodes(data).length === 0) return explainSplit(data, volumes);
+  const targets = (): Node[] =>
+    volumes.nodes.filter((node) => acceptsTasks(node) && lackingPlacement(node, user.spec.task) === undefined);
+  if (data.length > 1 && commonNodes(data).length === 0) return explainSplit(data, targets(), volumes);
   for (const pin of data) {
     const reasons = pin.nodeIds.map((nodeId) => {
       const node = volumes.view.get('NODE', nodeId);
       return node === undefined ? undefined : lackingPlacement(node, user.spec.task)?.one;
     });
     const [reason] = reasons;
-    if (reason !== undefined && !reasons.includes(undefined)) return explainConstraint(pin, reason, volumes);
+    if (reason !== undefined && !reasons.includes(undefined)) return explainConstraint(pin, reason, targets(), volumes);
   }
   return undefined;
 }

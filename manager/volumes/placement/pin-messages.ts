@@ -1,5 +1,5 @@
 import { command } from '../../../proto/base/text/command-line.ts';
-import { isBindSource, type Node, type Task } from '../../../proto/model/index.ts';
+import { isBindSource, lackingPlacement, type Node, type Task } from '../../../proto/model/index.ts';
 import {
   explainChoices,
   explainRecoveries,
@@ -7,7 +7,7 @@ import {
   removalAdvice,
   type Loss,
 } from '../../../proto/model/data/recovery-advice.ts';
-import { isShuttingDown } from '../../../proto/model/cluster/shutdown.ts';
+import { acceptsTasks, isShuttingDown } from '../../../proto/model/cluster/shutdown.ts';
 import { explainBlocked } from '../hold.ts';
 import { hasMember } from '../move/state.ts';
 import { rivalsOf } from '../inventory/discovery.ts';
@@ -34,21 +34,29 @@ export function describePin({ source, nodeIds }: Place, volumes: Volumes): strin
   return `${describeData(source, volumes.view)} is on ${hostnames.join(', ')}`;
 }
 
-function moveAdvice(source: string): string {
-  return `move the data with ${command('volume', 'move', source, 'NODE')}`;
+function moveAdvice(source: string, target: Node): string {
+  return `move the data with ${command('volume', 'move', source, target.description.hostname)}`;
 }
 
 export function explainAmbiguity(pin: Place, volumes: Volumes): string {
-  return `${describePin(pin, volumes)}, as separate copies; choose one with ${command('volume', 'adopt', pin.source, 'NODE')}, or, unless they hold a database, combine them with ${command('volume', 'merge', pin.source)}`;
+  const hostnames = pin.nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, pin.source)).toSorted();
+  const choices = hostnames.map((hostname) => command('volume', 'adopt', pin.source, hostname));
+  return `${describePin(pin, volumes)}, as separate copies; choose one with ${choices.join(' or ')}, or, unless they hold a database, combine them with ${command('volume', 'merge', pin.source)}`;
 }
 
-export function explainSplit(pins: readonly Place[], volumes: Volumes): string {
+/** `targets` are the nodes on which the task could run if its data were there. */
+export function explainSplit(pins: readonly Place[], targets: readonly Node[], volumes: Volumes): string {
   const places = pins.map((pin) => describePin(pin, volumes)).join(', but ');
-  return `${places}; a task needs all its data on one node, so ${moveAdvice('NAME')}`;
+  const holders = pins.flatMap(({ nodeIds }) => targets.filter(({ id }) => nodeIds.includes(id)));
+  const target = holders.at(-1) ?? targets[0];
+  const stray = target && pins.find(({ nodeIds }) => !nodeIds.includes(target.id));
+  const advice = target === undefined || stray === undefined ? '' : `, so ${moveAdvice(stray.source, target)}`;
+  return `${places}; a task needs all its data on one node${advice}`;
 }
 
-export function explainConstraint(pin: Place, reason: string, volumes: Volumes): string {
-  return `${describePin(pin, volumes)}, which ${reason}; change the placement, or ${moveAdvice(pin.source)}`;
+export function explainConstraint(pin: Place, reason: string, [target]: readonly Node[], volumes: Volumes): string {
+  const move = target === undefined ? '' : `, or ${moveAdvice(pin.source, target)}`;
+  return `${describePin(pin, volumes)}, which ${reason}; change the placement${move}`;
 }
 
 function lossOf(source: string, nodeId: string, volumes: Volumes, lostAtMs?: number): Loss {
@@ -95,7 +103,11 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
   if (node.spec.availability === 'ACTIVE') return undefined;
   const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
   const activate = command('node', 'update', '--availability', 'active', hostname);
-  return `${place}, which is ${state}; run ${activate}, or ${moveAdvice(source)}`;
+  const users = volumes.get(source).claims.flatMap(({ service }) => volumes.view.byName('SERVICE', service) ?? []);
+  const target = volumes.nodes.find(
+    (one) => acceptsTasks(one) && users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined),
+  );
+  return `${place}, which is ${state}; run ${activate}${target === undefined ? '' : `, or ${moveAdvice(source, target)}`}`;
 }
 
 export function explainSilence(source: string, silent: readonly Node[], volumes: Volumes): string {

@@ -101,9 +101,14 @@ export function explainChoices(loss: Loss): string {
   // members' data.
   if (services.some((service) => groupKeyOf(service) !== undefined) && !hasStandby)
     return `if it is lost for good, start the member empty on a node without one, with ${command('volume', 'forget', source, hostname)}`;
-  const manual = `restore a backup on another node and run ${command('volume', 'adopt', source, 'NODE')}`;
+  const manual = `restore a backup of your own on another node and adopt that copy (see ${command('volume', 'adopt', '--help')})`;
   const forget = `give up the data with ${command('volume', 'forget', source, hostname)}`;
   return explainRecoveries(loss, [manual], forget);
+}
+
+/** Shortens a message about a node that is down to the fact, without the choices that give the node up. */
+export function withoutChoices(message: string): string {
+  return message.replace(/; bring it back, or .*/, '');
 }
 
 function spanOf(durationMs: number): string {

@@ -52,7 +52,7 @@ function assertReplaced(running: readonly string[], original: readonly string[])
 
 describe('a returning node', () => {
   const volume =
-    /volume data is on node\d, which is down; bring it back, or .*volume adopt data NODE.*volume forget data node\d/;
+    /volume data is on node\d, which is down; bring it back, or .*volume adopt --help.*volume forget data node\d/;
   const cases: [string, ServiceSpecInput, number, RegExp][] = [
     ['a pinned task, even after six minutes', { task: pinned }, 360, volume],
     [

@@ -231,7 +231,7 @@ for (const [kind, mount, path] of [
     cluster.agent(node).disk.tracked.add(path);
     await cluster.setDisk(node, path, 'STORAGE_USED');
     await cluster.setAvailability(node, 'DRAIN');
-    cluster.assertWaits('app', new RegExp(`tsctl volume move ${path} NODE`));
+    cluster.assertWaits('app', new RegExp(`tsctl volume move ${path} node\\d`));
   });
 }
 

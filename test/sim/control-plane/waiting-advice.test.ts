@@ -49,7 +49,7 @@ const cases: Record<string, Case> = {
       await cluster.setDisk(2, name, 'STORAGE_USED');
       cluster.agent(2).disk.rows.set(name, ['a']);
     },
-    command: String.raw`volume adopt \S+ NODE`,
+    command: String.raw`volume adopt \S+ node2`,
     node: 2,
   },
   'a copy that the cluster has not recorded is named': {
@@ -117,7 +117,7 @@ describe('the command in a message about data helps', { concurrency: true }, () 
         cluster.agent(1).disk.rows.set(name, ['a']);
         await cause(cluster, name);
         const line = suggestion(cluster.waitingMessages(name), command);
-        await follow(cluster, line.replace('NAME', name).replace('NODE', `node${node}`));
+        await follow(cluster, line);
         const [found = 0, ...others] = cluster.nodesOf(name);
         assert.deepEqual(
           [cluster.waitingMessages(name), found, others, cluster.agent(found).disk.rows.get(name)],

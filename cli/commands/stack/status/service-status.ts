@@ -1,4 +1,5 @@
 import type { DataStatus } from '../../../../proto/gen/tallship/v1/DataStatus.ts';
+import { withoutChoices } from '../../../../proto/model/data/recovery-advice.ts';
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { obstacleOf } from '../../../../proto/model/legacy/error-kinds.ts';
@@ -129,7 +130,9 @@ export function withProblems(row: ServiceStatus, problems: readonly OpenProblem[
   if (isDescribed && !taskKinds.includes(kind)) return { ...row, problems };
   const isDown = kind === 'domain-failing' && severity === 'critical';
   const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : row.health;
-  const cause = isDescribed ? row.cause : `${title}: ${problem.cause}`;
+  // The list offers no way to give up a node whose host still answers, so the row must not either.
+  const described = withoutChoices(row.cause) === problem.cause ? problem.cause : row.cause;
+  const cause = isDescribed ? described : `${title}: ${problem.cause}`;
   return { ...row, problems, health, cause, next: command, ...(wait !== undefined && { wait }) };
 }
 
