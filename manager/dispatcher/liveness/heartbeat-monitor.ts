@@ -75,7 +75,7 @@ export class HeartbeatMonitor {
   }
 
   async #declareDown(silent: readonly string[]): Promise<void> {
-    const { store, clock, log, liveness, periodMs, followsOutage, latestClaimOf } = this.#options;
+    const { store, clock, log, liveness, followsOutage, latestClaimOf } = this.#options;
     const restarting = await Promise.all(silent.map((id) => this.#isRestarting(id)));
     const nodeIds = silent.filter((_, at) => restarting[at] !== true);
     const isSilent = (id: string): boolean => liveness.isSilent(id, clock.now());
@@ -84,7 +84,7 @@ export class HeartbeatMonitor {
       const node = tx.get('NODE', id);
       // Check again that the node is silent, because it may have reconnected while the write was pending.
       if (node?.status.state !== 'READY' || !isSilent(id)) return;
-      const message = node.status.shutdown ? 'it was shut down' : `no heartbeat for ${(3 * periodMs()) / 1000} s`;
+      const message = node.status.shutdown ? 'it was shut down' : 'its heartbeats stopped';
       const mayBeBooting = followsOutage === true && liveness.isAwaited(id) && clusterVersion(tx.view) >= 4;
       const presumed = mayBeBooting && { shutdown: { startedAtMs: Math.floor(tx.nowMs) } };
       const evictionPosition = this.#evictions.positionOf(id);
