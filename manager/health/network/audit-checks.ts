@@ -194,6 +194,8 @@ interface Probe {
   readonly blockedPorts: readonly number[];
   readonly fromId: string;
   readonly atMs: number;
+  /** When the ports were first found blocked, or `atMs` if they are open. */
+  readonly sinceMs: number;
 }
 
 /** Detects nodes whose proxy runs, but cannot be reached from another node. */
@@ -205,8 +207,9 @@ export function proxyBlocked(proxies: ProxyReports): Check {
   const servedAtMs = new Map<string, number>();
   const record = ({ nodeId: fromId, audit }: NodeReport, view: View, atMs: number): string[] =>
     (audit?.proxyProbes ?? []).flatMap(({ nodeId, blockedPorts }) => {
-      const wasBlocked = (probes.get(nodeId)?.blockedPorts.length ?? 0) > 0;
-      probes.set(nodeId, { blockedPorts, fromId, atMs });
+      const last = probes.get(nodeId);
+      const wasBlocked = last !== undefined && last.blockedPorts.length > 0;
+      probes.set(nodeId, { blockedPorts, fromId, atMs, sinceMs: wasBlocked ? last.sinceMs : atMs });
       if (blockedPorts.length === 0) reached.add(nodeId);
       const isStored = view.get('PROBLEM', `${kind}/${nodeId}`) !== undefined;
       return blockedPorts.length > 0 || wasBlocked || isStored ? [nodeId] : [];
@@ -232,22 +235,29 @@ export function proxyBlocked(proxies: ProxyReports): Check {
       if (status?.serving !== true || status.error !== '') return covered;
       // A firewall may admit only a load balancer, and then the proxy gets requests although no node can reach it.
       const stored = view.get('PROBLEM', `${kind}/${nodeId}`);
-      const wasReached = reached.has(nodeId) || (stored !== undefined && stored.start.isRisk !== true);
-      const quietMs = nowMs - (servedAtMs.get(nodeId) ?? -Infinity);
-      if (quietMs < (wasReached ? freshMs : servedMs)) return { state: 'ok', cause: 'the proxy gets requests' };
-      const description = { ...describeBlocked(view, node, probe), isRisk: !wasReached };
+      const lastMs = servedAtMs.get(nodeId) ?? -Infinity;
+      // Visitors are known to be affected only if their requests stopped when the ports were closed.
+      const isAdmitting = lastMs > probe.sinceMs + confirmMs;
+      const hadVisitors = reached.has(nodeId) && lastMs > probe.sinceMs - servedMs;
+      const isHarmful = !isAdmitting && (hadVisitors || (stored !== undefined && stored.start.isRisk !== true));
+      if (nowMs - lastMs < (isHarmful ? freshMs : servedMs)) return { state: 'ok', cause: 'the proxy gets requests' };
+      const description = describeBlocked(view, node, probe, isHarmful);
       return { state: 'failing', description, listDelayMs: confirmMs, expiresAtMs: probe.atMs + freshMs };
     },
   };
 }
 
-function describeBlocked(view: View, node: Node, { blockedPorts, fromId }: Probe): Description {
+function describeBlocked(view: View, node: Node, { blockedPorts, fromId }: Probe, isHarmful: boolean): Description {
   const from = view.get('NODE', fromId);
   const object = nameOf(node);
+  const effect = isHarmful
+    ? ', and its visitors have stopped arriving;'
+    : '; it gets no requests, so whether visitors can connect is unknown; if they cannot,';
   return {
     object,
-    title: `the proxy of node ${object} cannot be reached`,
-    cause: `node ${from === undefined ? fromId : nameOf(from)} cannot connect to it; allow inbound ${blockedPorts.join(',')}/tcp in the firewall of ${object}`,
+    isRisk: !isHarmful,
+    title: `the proxy of node ${object} cannot be reached${isHarmful ? '' : ' from another node'}`,
+    cause: `node ${from === undefined ? fromId : nameOf(from)} cannot connect to it${effect} allow inbound ${blockedPorts.join(',')}/tcp in the firewall of ${object}`,
     command: tsctl('doctor'),
     serviceIds: view.routedServices().map(({ id }) => id),
     nodeIds: [node.id],

@@ -222,7 +222,7 @@ test('a closed published port is a problem once its task has had time to start, 
   assert.deepEqual([lines(), notified.risks().some(({ kind }) => kind === 'port-closed')], [[], true]);
 });
 
-test('a proxy that stops being reachable is a problem, unless it still gets requests', async (t) => {
+test('a proxy that stops being reachable is a problem only if its visitors stop arriving', async (t) => {
   const { notified, report, parse } = await start(t, [], {
     labels: { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80' },
   });
@@ -234,10 +234,18 @@ test('a proxy that stops being reachable is a problem, unless it still gets requ
     notified.risks().find(({ kind }) => kind === 'proxy-blocked')?.cause ?? '',
     /allow inbound 443\/tcp in the firewall of b/,
   );
+  const visit = (): void =>
+    notified.stats.notify(parse({ nodeId: 'b', requests: [{ serviceId: 'web', responses: [0, 1, 0, 0, 0] }] }));
+  const isRisk = (): boolean => notified.risks().some(({ kind }) => kind === 'proxy-blocked');
   await isBlocked(5, []);
-  assert.equal(await isBlocked(60, [443]), true);
-  notified.stats.notify(parse({ nodeId: 'b', requests: [{ serviceId: 'web', responses: [0, 1, 0, 0, 0] }] }));
+  assert.deepEqual([await isBlocked(60, [443]), isRisk()], [false, true], 'a site without visitors');
+  await isBlocked(5, []);
+  visit();
+  assert.equal(await isBlocked(120, [443]), true);
+  visit();
   assert.equal(await isBlocked(30, [443]), false);
+  assert.deepEqual([await isBlocked(300, [443]), isRisk()], [false, false], 'a visitor has come through');
+  assert.deepEqual([await isBlocked(400, [443]), isRisk()], [false, true]);
 });
 
 test('an unfinished promotion or upgrade, and encryption that is not in effect, are listed', async (t) => {
