@@ -82,6 +82,13 @@ describe(
     it('shows the problems on every tab', async () => {
       await open(5, '#hosts');
       const bar = page.getByLabel('Problems and risks');
+      // The maps have the list in their side panel.
+      for (const view of ['Map', 'Links']) {
+        await page.getByRole('navigation').getByRole('link', { name: view }).click();
+        await page.locator('[aria-current]').getByText(view).waitFor();
+        await page.locator('aside').getByRole('heading', { name: 'Needs attention' }).waitFor();
+        await page.locator('aside').getByRole('button', { name: 'the disk of node h1' }).waitFor();
+      }
       for (const view of ['Services', 'Hosts', 'Volumes', 'Domains', 'Logs', 'Timeline']) {
         await page.getByRole('navigation').getByRole('link', { name: view }).click();
         await page.locator('[aria-current]').getByText(view).waitFor();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { run } from '../../deploy/lab/run.ts';
 import { onHost, type Cluster } from '../e2e/cluster.ts';
 
-/** Lab hosts have no systemd. These stand-ins do what `sudo systemctl restart tsagent` does on a real host, and refuse anything else. */
+/** Lab hosts have no systemd. These scripts do what `sudo systemctl restart tsagent` does on a real host, and refuse anything else. */
 const programs = {
   sudo: 'exec "$@"',
   systemctl: `[ "$*" = "restart tsagent" ] || { echo "unknown command: $*" >&2; exit 1; }

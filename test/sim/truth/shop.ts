@@ -21,7 +21,7 @@ import { IngressHost } from './ingress-host.ts';
 
 const stepMs = 1000;
 /** How long the visitor and the writer wait for an answer. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 const domains = { web: 'shop.test', auth: 'auth.test' } as const;
 
 export class Shop {
@@ -139,7 +139,7 @@ export class Shop {
       this.hosts.filter(({ host, proxy }) => this.applications.isOnline(host) && proxy.isAnnounced),
     );
     if (entrance === undefined) return;
-    const { status = 504, durationMs = patienceMs } = entrance.proxy.forward(domains[service], request) ?? {};
+    const { status = 504, durationMs = timeoutMs } = entrance.proxy.forward(domains[service], request) ?? {};
     const isExpected = service === 'auth' ? status < 500 : status === 200;
     const result = isExpected ? (durationMs > 1000 ? 'slow' : 'ok') : 'failed';
     if (durationMs < stepMs) results.push({ subject: service, result });
