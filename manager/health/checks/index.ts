@@ -4,6 +4,7 @@ import { withNetworkChecks } from '../network/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
+import { deployStuck } from '../risks/stuck-deploy.ts';
 import { backupFailed } from './backups.ts';
 import { withCauses } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
@@ -59,6 +60,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     certificateExpiring,
     deployFailed,
     updateFailed,
+    deployStuck(),
     moveFailed,
     restoreFailed,
     failover,

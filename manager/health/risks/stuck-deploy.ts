@@ -1,0 +1,144 @@
+/** Detects a service for which a deploy or an update waits without any progress. The deploy itself fails only at its timeout. */
+import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
+import { judge, progressProblem } from '../../../proto/model/services/convergence.ts';
+import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
+import { describeJobWait, isJobTask, type View } from '../../store/index.ts';
+import { tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import { allServices, logsCommand, serviceRemoved } from '../checks/services.ts';
+import { minuteMs, risk, riskDelays } from './risk.ts';
+
+/** How long a service may make no progress, in addition to the waits that its spec asks for. */
+const stalledMs = minuteMs;
+/** The additional time for a pull, which reports no progress. */
+const pullMs = 2 * minuteMs;
+/** The additional time for a job, unless an earlier run suggests more. */
+const jobMsMin = minuteMs;
+/** Docker's default time between health checks. */
+const checkIntervalMs = 30_000;
+
+const notWaiting: Verdict = { state: 'ok', cause: 'nothing waits for the service any more' };
+
+interface Stage {
+  /** The states of the service's tasks. Any change of this text is progress. */
+  readonly states: string;
+  readonly sinceMs: number;
+  /** Whether this leader has seen the progress that began the stage. */
+  readonly isWitnessed: boolean;
+}
+
+export function deployStuck(): Check {
+  const stages = new Map<string, Stage>();
+  return {
+    ...riskDelays,
+    kind: 'deploy-stuck',
+    listDelayMs: 0,
+    subjects: allServices,
+    affected({ kind, object }, view) {
+      if (kind === 'DEPLOYMENT') return view.lookup('SERVICE', 'stack', object.status.stack).map(({ id }) => id);
+      return kind === 'TASK' ? [object.serviceId] : kind === 'SERVICE' ? [object.id] : [];
+    },
+    judge(view, id, { nowMs }) {
+      const service = view.get('SERVICE', id);
+      const deployment = service && deploymentOf(view, service);
+      if (service === undefined || (deployment === undefined && !isUpdating(service))) {
+        stages.delete(id);
+        return service === undefined ? serviceRemoved : notWaiting;
+      }
+      const tasks = view.tasksOfService(id);
+      const startMs = Math.max(deployment?.stepStartedAtMs ?? 0, service.update.startedAtMs);
+      const stage = stageOf(stages.get(id), tasks, startMs, nowMs);
+      stages.set(id, stage);
+      const dueMs = stage.sinceMs + stalledMs + expectedMs(view, service, tasks);
+      if (nowMs < dueMs)
+        return { ...(stage.isWitnessed ? { state: 'ok', cause: 'it makes progress' } : unknown), expiresAtMs: dueMs };
+      const cause = (deployment && waitOf(view, deployment, service)) ?? updateWaitOf(service, tasks);
+      if (cause === undefined) return notWaiting;
+      const { name } = service.spec;
+      return risk({
+        object: name,
+        title: `the ${deployment === undefined ? 'update' : 'deploy'} of service ${name} makes no progress`,
+        cause,
+        ...adviceOf(view, service, tasks),
+        causedBy: ['crash-loop', 'tasks-failing', 'job-late'].map((kind) => `${kind}/${id}`),
+        serviceIds: [id],
+        sinceMs: stage.sinceMs,
+      });
+    },
+  };
+}
+
+/** The running deploy or rollback of the service's stack. */
+function deploymentOf(view: View, { spec }: Service): Deployment | undefined {
+  const stack = stackOf(spec);
+  return view.lookup('DEPLOYMENT', 'running').find((one) => one.status.stack === stack && one.recorded !== 'exempt');
+}
+
+function isUpdating({ update, removing, stopped }: Service): boolean {
+  return !removing && stopped !== true && (update.state === 'UPDATING' || update.state === 'ROLLING_BACK');
+}
+
+/** The state of a task, in which a health check that fails does not count as a step forward. */
+function stateOf(task: Task): Task['status']['state'] {
+  return isFailingCheck(task) ? 'STARTING' : task.status.state;
+}
+
+function stageOf(known: Stage | undefined, tasks: readonly Task[], startMs: number, nowMs: number): Stage {
+  // Another attempt after a failure is no progress.
+  const first = tasks.filter((task) => isActive(task) && task.crashes === undefined);
+  const states = [startMs, ...first.map((task) => `${task.id} ${stateOf(task)}`).toSorted()].join();
+  if (known !== undefined) return known.states === states ? known : { states, sinceMs: nowMs, isWitnessed: true };
+  const storedMs = Math.max(startMs, ...first.flatMap(({ createdAtMs, status }) => [createdAtMs, status.atMs]));
+  return { states, sinceMs: Math.min(storedMs, nowMs), isWitnessed: false };
+}
+
+/** How long the service's tasks may stay as they are in an ordinary deploy. */
+function expectedMs(view: View, service: Service, tasks: readonly Task[]): number {
+  const { update, rollback = update } = service.spec;
+  const { delayMs, monitorMs = 0 } = service.update.state === 'ROLLING_BACK' ? rollback : update;
+  const pauseMs = isUpdating(service) ? delayMs + monitorMs : 0;
+  const runsMs = tasks.flatMap(({ createdAtMs, status }) =>
+    status.state === 'COMPLETE' ? status.atMs - createdAtMs : [],
+  );
+  const ofTask = (task: Task): number => {
+    const { healthCheck, stopGraceMs = 0 } = task.spec.container;
+    const { message, error } = task.status;
+    const state = stateOf(task);
+    if (!isActive(task)) return state === 'RUNNING' || state === 'STARTING' ? stopGraceMs : 0;
+    if (state === 'PREPARING') return error === '' ? pullMs : 0;
+    if (state === 'RUNNING') return isJobTask(view, service, task) ? Math.max(jobMsMin, 2 * Math.max(...runsMs)) : 0;
+    if (state !== 'STARTING') return 0;
+    if (healthCheck !== undefined) return healthCheck.startPeriodMs + (healthCheck.intervalMs || checkIntervalMs);
+    // Only the agent knows the start period of an image's own health check, so wait for its verdict.
+    return error === '' && message.startsWith('waiting for the health check') ? Infinity : checkIntervalMs;
+  };
+  return pauseMs + Math.max(0, ...tasks.map(ofTask));
+}
+
+/** Why the deployment's current step waits for the service, in the words of the error that its timeout would give. */
+function waitOf(view: View, deployment: Deployment, { id, spec }: Service): string | undefined {
+  const job = awaitedJob(view, deployment);
+  if (job !== undefined) return job.serviceId === id ? describeJobWait(job) : undefined;
+  const own = assess(view, deployment).find((one) => one.condition.name === spec.name && isOpen(one));
+  return own?.isPreparing === true ? undefined : own?.problem;
+}
+
+/** Why an update has not ended. No deploy waits for it after `service update` or `stack deploy --detach`. */
+function updateWaitOf(service: Service, tasks: readonly Task[]): string | undefined {
+  const { canary } = service.update;
+  if (!isUpdating(service) || (canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0)) return undefined;
+  const progress = judge(service, tasks, service, 'healthy', true);
+  return progress.state === 'working' && progress.detail !== '' ? progressProblem(service.spec, progress) : undefined;
+}
+
+/** A task's log has the cause only if the task has a container. */
+function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<Description, 'command' | 'logSource'> {
+  const { name } = service.spec;
+  const isAwaited = (task: Task): boolean =>
+    stateOf(task) === 'STARTING' || (stateOf(task) === 'RUNNING' && isJobTask(view, service, task));
+  const started = tasks.find((task) => isActive(task) && task.status.containerId !== '' && isAwaited(task));
+  return started === undefined
+    ? { command: tsctl('service', 'ps', '--no-trunc', name) }
+    : { command: logsCommand(name), logSource: started.id };
+}
