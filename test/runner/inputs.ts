@@ -18,6 +18,14 @@ const anyPage = /(?<![\w-])\.md['"`]/;
 const sourceName = /[\w.-]+\.tsx?(?=['"` ])/g;
 const importLine = /\bfrom '[^']+';/g;
 
+/** What the text of a source refers to without importing it. */
+interface Mentions {
+  readonly anyPage: boolean;
+  /** Paths, as if each page were beside the source. */
+  readonly pages: readonly string[];
+  readonly helpers: readonly string[];
+}
+
 /** Works out which files can change the result of a job. README.md gives the rules, which include too much where they cannot tell. */
 export class Inputs {
   readonly #sources: Sources;
@@ -25,6 +33,7 @@ export class Inputs {
   readonly #environment: string;
   readonly #wholeProject: string;
   readonly #helpersByName: ReadonlyMap<string, readonly string[]>;
+  readonly #mentions = new Map<SourceFile, Mentions>();
   readonly #digestsOfCode = new Map<string, string>();
   readonly #digestsOfGroups = new Map<string, string>();
 
@@ -62,20 +71,32 @@ export class Inputs {
   #usedBy(path: string): SourceFile[] {
     const used = new Set(loadedBy(path, this.#sources));
     for (const file of used) {
-      if (!isTestCode(file.path)) continue;
-      const names = file.text.replaceAll(importLine, '').match(sourceName) ?? [];
-      for (const helper of names.flatMap((name) => this.#helpersByName.get(name) ?? []))
+      for (const helper of this.#mentionsOf(file).helpers)
         for (const loaded of loadedBy(helper, this.#sources)) used.add(loaded);
     }
     return [...used];
   }
 
+  /** Hundreds of jobs load the same sources, so each text is searched only once. */
+  #mentionsOf(file: SourceFile): Mentions {
+    const known = this.#mentions.get(file);
+    if (known !== undefined) return known;
+    const { path, text } = file;
+    const names = isTestCode(path) ? (text.replaceAll(importLine, '').match(sourceName) ?? []) : [];
+    const mentions = {
+      anyPage: anyPage.test(text),
+      pages: text.includes('.md') ? (text.match(pageName) ?? []).map((name) => join(dirname(path), name)) : [],
+      helpers: names.flatMap((name) => this.#helpersByName.get(name) ?? []),
+    };
+    this.#mentions.set(file, mentions);
+    return mentions;
+  }
+
   /** The digest of the pages that the files name. A name stands for such a page in the manual, at the top level, and beside the file. */
   #pagesOf(used: readonly SourceFile[]): string {
-    if (used.some(({ text }) => anyPage.test(text))) return this.#group('pages', isPage);
-    const named = used.flatMap(({ path, text }) =>
-      (text.match(pageName) ?? []).map((name) => join(dirname(path), name)),
-    );
+    const mentions = used.map((file) => this.#mentionsOf(file));
+    if (mentions.some((one) => one.anyPage)) return this.#group('pages', isPage);
+    const named = mentions.flatMap(({ pages }) => pages);
     const names = new Set(named.map((path) => basename(path)));
     const isNamed = (path: string): boolean =>
       named.includes(path) || names.has(path) || (path.startsWith('deploy/docs/') && names.has(basename(path)));
