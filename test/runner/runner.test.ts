@@ -86,6 +86,8 @@ describe('the selection', () => {
     assert.ok(new Set(quick).isSubsetOf(new Set(gate)));
     const inGate = ['compat/transcript', 'e2e/upgrade', 'e2e/services', 'clouds/guards', 'sim/control-plane/status'];
     for (const name of inGate) assert.ok(gate.includes(`test/${name}.test.ts`), name);
+    for (const rest of full.filter((path) => path.endsWith('.full.test.ts')))
+      assert.ok(!gate.includes(rest) && gate.includes(rest.replace('.full.', '.')), rest);
     assert.ok(quick.includes(mainClusterTest) && quick.some((path) => shortSimulation.test(path)));
   });
 });

@@ -20,6 +20,8 @@ const beyondGate = [
   /^test\/e2e\/(bad-input|bundle-commands|compose-keys|dashboard|docker-api|docker-socket|flows)\./,
   /^test\/e2e\/(host-ties|logs-and-disks|network-kinds|one-off|remote-access|rotation|shared-networks)\./,
 ];
+/** The seeds and crash points of a sweep that its file in the gate leaves out. */
+const restOfSweep = /^test\/sim\/.*\.full\.test\.ts$/;
 /** Every program reads or depends on these without importing them. */
 const globalInputs = /^package(-lock)?\.json$|\.proto$/;
 
@@ -36,7 +38,7 @@ function isQuick({ kind, name }: Job): boolean {
 }
 
 function isInGate(job: Job, sources: Sources): boolean {
-  if (beyondGate.some((pattern) => pattern.test(job.name))) return false;
+  if ([...beyondGate, restOfSweep].some((pattern) => pattern.test(job.name))) return false;
   if (isQuick(job) || job.kind === 'sim' || job.kind === 'integration' || releaseTests.includes(job.name)) return true;
   return job.kind === 'lab' && sources.get(job.name)?.text.includes('openCluster(') === true;
 }

@@ -1,21 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SimulatedCluster } from '../control-plane/cluster.ts';
-import { crashEverywhere, runScenario } from './crashes.ts';
+import { expectInvariants, seed } from './crash-sweep.ts';
+import { runScenario } from './crashes.ts';
 import { scenarios } from './scenarios.ts';
 import { Scene } from './scene.ts';
 
-const seed = 1;
-
-describe('an agent that is killed or loses power before or after any of its effects', () => {
-  for (const [name, scenario] of Object.entries(scenarios)) {
-    it(`keeps every invariant while ${name}`, async (t) => {
-      const { violation, points } = await crashEverywhere(scenario, seed);
-      t.diagnostic(`${points.length} crash points`);
-      const replay = `replay it with: npm run sim -- --world agent --seed ${seed} --trace`;
-      assert.equal(violation && `${violation.checker}: ${violation.message}; ${replay}`, undefined);
-    });
-  }
+describe('an agent that is killed or loses power before or after a sample of its effects', () => {
+  for (const [name, scenario] of Object.entries(scenarios))
+    it(`keeps every invariant while ${name}`, (t) => expectInvariants(t, scenario, 'sample'));
 
   it('has crash points at every step of a task and of a move', async () => {
     const steps = {

@@ -52,12 +52,24 @@ export async function runScenario(scenario: Scenario, seed: number, crash?: Cras
   return { points, violation, digest: cluster.world.digest };
 }
 
+interface SweepOptions {
+  readonly listener?: Listener | undefined;
+  /** Selects crashes by their position in the sweep. By default, all are run. */
+  readonly isWanted?: (index: number) => boolean;
+}
+
 /** Runs the scenario once to list its crash points, and then once for each point and kind of crash, until one fails. */
-export async function crashEverywhere(scenario: Scenario, seed: number, listener?: Listener): Promise<Run> {
+export async function crashEverywhere(
+  scenario: Scenario,
+  seed: number,
+  { listener, isWanted = () => true }: SweepOptions,
+): Promise<Run> {
   const reference = await runScenario(scenario, seed, undefined, listener);
   if (reference.violation !== undefined) return reference;
+  let index = 0;
   for (const [point, name] of reference.points.entries()) {
     for (const kind of ['kill', 'power failure'] as const) {
+      if (!isWanted(index++)) continue;
       const { points, violation } = await runScenario(scenario, seed, { point, kind });
       if (points[point] !== name) throw new Error(`seed ${seed} is not deterministic: ${points[point]} is not ${name}`);
       if (violation === undefined) continue;
@@ -72,7 +84,7 @@ export async function runCrashes({ seed, listener }: ChaosOptions, only?: keyof 
   const tally = new Tally();
   const runs: Run[] = [];
   for (const scenario of only === undefined ? Object.values(scenarios) : [scenarios[only]]) {
-    if (runs.at(-1)?.violation === undefined) runs.push(await crashEverywhere(scenario, seed, listener));
+    if (runs.at(-1)?.violation === undefined) runs.push(await crashEverywhere(scenario, seed, { listener }));
   }
   const points = runs.flatMap((run) => run.points);
   for (const point of points) tally.add(`crash point ${point.split(' ', 3).slice(1).join(' ')}`);

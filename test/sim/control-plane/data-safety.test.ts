@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runDataSafety } from './data-safety.ts';
 
 // In the last one, a cluster restore leaves the copy of a former owner unrecorded, and the service is then scaled.
-for (const seed of [1, 4, 11, 283_880]) {
+for (const seed of [1, 283_880]) {
   test(`random commands lose no acknowledged row (seed ${seed})`, async () => {
     assert.ifError((await runDataSafety({ seed })).violation);
   });
