@@ -10,3 +10,12 @@ test('only the label selects the behavior of Compose', () => {
   assert.deepEqual(errorsOf(checkLabels('service', { [behaviorLabel]: 'swarm' })), []);
   assert.match(errorsOf(checkLabels('service', { [behaviorLabel]: 'docker' })).join(), /"compose" or "swarm"/);
 });
+
+test('frozen labels are parsed once, and labels that can change are parsed every time', () => {
+  const labels = { [behaviorLabel]: 'compose' };
+  const frozen = Object.freeze({ ...labels });
+  assert.equal(optionsOf({ labels: frozen }), optionsOf({ labels: frozen }));
+  assert.equal(optionsOf({ labels }).compose, true);
+  Object.assign(labels, { [behaviorLabel]: 'swarm' });
+  assert.equal(optionsOf({ labels }).compose, false);
+});

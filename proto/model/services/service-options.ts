@@ -34,7 +34,19 @@ export type WithOptions = Pick<Task, 'options'> &
  * from an older leader.
  */
 export function optionsOf(object: WithOptions): ServiceOptions {
-  return object.options ?? parseOptions('labels' in object ? object.labels : object.spec.labels) ?? defaultOptions;
+  return object.options ?? optionsOfLabels('labels' in object ? object.labels : object.spec.labels);
+}
+
+/** A spec has no stored options, and a rollout compares each of its tasks with it after every change. */
+const parsedOptions = new WeakMap<Task['labels'], ServiceOptions>();
+
+function optionsOfLabels(labels: Task['labels']): ServiceOptions {
+  const known = parsedOptions.get(labels);
+  if (known !== undefined) return known;
+  const options = parseOptions(labels);
+  // The store's labels are frozen. Others may still change, as while the CLI builds a spec.
+  if (options !== undefined && Object.isFrozen(labels)) parsedOptions.set(labels, options);
+  return options ?? defaultOptions;
 }
 
 /**
