@@ -169,9 +169,13 @@ describe(
       await heading('No problems found');
       await page.getByRole('slider', { disabled: false }).press('Home');
       await heading('The cluster at');
+      listed = undefined;
       await show({ services: 5 });
+      await heading('Needs attention');
       await inPanel('Failing traffic').waitFor();
+      listed = [];
       await heading('No problems found');
+      await inPanel('Failing traffic').waitFor({ state: 'detached' });
       assert.equal(await page.locator('.node.service:is(.failed, .degraded)').count(), 0);
     });
 
