@@ -123,6 +123,23 @@ describe('TaskRunner', () => {
     assert.equal(await after(2000), 'RUNNING true: started');
   });
 
+  for (const health of [undefined, { status: 'healthy', failingStreak: 0, log: [] }])
+    it(`reports a paused container ${health ? 'with' : 'without'} a health check as unhealthy, until it resumes`, async () => {
+      const roles: string[] = [];
+      const { runner, runtime, reached } = run('RUNNING', { serve: async (_, role) => void roles.push(role) });
+      await reached('RUNNING');
+      const after = async (status: Container['status']): Promise<unknown[]> => {
+        runtime.container = { ...runtime.container, status, health } as Container;
+        runner.observe(runtime.container);
+        await setImmediate();
+        const { state, healthy, error, obstacle } = runner.task.status;
+        return [state, healthy, error, obstacle, roles.at(-1)];
+      };
+      const paused = ['RUNNING', false, 'its container is paused', 'OBSTACLE_PAUSED', 'fallback'];
+      assert.deepEqual(await after('paused'), paused);
+      assert.deepEqual(await after('running'), ['RUNNING', true, '', undefined, 'ready']);
+    });
+
   it('reports a failed reload, retries it, and does not repeat one that succeeded', async () => {
     let calls = 0;
     const reload = async (): Promise<void> => {

@@ -118,17 +118,31 @@ export class TaskRunner {
     });
   }
 
-  /** Handles a change of the container's health. */
+  /** Handles a change of the container's health, and the start or end of a pause. */
   observe(container: Container): void {
     // Ignore health changes during a stop. The container may fail its check then, and a second signal would interrupt its shutdown.
     if (this.#shutdown.signal.aborted) return;
-    const health = container.health?.status;
+    if (container.status === 'paused') return this.#reportPause(container);
+    const wasPaused = this.#task.status.obstacle === 'OBSTACLE_PAUSED';
+    if (wasPaused && this.#task.status.state === 'STARTING') this.#set('STARTING', {});
+    const health = container.health?.status ?? (wasPaused ? 'healthy' : undefined);
     if (health === 'unhealthy' && !this.#isSpared()) {
       if (!isFinal(this.#task.status.state)) this.#failUnhealthy(container);
     } else if ((health === 'unhealthy' || this.#awaitsHealth()) && !this.#hasPendingHooks()) {
       if (health === 'healthy') void this.#markRunning(container);
       else this.#reportCheck(container);
     }
+  }
+
+  /** Reports a paused container as unhealthy, as Docker does. The task is not replaced, because a user has asked for the pause. */
+  #reportPause(container: Container): void {
+    const { state, obstacle } = this.#task.status;
+    if (isFinal(state)) return;
+    if (this.#wasHealthy) void this.#ports.serve(this.#task, 'fallback');
+    if (obstacle === 'OBSTACLE_PAUSED') return;
+    const pause = { error: 'its container is paused', obstacle: 'OBSTACLE_PAUSED' } as const;
+    if (state !== 'RUNNING') this.#set('STARTING', pause);
+    else this.#set('RUNNING', { ...this.#started(container), ...pause, checkFailure: 'CHECK_FAILS' });
   }
 
   /**
@@ -222,7 +236,8 @@ export class TaskRunner {
       await sleep(this.#ports.clock, backoff.next(), signal).catch(() => undefined);
       const container = this.#ports.runtime.find(id);
       if (signal.aborted || container === undefined || !isLive(container)) return;
-      if ((container.health?.status ?? 'healthy') === 'healthy') await this.#markRunning(container);
+      if (container.status === 'paused') this.#reportPause(container);
+      else if ((container.health?.status ?? 'healthy') === 'healthy') await this.#markRunning(container);
     }
   }
 
@@ -434,7 +449,9 @@ export class TaskRunner {
     if (this.#shutdown.signal.aborted || !this.#isListening(container)) return;
     this.#wasHealthy = true;
     await this.#ports.serve(this.#task, 'ready');
-    if (!this.#shutdown.signal.aborted) this.#set('RUNNING', this.#started(container));
+    if (this.#shutdown.signal.aborted) return;
+    if (this.#ports.runtime.find(container.id)?.status === 'paused') this.#reportPause(container);
+    else this.#set('RUNNING', this.#started(container));
   }
 
   #started(container: Container): Partial<TaskStatus> {

@@ -76,9 +76,13 @@ export class Worker {
   async start(): Promise<void> {
     const { runtime } = this.#options;
     this.#unsubscribe = runtime.subscribe((event) => {
-      const container = event.action.startsWith('health_status') ? runtime.find(event.containerId) : undefined;
-      // The event can only be about the task's main container, because the container of a pre_start hook has no health check.
-      if (container?.config.taskId) this.#runners.get(container.config.taskId)?.observe(container);
+      const isPause = event.action === 'pause' || event.action === 'unpause';
+      const container =
+        isPause || event.action.startsWith('health_status') ? runtime.find(event.containerId) : undefined;
+      const runner = this.#runners.get(container?.config.taskId ?? '');
+      // The container of a pre_start hook has the same task ID. It has no health check, but it can be paused.
+      if (container !== undefined && (!isPause || container.id === runner?.task.status.containerId))
+        runner?.observe(container);
     });
     await this.logs.start();
     for (const task of await this.#store.load()) {

@@ -20,8 +20,12 @@ export function serviceOf(view: View, id: string): Service | undefined {
   return service === undefined || service.removing || optionsOf(service).oneOff ? undefined : service;
 }
 
-export function faultOf(view: View, { id }: Service, nowMs: number): SlotFault | undefined {
-  const faults = slotFaults(view.tasksOfService(id), { nodeOf: (nodeId) => view.get('NODE', nodeId), nowMs });
+export function faultOf(view: View, { id, spec }: Service, nowMs: number): SlotFault | undefined {
+  const faults = slotFaults(view.tasksOfService(id), {
+    nodeOf: (nodeId) => view.get('NODE', nodeId),
+    nowMs,
+    isJob: isJob(spec.mode),
+  });
   // An unplaced task with `stopFirst` is not a fault, because it only waits for its predecessor to stop.
   return faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst);
 }

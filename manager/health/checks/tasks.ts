@@ -97,8 +97,9 @@ function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Descript
 function repairOf(
   view: View,
   service: Service,
-  { kind, task, isPortWrong }: SlotFault,
+  { kind, task, isPortWrong, unpause }: SlotFault,
 ): Pick<Description, 'command' | 'logSource'> {
+  if (unpause !== undefined) return { command: unpause };
   const [route] = domainOf(service)?.routes ?? [];
   if (isPortWrong && route !== undefined) return { command: traceCommand(service, route) };
   return kind === 'unplaced' || kind === 'node-down'

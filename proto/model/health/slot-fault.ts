@@ -1,22 +1,27 @@
 /** Pure functions that explain why the slots of a service are not serving. */
+import { tsctl } from '../../base/text/command-line.ts';
 import { obstacleOf } from '../legacy/error-kinds.ts';
 import { describeCrashLoop } from '../services/crash-loop.ts';
 import type { Node, Task } from '../objects.ts';
 import { hasFailed, isActive, isServing, isUnplaced, slotOf } from '../services/task-status.ts';
 
 export interface SlotFault {
-  /** The kind of fault. `unready` means that the task runs, but fails its health check or does not listen on its domain's port. */
+  /** The kind of fault. `unready` means that the task runs, but is paused, fails its health check or does not listen on its domain's port. */
   readonly kind: 'node-down' | 'unplaced' | 'unready' | 'failed';
   readonly cause: string;
   /** The task that `cause` describes. */
   readonly task: Task;
   /** True if an `unready` task listens on some ports, but not on its domain's port. */
   readonly isPortWrong?: boolean;
+  /** The command that resumes an `unready` task whose container is paused. */
+  readonly unpause?: string;
 }
 
 interface Context {
   readonly nodeOf: (id: string) => Node | undefined;
   readonly nowMs: number;
+  /** Whether the tasks are those of a job, which complete whatever their restart condition is. */
+  readonly isJob?: boolean;
 }
 
 /**
@@ -33,7 +38,7 @@ export function slotFaults(tasks: readonly Task[], context: Context): SlotFault[
   return [...slots.values()].flatMap((own) => faultOf(own, context) ?? []);
 }
 
-function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs }: Context): SlotFault | undefined {
+function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs, isJob }: Context): SlotFault | undefined {
   if (task === undefined) return undefined;
   const { state, error, blocked } = task.status;
   const node = nodeOf(task.nodeId);
@@ -41,13 +46,23 @@ function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs }: Context):
   if (node?.status.state === 'DOWN' && task.slot !== 0 && state !== 'COMPLETE')
     return { kind: 'node-down', cause: error || `node ${node.description.hostname} is down`, task };
   if (isActive(task) && isUnplaced(task) && blocked === true) return { kind: 'unplaced', cause: reasonOf(task), task };
-  if (isActive(task) && (state === 'RUNNING' || (state === 'STARTING' && error !== '')))
+  // An agent reports a task as not healthy, without an error, as soon as its process ends. The exit code follows later, and until then a
+  // task that may complete has no fault.
+  const isExiting = state === 'RUNNING' && error === '' && task.status.goodSinceMs !== 0;
+  const mayComplete = isExiting && (isJob === true || task.spec.restart.condition !== 'RESTART_ANY');
+  if (isActive(task) && !mayComplete && (state === 'RUNNING' || (state === 'STARTING' && error !== ''))) {
+    const obstacle = obstacleOf(task.status);
+    const host = node?.description.hostname ?? task.nodeId;
     return {
       kind: 'unready',
-      cause: error || 'its health check fails',
+      cause: error || (isExiting ? 'its container is stopping' : 'its health check fails'),
       task,
-      isPortWrong: obstacleOf(task.status) === 'OBSTACLE_WRONG_PORT',
+      isPortWrong: obstacle === 'OBSTACLE_WRONG_PORT',
+      ...(obstacle === 'OBSTACLE_PAUSED' && {
+        unpause: tsctl('--node', host, 'unpause', task.status.containerId.slice(0, 12)),
+      }),
     };
+  }
   const failed = isActive(task) ? previous : task;
   if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN'))
     return undefined;

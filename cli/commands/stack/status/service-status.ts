@@ -207,7 +207,7 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
       next:
         view.avoidsRollback === true || update.state === 'ROLLBACK_PAUSED' ? command('logs') : command('rollback', ''),
     };
-  const [fault] = slotFaults(tasks, { nodeOf: (id) => view.nodes.get(id), nowMs: view.nowMs });
+  const [fault] = slotFaults(tasks, { nodeOf: (id) => view.nodes.get(id), nowMs: view.nowMs, isJob: isJob(spec.mode) });
   if (fault !== undefined)
     return { health: impaired(healthOf(fault)), cause: fault.cause, next: nextOf(fault, command) };
   const wait = tasks.find(({ waitsFor }) => waitsFor !== undefined)?.waitsFor;
@@ -252,7 +252,11 @@ function healthOf({ kind, task }: SlotFault): Verdict['health'] {
   return kind === 'unplaced' ? 'pending' : 'failed';
 }
 
-function nextOf({ kind, task, isPortWrong }: SlotFault, command: (verb: string, rest?: string) => string): string {
+function nextOf(
+  { kind, task, isPortWrong, unpause }: SlotFault,
+  command: (verb: string, rest?: string) => string,
+): string {
+  if (unpause !== undefined) return unpause;
   const obstacle = kind === 'unplaced' ? obstacleOf(task.status) : undefined;
   if (obstacle === 'OBSTACLE_DATA_HELD') return 'tsctl operation ls';
   if (obstacle === 'OBSTACLE_MISSING_ON_HOST') return '';

@@ -15,6 +15,10 @@ export const TaskObstacle = {
    * The task listens on some ports, but not on its domain's port.
    */
   OBSTACLE_WRONG_PORT: 'OBSTACLE_WRONG_PORT',
+  /**
+   * The task's container is paused. A running task then also has `check_failure`, whether or not it has a health check.
+   */
+  OBSTACLE_PAUSED: 'OBSTACLE_PAUSED',
 } as const;
 
 export type TaskObstacleInput =
@@ -35,5 +39,10 @@ export type TaskObstacleInput =
    */
   | 'OBSTACLE_WRONG_PORT'
   | 3
+  /**
+   * The task's container is paused. A running task then also has `check_failure`, whether or not it has a health check.
+   */
+  | 'OBSTACLE_PAUSED'
+  | 4
 
 export type TaskObstacle = typeof TaskObstacle[keyof typeof TaskObstacle]
