@@ -135,6 +135,7 @@ export class ClusterNode {
       ...this.#diskMonitor.usage(),
       ...this.#diskMonitor.prunableUsage(),
       ...this.#diskMonitor.poolUsage(),
+      ...this.#diskMonitor.bindUsage(() => this.#workerNode.storage.writtenBinds()),
       ...certificateStats(credentials().certificate),
     });
     this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, managers, otherStats, takeRequests });

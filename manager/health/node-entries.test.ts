@@ -51,3 +51,18 @@ test('the entry of an ingress node that is down says what happens to the domains
   assert.match(await causeAfter(''), /every domain is degraded/);
   assert.match(await causeAfter('bc'), /every domain is down/);
 });
+
+test('the disk of a bind mount is a risk while it fills up, and a problem once it is full', async (t) => {
+  const notified = await startWithNodes(t);
+  const report = async (used: number): Promise<string[]> => {
+    const stats = { bindPath: '/srv/pg', bindBytes: used * gibibyte, bindTotalBytes: 100 * gibibyte };
+    notified.stats.notify(decode('NodeReport', encode('NodeReport', { nodeId: 'a', stats })));
+    await notified.clock.advance(15_000);
+    return [...notified.problems(), ...notified.risks()].map((one) => `${one.severity}: ${one.title}: ${one.command}`);
+  };
+  const df = 'tsctl machine ssh a df -h /srv/pg';
+  assert.deepEqual(await report(50), []);
+  assert.deepEqual(await report(90), [`risk: the disk of /srv/pg on node a is 90% full: ${df}`]);
+  assert.deepEqual(await report(100), [`warning: the disk of /srv/pg on node a is 100% full: ${df}`]);
+  assert.deepEqual(await report(50), []);
+});

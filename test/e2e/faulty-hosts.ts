@@ -27,7 +27,7 @@ async function listed(): Promise<string[]> {
   return (
     (JSON.parse(stdout) as OpenProblem[])
       // The lab's hosts share the disk and the memory of the machine that runs the test, which may be short of either.
-      .filter(({ kind }) => kind !== 'disk-filling' && kind !== 'memory-low')
+      .filter(({ kind }) => !['disk-filling', 'bind-filling', 'memory-low'].includes(kind))
       .map(({ severity, kind, title, cause }) => `${severity} ${kind}: ${title}: ${cause}`)
   );
 }

@@ -96,7 +96,7 @@ it('lists nothing for a healthy cluster, and warns at the end of a deploy of a p
   await expectProblems(t, []);
   // The lab's hosts share the disk and the memory of the machine that runs the test, which may be short of either.
   const all = JSON.parse(await tsctl(cluster, ['status', '--all', '-o', 'json'])) as OpenProblem[];
-  const ofCluster = all.filter(({ kind }) => kind !== 'disk-filling' && kind !== 'memory-low');
+  const ofCluster = all.filter(({ kind }) => !['disk-filling', 'bind-filling', 'memory-low'].includes(kind));
   assert.deepEqual(ofCluster, []);
   assert.equal((await tsctl(cluster, ['status'])).trim().split('\n').at(-1), 'No problems found.');
   const { code, stderr } = await release('bad', { other: site('other', answers('echo another-protocol')) });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/data/clone-steps.ts';
 import type { DeletedVolumes, Pool, Volume } from '../../volume/index.ts';
+import { bindUsage, type BindStats, type BoundPath } from './bind-usage.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
 
@@ -107,6 +108,16 @@ export class DiskMonitor {
       return pool && { poolBytes: Math.round(pool.total - pool.free), poolTotalBytes: Math.round(pool.total) };
     } catch (error) {
       this.#options.log.warn({ err: error }, 'failed to measure the pool');
+      return undefined;
+    }
+  }
+
+  /** Returns the usage of the fullest other file system that tasks write to, for the node's statistics. */
+  bindUsage(listBinds: () => readonly BoundPath[]): BindStats | undefined {
+    try {
+      return bindUsage(listBinds(), [...this.#spaces.values()]);
+    } catch (error) {
+      this.#options.log.warn({ err: error }, 'failed to measure the disks of bind mounts');
       return undefined;
     }
   }

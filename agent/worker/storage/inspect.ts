@@ -4,6 +4,9 @@ import { ancestorsOf, isDisposable, isNetworkFileSystem } from '../../../proto/m
 import type { StorageDriver, Volume } from '../../volume/index.ts';
 import type { TrackedPath } from './state.ts';
 
+/** The types of file system that can fill up, and that report their free space without waiting for a server or a FUSE daemon. */
+const diskType = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|vfat|exfat|ntfs3|tmpfs)$/;
+
 /** Classifies host paths and volumes. It avoids touching network file systems, where a system call can hang. */
 export class StorageInspector {
   readonly #driver: StorageDriver;
@@ -29,6 +32,12 @@ export class StorageInspector {
 
   isLocal(path: string): boolean {
     return !this.#isNetwork(path, this.mountPointOf(path));
+  }
+
+  /** The mount point of the path's file system, if its free space can be measured at once. */
+  diskOf(path: string): string | undefined {
+    const mountPoint = this.mountPointOf(path);
+    return diskType.test(this.#typeAt(mountPoint) ?? '') ? mountPoint : undefined;
   }
 
   isMounted(mountPoint: string): boolean {

@@ -15,8 +15,10 @@ import {
   defaultOptions,
   isBindSource,
   isEqual,
+  isFinal,
   normalizeSource,
   sourceOnNode,
+  writableMountsOf,
   type Task,
 } from '../../../proto/model/index.ts';
 import type { AnonymousSlots, MovedData } from '../../../proto/model/data/volume-move.ts';
@@ -26,6 +28,7 @@ import type { ImageStore } from '../../image/index.ts';
 import type { Container, ContainerConfig, Runtime } from '../../runtime/index.ts';
 import type { Volume, VolumeStore } from '../../volume/index.ts';
 import { containerNameOf } from '../container-config.ts';
+import type { BoundPath } from '../disk/index.ts';
 import { AnonymousVolumes } from './anonymous.ts';
 import { Copies } from './copies.ts';
 import { FileWrites } from './file-writes.ts';
@@ -80,6 +83,17 @@ export class NodeStorage {
     const onDatabase = (source: string): void => this.#refresh([source]);
     this.#copies = new Copies({ ...options, state: this.#state, inspector: this.#inspector, onDatabase });
     this.#anonymous = new AnonymousVolumes(this.#state, options.volumes, this.#copies);
+  }
+
+  /** The host paths on local disks that the node's unfinished tasks may write to. */
+  writtenBinds(): BoundPath[] {
+    const tasks = this.#options.tasks().filter(({ status }) => !isFinal(status.state));
+    return tasks.flatMap(writableMountsOf).flatMap(({ source }) => {
+      if (!isBindSource(source)) return [];
+      const path = sourceOnNode(source, this.#options.node);
+      const mountPoint = this.#inspector.diskOf(path);
+      return mountPoint === undefined ? [] : [{ path, mountPoint }];
+    });
   }
 
   /** Starts tracking storage. It first records the data of existing containers, which an older agent may have created. */

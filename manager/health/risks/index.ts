@@ -8,7 +8,7 @@ import { memoryLimit, memoryLow } from './memory.ts';
 import { failoverUnready, lostWrites, membersShareHost } from './replication.ts';
 import { separateVolume } from './separate-volumes.ts';
 import { singleHost } from './single-host.ts';
-import { diskFilling, poolFilling } from './space.ts';
+import { bindFilling, diskFilling, poolFilling } from './space.ts';
 
 /** The checks for protection that has lapsed and for harm that is coming, for one leader term. They follow the checks of their causes. */
 export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined): Check[] {
@@ -19,6 +19,7 @@ export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined): 
     separateVolume,
     diskFilling(),
     poolFilling(),
+    bindFilling(),
     memoryLow(),
     memoryLimit(),
     clockSkew(),

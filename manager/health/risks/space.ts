@@ -1,5 +1,6 @@
 import type { Node } from '../../../proto/model/index.ts';
-import { covered, nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
+import { covered, flapMs, nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
 import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
 import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
 
@@ -7,6 +8,8 @@ import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
 const fullShare = { start: 0.85, end: 0.83 } as const;
 /** The trend is taken from one sample a minute, over the last hour. It needs half an hour of them. */
 const trend = { stepMs: minuteMs, spanMsMin: 30 * minuteMs, spanMsMax: 60 * minuteMs, parts: 3 } as const;
+/** A file system that is 99% full and has less than this free makes writes fail. */
+const fullBytes = 1024 ** 2;
 const hourMs = 60 * minuteMs;
 
 interface Sample {
@@ -15,6 +18,8 @@ interface Sample {
   readonly usedBytes: number;
   readonly totalBytes: number;
   readonly prunableBytes: number | undefined;
+  /** The bind-mounted path, if the file system is not one of the node's own. */
+  readonly path: string | undefined;
 }
 
 interface History {
@@ -26,7 +31,7 @@ interface History {
 
 function withSample(history: History | undefined, last: Sample): History {
   const samples = (history?.samples ?? []).filter(
-    ({ atMs }) => atMs <= last.atMs && atMs >= last.atMs - trend.spanMsMax,
+    ({ atMs, path }) => path === last.path && atMs <= last.atMs && atMs >= last.atMs - trend.spanMsMax,
   );
   const isDue = last.atMs - (samples.at(-1)?.atMs ?? -Infinity) >= trend.stepMs;
   const wasFull = history?.wasFull === true || last.usedBytes >= fullShare.end * last.totalBytes;
@@ -64,12 +69,26 @@ export function spaceAdvice(
   };
 }
 
+function bindAdvice(hostname: string, cause: string, path: string): Pick<Description, 'cause' | 'command'> {
+  // The remote shell reads the path a second time, so it needs quotes of its own.
+  const quoted = quoteForShell(path);
+  return {
+    cause: `${cause}; tasks write to it through a bind mount, so delete files there or enlarge the disk`,
+    command: tsctl('machine', 'ssh', hostname, 'df', '-h', quoted),
+  };
+}
+
 interface Space {
   readonly kind: string;
   readonly what: string;
   readonly usageOf: (
     stats: StatsReport['stats'],
-  ) => readonly [used: number | undefined, total: number | undefined, prunable?: number | undefined];
+  ) => readonly [
+    used: number | undefined,
+    total: number | undefined,
+    prunable?: number | undefined,
+    path?: string | undefined,
+  ];
   /** Whether the space is so short that a problem is listed in place of the risk. */
   readonly isLow: (description: Node['description']) => boolean;
 }
@@ -78,8 +97,10 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
   return nodeStatsCheck<History | undefined>({
     kind,
     remember({ stats, endMs }, history) {
-      const [usedBytes = 0, totalBytes = 0, prunableBytes] = usageOf(stats);
-      return totalBytes === 0 ? undefined : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes });
+      const [usedBytes = 0, totalBytes = 0, prunableBytes, path] = usageOf(stats);
+      return totalBytes === 0
+        ? undefined
+        : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes, path });
     },
     judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
@@ -103,13 +124,20 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
       // A prune does not stop steady growth, so it repairs only a disk that is merely full.
       const isPruneEnough = !isSoon && last.usedBytes - (last.prunableBytes ?? 0) < fullShare.end * last.totalBytes;
       const cause = `${bytesText(freeOf(last))} of ${bytesText(last.totalBytes)} are free${forecast}`;
-      return risk({
+      const { path } = last;
+      const subject = path === undefined ? `the ${what} of node ${object}` : `the disk of ${path} on node ${object}`;
+      const description = {
         object,
-        title: `the ${what} of node ${object} is ${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
-        ...spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined),
+        title: `${subject} is ${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
+        ...(path === undefined
+          ? spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined)
+          : bindAdvice(object, cause, path)),
         nodeIds: [node.id],
         grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
-      });
+      };
+      // The node reports no pressure for the disk of a bind mount, so no other check turns this risk into a problem.
+      const isFull = path !== undefined && share >= 0.99 && freeOf(last) < fullBytes;
+      return isFull ? { state: 'failing', description, delayMs: flapMs } : risk(description);
     },
   });
 }
@@ -129,5 +157,14 @@ export function poolFilling(): Check {
     what: 'volume pool',
     usageOf: ({ poolBytes, poolTotalBytes }) => [poolBytes, poolTotalBytes],
     isLow: ({ poolPressure }) => poolPressure !== undefined,
+  });
+}
+
+export function bindFilling(): Check {
+  return fillingCheck({
+    kind: 'bind-filling',
+    what: 'disk of a bind mount',
+    usageOf: ({ bindBytes, bindTotalBytes, bindPath }) => [bindBytes, bindTotalBytes, undefined, bindPath],
+    isLow: () => false,
   });
 }

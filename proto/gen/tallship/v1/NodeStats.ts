@@ -35,6 +35,13 @@ export interface NodeStatsInput {
    * prune would delete something that cannot be replaced, and if the node would still be under disk pressure afterwards.
    */
   'prunableBytes'?: (number | string | Long);
+  /**
+   * The fullest of the other local file systems that tasks write to through bind mounts: a bind-mounted path on it, and its used
+   * and total size. All three are absent if there is no such file system.
+   */
+  'bindPath'?: (string);
+  'bindBytes'?: (number | string | Long);
+  'bindTotalBytes'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -69,4 +76,11 @@ export interface NodeStats {
    * prune would delete something that cannot be replaced, and if the node would still be under disk pressure afterwards.
    */
   'prunableBytes'?: (number);
+  /**
+   * The fullest of the other local file systems that tasks write to through bind mounts: a bind-mounted path on it, and its used
+   * and total size. All three are absent if there is no such file system.
+   */
+  'bindPath'?: (string);
+  'bindBytes'?: (number);
+  'bindTotalBytes'?: (number);
 }

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { statfsSync } from 'node:fs';
+import { test } from 'node:test';
+import { bindUsage } from './bind-usage.ts';
+
+const space = (free: number) => ({ type: 1, blocks: 100, bsize: 10, bfree: free, bavail: free });
+
+test("the fullest disk with a bind mount is reported, unless it is one of the node's own", () => {
+  const disks: Record<string, number> = { '/': 1, '/srv': 20, '/media': 60 };
+  const read = (path: string) => space(disks[path] ?? assert.fail());
+  const binds = [
+    { path: '/home/app', mountPoint: '/' },
+    { path: '/media/films', mountPoint: '/media' },
+    { path: '/srv/pg', mountPoint: '/srv' },
+  ];
+  assert.deepEqual(bindUsage(binds, [space(2)], read), { bindPath: '/srv/pg', bindBytes: 800, bindTotalBytes: 1000 });
+  assert.equal(bindUsage(binds.slice(0, 1), [space(2)], read), undefined);
+});
+
+test('a real file system is measured', () => {
+  const binds = [{ path: '/data', mountPoint: import.meta.dirname }];
+  assert.equal(bindUsage(binds, [])?.bindPath, '/data');
+  assert.equal(bindUsage(binds, [statfsSync(import.meta.dirname)]), undefined);
+});

@@ -1,0 +1,37 @@
+import { statfsSync } from 'node:fs';
+import { fullestOf, type Space } from './space.ts';
+
+/** A host path that a task may write to, and the mount point of the local file system that holds it. */
+export interface BoundPath {
+  readonly path: string;
+  readonly mountPoint: string;
+}
+
+export interface BindStats {
+  readonly bindPath: string;
+  readonly bindBytes: number;
+  readonly bindTotalBytes: number;
+}
+
+type FileSystem = Pick<Space, 'blocks' | 'bsize' | 'bavail'> & { readonly bfree: number; readonly type: number };
+
+/** Returns the usage of the fullest file system among those of `binds`. It leaves out the `known` ones, which the node reports anyway. */
+export function bindUsage(
+  binds: readonly BoundPath[],
+  known: readonly FileSystem[],
+  read: (path: string) => FileSystem = statfsSync,
+): BindStats | undefined {
+  const sorted = binds.toSorted((a, b) => (a.path < b.path ? 1 : -1));
+  const paths = new Map(sorted.map(({ mountPoint, path }) => [mountPoint, path]));
+  const usages = [...paths].flatMap(([mountPoint, bindPath]) => {
+    const space = read(mountPoint);
+    // Allow for writes between the two measurements of one file system, and tell two disks of the same size apart by their free space.
+    const isKnown = known.some(
+      ({ type, blocks, bavail }) =>
+        type === space.type && blocks === space.blocks && Math.abs(bavail - space.bavail) <= blocks / 20,
+    );
+    const usage = isKnown ? undefined : fullestOf([space]);
+    return usage ? [{ bindPath, bindBytes: usage.diskBytes, bindTotalBytes: usage.diskTotalBytes }] : [];
+  });
+  return usages.toSorted((a, b) => b.bindBytes / b.bindTotalBytes - a.bindBytes / a.bindTotalBytes)[0];
+}
