@@ -75,6 +75,8 @@ export interface Check {
   readonly delayMs?: (view: View, state: 'failing' | 'ok') => number;
   /** How long a failing verdict must hold to be listed, unless `delayMs` is shorter. Default: 10 s. */
   readonly listDelayMs?: number;
+  /** Whether the fault is found within a minute of its start, so that it cannot explain an entry that is older than that. */
+  readonly isPrompt?: boolean;
   /** Lists all subjects of this check. It is called once per leader term. */
   readonly subjects: (view: View) => readonly string[];
   /** The subjects whose verdict a change can affect. */

@@ -11,6 +11,9 @@ import { isAcknowledged, type FailingFinding } from './record-findings.ts';
  */
 const listDelayMs = 10_000;
 
+/** How much older than its cause an entry may be, if the cause's check `isPrompt`. */
+const promptMs = 60_000;
+
 export interface Listed {
   readonly problems: OpenProblem[];
   readonly risks: OpenProblem[];
@@ -125,10 +128,18 @@ export class ProblemList {
       const parent = parents.get(id);
       return parent === undefined ? id : rootOf(parent);
     };
-    for (const [id, { description }] of open) {
+    const isTooLate = (cause: string, { sinceMs }: OpenProblem): boolean => {
+      const entry = this.#entries.get(cause);
+      return entry?.check.isPrompt === true && entry.sinceMs > sinceMs + promptMs;
+    };
+    for (const [id, { problem, description }] of open) {
       // A problem must not be hidden under a risk, and two entries that name each other must not form a cycle.
       const parent = description.causedBy?.find(
-        (cause) => open.has(cause) && open.get(cause)?.description.isRisk !== true && rootOf(cause) !== id,
+        (cause) =>
+          open.has(cause) &&
+          open.get(cause)?.description.isRisk !== true &&
+          rootOf(cause) !== id &&
+          !isTooLate(cause, problem),
       );
       if (parent !== undefined) parents.set(id, parent);
     }

@@ -28,6 +28,7 @@ interface Observation {
 export class LinkCheck implements Check {
   readonly kind: keyof typeof faults;
   readonly delayMs = nodeFlapMs;
+  readonly isPrompt: boolean;
   /** The observations by subject and reporting node. Healthy links are not kept, unless their problem is still open. */
   readonly #links = new Map<string, Map<string, Observation>>();
   /** The subjects of each node's faulty links, oldest first. */
@@ -35,6 +36,7 @@ export class LinkCheck implements Check {
 
   constructor(kind: keyof typeof faults) {
     this.kind = kind;
+    this.isPrompt = kind === 'link-down';
   }
 
   /** Records the paths in a node's report. Returns the subjects whose verdict may have changed. */

@@ -9,6 +9,7 @@ import {
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { isConnectTimeout } from '../../../proto/model/legacy/error-kinds.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import type { RequestStats } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
@@ -67,6 +68,9 @@ const relapseMs = 120_000;
 /** An open incident lasts through this long without a ready task, because no other entry reports a restart that is so short. */
 const restartMs = 20_000;
 
+/** For this long after the proxies' connections to a service have timed out, the timeouts explain its failed requests. */
+const timedOutMs = 60_000;
+
 /** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
 const calmMs = 25_000;
 const expectedErrorsMin = 3;
@@ -79,10 +83,14 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   const history = new RequestHistory(pastReports);
   /** Until when a service's requests are ignored, because its domain was down or in maintenance. */
   const excusedUntil = new Map<string, number>();
+  /** When the proxies' connections to a service were last found to time out, and the command that was suggested for that. */
+  const timeouts = new Map<string, { readonly atMs: number; readonly command: string }>();
   const aftermath = new Aftermath();
   let startedAtMs: number | undefined;
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
+    if (verdict.state === 'failing' && isConnectTimeout(verdict.description.cause))
+      timeouts.set(service.id, { atMs: nowMs, command: verdict.description.command });
     return (
       (verdict.state === 'failing' && verdict.description.isCritical === true) ||
       !view.tasksOfService(service.id).some(isServing) ||
@@ -115,7 +123,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         if (kind.symptom === errors) erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
-          for (const map of [incidents, endedAt, interruptedAt, idleSince, excusedUntil]) map.delete(id);
+          for (const map of [incidents, endedAt, interruptedAt, idleSince, excusedUntil, timeouts]) map.delete(id);
           aftermath.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
@@ -150,7 +158,12 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const recent = countSince(buckets, incident.measure, fromMs);
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, incident.startMs);
           const durationMs = nowMs - (recent.errors > 0 ? fromMs : incident.startMs);
-          const description = describe(service, kind, incident, counts, durationMs);
+          const timeout = timeouts.get(id);
+          const isRecent = timeout !== undefined && Math.abs(nowMs - timeout.atMs) < timedOutMs;
+          const described = describe(service, kind, incident, counts, durationMs, isRecent);
+          const advice =
+            timeout?.atMs === nowMs ? { command: timeout.command } : calmAdvice(service, 'the timeouts have stopped');
+          const description = { ...described, ...(isRecent && advice) };
           const latest = countSince(buckets, incident.measure, nowMs - calmMs);
           const isCalm = latest.errors === 0 && latest.requests * errorShare(counts) >= expectedErrorsMin;
           return { state: 'failing', description: { ...description, ...(isCalm && calmAdvice(service)) }, expiresAtMs };
@@ -192,8 +205,11 @@ function isWithin(untilMs: number | undefined, nowMs: number): boolean {
   return untilMs !== undefined && nowMs < untilMs && untilMs - nowMs <= 2 * reportPeriodMs;
 }
 
-function calmAdvice({ spec }: Service): Pick<Description, 'command' | 'wait'> {
-  const wait = 'the latest requests were answered as usual; the entry ends if that lasts';
+function calmAdvice(
+  { spec }: Service,
+  finding = 'the latest requests were answered as usual',
+): Pick<Description, 'command' | 'wait'> {
+  const wait = `${finding}; the entry ends if that lasts`;
   return { command: tsctl('service', 'stats', '--since', '1h', spec.name), wait };
 }
 
@@ -206,16 +222,18 @@ function describe(
   }: { readonly startMs: number; readonly measure: Pick<Measure, 'past' | 'slowMs'> },
   counts: RequestCounts,
   durationMs: number,
+  hasTimeouts = false,
 ): Description {
   const { id, spec, update } = service;
   const percent = (one: RequestCounts): string => `${Number((100 * errorShare(one)).toPrecision(2))}%`;
   const what = slowMs === undefined ? 'got a 5xx status or no response' : `took longer than ${slowMs / 1000}s`;
   const usual = past.requests >= requestsMin ? `, compared with ${percent(past)} before` : '';
   const endMs = update.state === 'UPDATING' ? Infinity : Math.max(update.startedAtMs, update.completedAtMs);
-  const hint =
+  const afterUpdate =
     startMs > 0 && startMs + reportPeriodMs >= update.startedAtMs && startMs < endMs + afterUpdateMs
       ? '; that began after the last update'
       : '';
+  const hint = hasTimeouts ? '; connections from the proxies to its tasks have timed out' : afterUpdate;
   const routes = domainOf(service)?.routes.filter(({ redirectTo }) => redirectTo === undefined) ?? [];
   return {
     object: spec.name,

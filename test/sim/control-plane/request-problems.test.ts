@@ -180,3 +180,29 @@ test('a site is not down while every proxy reaches a task, or visitors are serve
   const ejected = all.slice(0, 1).map((one) => ({ ...one, failedRequests: 5 }));
   assert.match(await linesAfter(() => ({ faults: ejected, flaws: ejected })), /^shop.test is failing in part: 1 of 3/);
 });
+
+test('errors from a broken link are not blamed on the application, nor an older fault on the link', async (t) => {
+  const { cluster, notified, serviceId, visit } = await start(t);
+  const task = cluster.store.view().tasksOfService(serviceId).find(isServing) ?? assert.fail();
+  const { nodeId } = cluster.agents.find((agent) => agent.nodeId !== task.nodeId) ?? assert.fail();
+  const entry = (kind: string) => notified.problems().find((one) => one.kind === kind) ?? assert.fail(kind);
+  const reason = 'the proxy cannot connect to port 80: connection timed out';
+  const faults = [{ taskId: task.id, routes: ['shop.test'], reason, isUnreachable: true, failedRequests: 0 }];
+  const tasks = { faults, suspects: [], servedRoutes: ['shop.test'], flaws: [], drops: [], newTaskIds: [] };
+  notified.reportProxy(nodeId, { tasks });
+  await visit(70, { ok: 4, failed: 2 });
+  assert.match(entry('requests-failing').cause, /connections from the proxies to its tasks have timed out$/);
+  assert.equal(entry('requests-failing').command, 'tsctl network trace http://shop.test');
+
+  const paths = [{ peerNodeId: task.nodeId, state: 'down' }];
+  notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId, paths })));
+  await visit(15, { ok: 4, failed: 2 });
+  assert.equal(entry('link-down').severity, 'critical');
+  assert.equal(entry('domain-failing').causedBy, undefined);
+
+  notified.reportProxy(nodeId, {});
+  await visit(10, { ok: 6 });
+  assert.match(entry('requests-failing').wait ?? '', /^the timeouts have stopped/);
+  await visit(60, { ok: 4, failed: 2 });
+  assert.equal(entry('requests-failing').command, 'tsctl service logs --tail 50 web');
+});
