@@ -1,11 +1,6 @@
 import { statfsSync } from 'node:fs';
+import type { BoundPath } from '../storage/node-storage.ts';
 import { fullestOf, type Space } from './space.ts';
-
-/** A host path that a task may write to, and the mount point of the local file system that holds it. */
-export interface BoundPath {
-  readonly path: string;
-  readonly mountPoint: string;
-}
 
 export interface BindStats {
   readonly bindPath: string;

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/data/clone-steps.ts';
 import type { DeletedVolumes, Pool, Volume } from '../../volume/index.ts';
-import { bindUsage, type BindStats, type BoundPath } from './bind-usage.ts';
+import type { BoundPath } from '../storage/node-storage.ts';
+import { bindUsage, type BindStats } from './bind-usage.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
 

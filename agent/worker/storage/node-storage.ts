@@ -28,13 +28,18 @@ import type { ImageStore } from '../../image/index.ts';
 import type { Container, ContainerConfig, Runtime } from '../../runtime/index.ts';
 import type { Volume, VolumeStore } from '../../volume/index.ts';
 import { containerNameOf } from '../container-config.ts';
-import type { BoundPath } from '../disk/index.ts';
 import { AnonymousVolumes } from './anonymous.ts';
 import { Copies } from './copies.ts';
 import { FileWrites } from './file-writes.ts';
 import { StorageInspector } from './inspect.ts';
 import { refuseMovedAway } from './moved-away.ts';
 import { StorageState } from './state.ts';
+
+/** A host path that a task may write to, and the mount point of the local file system that holds it. */
+export interface BoundPath {
+  readonly path: string;
+  readonly mountPoint: string;
+}
 
 export interface NodeStorageOptions {
   readonly stateDirectory: string;
