@@ -43,14 +43,20 @@ export function lifecycleSteps(
   if (request.action === 'LIFECYCLE_STOP')
     return { services: [], warnings: [], steps: stopSteps(groups.toReversed()).map(completeStep) };
   const batches = new Map(services.map((service) => [service, batchesOf(view, service, request, dependencies)]));
-  // Services with a paused update were not working before, and scheduled jobs run on their own schedule, so neither may hold up the others.
-  const ignored = services.filter((one) => isPaused(one) || isScheduled(one)).map(({ spec }) => spec.name);
+  // A service with a paused update may not have worked before, and a scheduled job runs on its own schedule, so neither holds up its
+  // dependents. If the request starts or replaces tasks of a paused service, those tasks still have to come up.
+  const ignored = services.filter((one) => isPaused(one) || isScheduled(one));
+  const unjudged = ignored.filter((one) => isScheduled(one) || (!one.stopped && batches.get(one)?.flat().length === 0));
   const isOptional = (name: string): boolean =>
     !request.services.includes(name) &&
     edges.some(({ on }) => on.name === name) &&
     edges.every(({ on }) => on.name !== name || on.optional);
-  const wait = (conditions: readonly Partial<ServiceDependency['on']>[], settles: boolean): DeploymentStepInput[] => {
-    const all = conditions.map((one) => ({ ...one, unchanged: ignored.includes(one.name ?? '') }));
+  const wait = (
+    conditions: readonly Partial<ServiceDependency['on']>[],
+    settles: boolean,
+    skipped: readonly Service[],
+  ): DeploymentStepInput[] => {
+    const all = conditions.map((one) => ({ ...one, unchanged: skipped.some(({ spec }) => spec.name === one.name) }));
     return all.length === 0 ? [] : [{ action: 'STEP_WAIT', conditions: all, settleMs: settles ? settleMs : 0 }];
   };
   const jobs = awaitedJobsAmong(
@@ -66,6 +72,7 @@ export function lifecycleSteps(
         ...(jobs.includes(name) && { until: 'UNTIL_COMPLETED' as const }),
       })),
       true,
+      unjudged,
     );
   const steps = groups.flatMap((group) => {
     const needs = edges.filter(({ service }) => group.some(({ spec }) => spec.name === service)).map(({ on }) => on);
@@ -76,6 +83,7 @@ export function lifecycleSteps(
       ...wait(
         [...new Map(needs.map((on) => [JSON.stringify(on), on])).values()],
         request.action === 'LIFECYCLE_RESTART',
+        ignored,
       ),
       ...Array.from({ length: rounds }, (_, round): DeploymentStepInput[] => {
         const due = group.filter((service) => batches.get(service)?.[round] !== undefined);
@@ -222,7 +230,7 @@ function isScheduled(service: Service): boolean {
   return optionsOf(service).schedule !== undefined;
 }
 
-function isPaused({ update }: Service): boolean {
+export function isPaused({ update }: Service): boolean {
   return update.state === 'UPDATE_PAUSED' || update.state === 'ROLLBACK_PAUSED';
 }
 

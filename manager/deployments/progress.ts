@@ -4,6 +4,7 @@ import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import {
   compareTaskStates,
   isFinal,
+  isJob,
   isUpToDate,
   type Deployment,
   type Service,
@@ -24,6 +25,7 @@ import { preparationFor } from '../volumes/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
 import { holdsOldPort } from './handover.ts';
 import { awaitedJob, explainJobHold, progressOfJob } from './job-wait.ts';
+import { isPaused } from './lifecycle.ts';
 import { hasOldTask } from './release.ts';
 
 /** The name of the progress line of a wait for routes. No service can have this name. */
@@ -187,14 +189,19 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     version: hasNewFailure ? since : Math.max(since, startVersion),
     specVersion: expected.specVersion || deployment.version,
   };
-  const progress = judge(service, tasks, before, goal, true);
+  const isMixed = acceptsAnyVersion(deployment, service, tasks);
+  const progress = judge(isMixed ? ofAnyVersion(service) : service, tasks, before, goal, true);
   const { state, detail, isUnplaced, failedTask } = progress;
   const { canary: _, ...withoutCanary } = progress;
   const shown = {
     name,
     summary: progressLine(service.spec, condition.unchanged ? withoutCanary : progress),
     detail: state === 'working' ? detail : '',
-    warning: restartWarning(service, tasks) ?? healthWarning(service, tasks) ?? startWarning(service, tasks) ?? '',
+    warning:
+      restartWarning(service, tasks) ??
+      healthWarning(service, tasks) ??
+      startWarning(service, tasks) ??
+      (isMixed ? pauseWarning(service) : ''),
   };
   const preparation = state === 'failed' ? undefined : preparationFor(service, view);
   // Only a deploy fails if a volume could not be prepared for replication, which moves it into the btrfs pool. A rollback or a start does
@@ -217,6 +224,24 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const rollbackJob = deployment.status.error === undefined ? undefined : job;
   const warning = shown.warning || (rollbackJob === undefined ? '' : describeJobWait(rollbackJob));
   return { condition, state, problem, shown: { ...shown, warning }, isUnplaced, failedTask, isPreparing, rollbackJob };
+}
+
+/**
+ * Whether a start or restart counts tasks of every version, because the service's update is paused and its replicas come back with the
+ * version that they had. That ends when a task of the new version fails again.
+ */
+function acceptsAnyVersion({ recorded, createdAtMs }: Deployment, service: Service, tasks: readonly Task[]): boolean {
+  if (recorded !== 'exempt' || !isPaused(service) || isJob(service.spec.mode)) return false;
+  return !tasks.some((task) => hasFailed(task) && isUpToDate(task, service) && task.status.atMs > createdAtMs);
+}
+
+/** The service without its update, and with a spec version for which every task is up to date. */
+function ofAnyVersion(service: Service): Service {
+  return { ...service, specVersion: 0, update: { ...service.update, state: 'UPDATE_NONE' } };
+}
+
+function pauseWarning({ spec, update }: Service): string {
+  return `${spec.name} keeps the versions that it ran, because its last update failed (${update.message})`;
 }
 
 function simple(

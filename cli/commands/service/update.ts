@@ -19,7 +19,7 @@ import { applyDomainDefaults } from './domain-defaults.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
 import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags, type ResolvedImage } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
-import { awaitProxies, reportUrls } from '../shared/urls.ts';
+import { awaitProxies, isDown, reportUrls } from '../shared/urls.ts';
 
 interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
   readonly rollback?: boolean;
@@ -37,7 +37,7 @@ export function updateCommand(context: Context): Command {
       const control = await context.control();
       const image = flags.image === undefined ? undefined : await resolveFor(context, reference, flags.image, flags);
       let before: ServiceSpec | undefined;
-      const service = flags.rollback
+      const written = flags.rollback
         ? await rollBack(context, reference)
         : await editService(control, reference, async (spec) => {
             before = structuredClone(spec);
@@ -48,21 +48,59 @@ export function updateCommand(context: Context): Command {
             if (!hadDomain) await applyDomainDefaults(context, spec, { ...flags, unordered: [] });
             addRegistryAuth(context, spec, flags);
           });
+      const { service } = written;
       print(context.io, service.spec.name);
       if (before !== undefined && !isEqual(optionsOf(before).policy, optionsOf(service.spec).policy))
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
       await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
-      if (!flags.detach && (flags.rollback || image !== undefined)) await requireImageKept(control, service);
-      if (!flags.detach) await reportUrls(context, [service.spec], { quiet: flags.quiet });
+      if (flags.detach) return;
+      const failures = await followTolerated(context, service, flags);
+      await requireKept(control, written, flags.rollback === true || image !== undefined);
+      const routes = await reportUrls(context, [service.spec], { quiet: flags.quiet });
+      if (failures !== undefined && routes.some(isDown))
+        throw new AppError('failedPrecondition', `${service.spec.name} was updated, but ${failures}`);
     });
 }
 
-/** Fails if another client has replaced the image that this command stored, because the wait has then judged that client's release. */
-async function requireImageKept(control: Control, { id, spec }: Service): Promise<void> {
-  const { image } = (await control.get('SERVICE', id)).spec.task.container;
-  if (image !== spec.task.container.image)
-    throw new AppError('conflict', `${spec.name} was changed by another client during the update, and runs ${image}`);
+/** A service as a command has stored it, and the stored spec that the command replaced. */
+interface Written {
+  readonly service: Service;
+  readonly replaced: ServiceSpec;
+}
+
+/**
+ * Warns if the update completed although tasks failed, as `failure_action: continue` and `max_failure_ratio` allow, and returns the
+ * failures. It then watches the tasks that replaced the failed ones, because the update has not.
+ */
+async function followTolerated(context: Context, service: Service, flags: WaitFlags): Promise<string | undefined> {
+  const { update } = await (await context.control()).get('SERVICE', service.id);
+  const isOwn = update.specVersion === service.specVersion && update.completedAtMs >= service.updatedAtMs;
+  const failures = isOwn
+    ? /^(?:update|rollback) completed; (\d+ of \d+ tasks failed.*)/s.exec(update.message)?.[1]
+    : undefined;
+  if (failures === undefined) return undefined;
+  note(context.io, `warning: ${service.spec.name}: ${update.message}`);
+  await follow(context, [service], { ...flags, quiet: true }, { monitored: [service] });
+  return failures;
+}
+
+/** The differences that another client may overwrite without undoing an update: the scale, the count of forced updates, and credentials. */
+const transientPattern = /^(replicas|task\.forceUpdate|task\.container\.registryAuth)\b/;
+
+/** Fails if another client has overwritten what this command stored, because the wait has then judged that client's release. */
+async function requireKept(control: Control, { service, replaced }: Written, setsImage: boolean): Promise<void> {
+  const { spec } = await control.get('SERVICE', service.id);
+  const conflict = `${spec.name} was changed by another client during the update`;
+  const { image } = spec.task.container;
+  if (setsImage && image !== service.spec.task.container.image)
+    throw new AppError('conflict', `${conflict}, and runs ${image}`);
+  const kept = specDifferences(replaced, spec);
+  const lost = specDifferences(replaced, service.spec).filter(
+    (line) => !kept.includes(line) && !transientPattern.test(line),
+  );
+  const paths = new Set(lost.map((line) => line.split(': ')[0]));
+  if (paths.size > 0) throw new AppError('conflict', `${conflict}, which overwrote ${[...paths].join(', ')}`);
 }
 
 async function resolveFor(context: Context, reference: string, image: string, flags: PinFlags): Promise<ResolvedImage> {
@@ -85,11 +123,13 @@ export function rollbackCommand(context: Context): Command {
     .description('Roll a service back to the last earlier spec that worked')
     .argument('<service>');
   return withWaitFlags(command).action(async (reference: string, flags: WaitFlags) => {
-    const service = await rollBack(context, reference);
+    const written = await rollBack(context, reference);
+    const { service } = written;
     print(context.io, service.spec.name);
     await follow(context, [service], flags);
     if (flags.detach) return;
-    await requireImageKept(await context.control(), service);
+    await followTolerated(context, service, flags);
+    await requireKept(await context.control(), written, true);
     await awaitProxies(context, [service.spec]);
   });
 }
@@ -112,7 +152,7 @@ export function scaleCommand(context: Context): Command {
         if (spec.replicas < count) grown.add(spec.name);
         setReplicas(spec, count);
       });
-      services.push(scaled);
+      services.push(scaled.service);
     }
     for (const { spec } of services) {
       print(context.io, `${spec.name} scaled to ${spec.replicas}`);
@@ -151,7 +191,7 @@ async function editService(
   control: Control,
   reference: string,
   edit: (spec: ServiceSpec) => void | Promise<void>,
-): Promise<Service> {
+): Promise<Written> {
   let service = await control.get('SERVICE', reference);
   const names = await referenceNames(control, service.spec);
   const edited = async ({ spec }: Service): Promise<ServiceSpec> => {
@@ -160,16 +200,17 @@ async function editService(
     return copy;
   };
   let wanted = await edited(service);
+  let replaced = service.spec;
   const [updated] = await control.change(async (again) => {
     if (again) {
       const before = service;
       service = await control.get('SERVICE', service.id);
       if (isEqual(withNames(service.spec, names), wanted)) return [];
-      if (isSpecChanged(service, before)) wanted = await edited(service);
+      if (isSpecChanged(service, before)) [wanted, replaced] = [await edited(service), service.spec];
     }
     return [{ action: 'UPDATE', object: { service: { id: service.id, version: service.version, spec: wanted } } }];
   });
-  return updated === undefined ? service : objectOfKind('SERVICE', updated);
+  return { service: updated === undefined ? service : objectOfKind('SERVICE', updated), replaced };
 }
 
 /**
@@ -191,7 +232,7 @@ export async function referenceNames(control: Control, { task }: ServiceSpec): P
 }
 
 /** Rolls a service back to its previous spec, and prints what that changes. */
-async function rollBack(context: Context, reference: string): Promise<Service> {
+async function rollBack(context: Context, reference: string): Promise<Written> {
   const control = await context.control();
   const service = await control.get('SERVICE', reference);
   const names = await Promise.all(
@@ -206,5 +247,5 @@ async function rollBack(context: Context, reference: string): Promise<Service> {
   note(context.io, `rolling back ${service.spec.name}`);
   const [before, after] = [named(service), named(restored)];
   for (const line of describeUpdate(before, after, specDifferences(before, after))) note(context.io, `  ${line}`);
-  return restored;
+  return { service: restored, replaced: service.spec };
 }

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import { getIngress } from '../../client/ingress.ts';
@@ -30,6 +31,8 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   if (!(await runsDeployments(context)))
     throw new AppError('failedPrecondition', 'the managers are too old to carry out deploys; upgrade all of them');
   const latest = await latestDeployment(context, stack);
+  if (latest.state === 'DEPLOYMENT_SUCCEEDED' && latest.failedBefore === undefined)
+    await requireServices(context, stack);
   if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet)
     note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
   if (latest.failedBefore !== undefined) {
@@ -56,6 +59,13 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     return;
   report.outcome = 'failed';
   throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
+}
+
+/** Fails if the stack has been removed. The record of its last deployment outlives it, and would pass for a stack that runs. */
+async function requireServices(context: Context, stack: string): Promise<void> {
+  const services = await (await context.control()).list('SERVICE', inStack(stack));
+  if (services.every(({ removing }) => removing))
+    throw new AppError('notFound', `stack ${stack} was removed after its last deployment; see \`tsctl stack ls\``);
 }
 
 /** Shows a stop, start or restart until it has ended. Its failure is only a warning, because the failed deploy before it is the outcome. */

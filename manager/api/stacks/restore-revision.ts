@@ -19,6 +19,7 @@ import { rollbackStatus } from '../services/change-service.ts';
 import { lostPolicyWarnings } from '../network/network-policy.ts';
 import { isAtRest, revisionsOf, servicesOfStack } from './stack-history.ts';
 import { parseDeployedChange } from '../objects/object-change.ts';
+import { lockedValueWarnings } from './variable-locks.ts';
 
 /** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
 export function restoreRevision(
@@ -72,6 +73,7 @@ export function restoreRevision(
     ...idle,
     ...describeVolumeRollback(view, written),
     ...lostPolicyWarnings(view, wanted.services),
+    ...lockedValueWarnings(view, stack, wanted.services),
     ...stoppedWarnings(restored),
   ];
 }

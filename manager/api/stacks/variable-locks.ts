@@ -4,6 +4,7 @@
  */
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Stack } from '../../../proto/gen/tallship/v1/Stack.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import {
@@ -44,6 +45,19 @@ export function refuseLockedUpdate(view: View, { id, spec: after }: Service): vo
   const stored = stack === undefined ? undefined : view.get('STACK', stack);
   if (before !== undefined && stored !== undefined)
     refuseReplaced(stored.id, replacedValues(stored, { before, after }));
+}
+
+/** The warnings of a rollback that replaces or removes a locked variable's value. A lock never stops a rollback, which may be urgent. */
+export function lockedValueWarnings(view: View, stack: string, restored: readonly ServiceSpec[]): string[] {
+  const stored = view.get('STACK', stack);
+  return restored
+    .flatMap((after) => {
+      const before = view.byName('SERVICE', after.name)?.spec;
+      return before === undefined || stored === undefined ? [] : replacedValues(stored, { before, after });
+    })
+    .map(
+      ({ name, service, key }) => `${key} of service ${service} loses the stored value of the locked variable ${name}`,
+    );
 }
 
 function refuseReplaced(stack: string, replaced: readonly ReplacedValue[]): void {

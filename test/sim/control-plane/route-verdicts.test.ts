@@ -336,6 +336,20 @@ describe('other commands', { concurrency: 4 }, () => {
     assert.match((await run('stack status shop', 0)).out, /^web /m);
   });
 
+  it('stack status does not call a rejected release healthy', async (t) => {
+    const { deploy, run, proxy } = await start(t);
+    const row = async () => JSON.parse((await run('stack status -o json shop', 0)).out)[0];
+    await deploy({ web: site('v1') });
+    await deploy({ web: site('errors') }, ' --timeout 30s', 1);
+    proxy.isMigrated = true;
+    assert.partialDeepStrictEqual(await row(), {
+      health: 'degraded',
+      cause: 'its deploy failed because visitors got errors',
+    });
+    await deploy({ web: site('errors') });
+    assert.partialDeepStrictEqual(await row(), { health: 'running', cause: '' });
+  });
+
   it('a restart hides neither a failed deploy nor a domain that is down', async (t) => {
     const { deploy, run } = await start(t);
     await deploy({ web: site('v1') });
@@ -413,6 +427,64 @@ describe('other commands', { concurrency: 4 }, () => {
     await run('service update --no-resolve-image --image v3 shop_web', 0);
     assert.match((await first).err, /shop_web was changed by another client during the update, and runs v3/);
   });
+
+  for (const [other, status] of [
+    ['--env-add MODE=b', 1],
+    ['--env-add OTHER=b', 0],
+  ] as const)
+    it(`an update of MODE exits with ${status} if another client runs ${other}`, async (t) => {
+      const { cluster, deploy, run, web } = await start(t);
+      await deploy({ web: site('v1') });
+      const { specVersion } = web();
+      const first = run('service update --force --update-monitor 60s --env-add MODE=a shop_web', status);
+      while (web().specVersion === specVersion) await sleep(cluster.clock, 500);
+      await run(`service update --force ${other} shop_web`, 0);
+      assert.equal(
+        /another client during the update, which overwrote task.container.env\n/.test((await first).err),
+        status === 1,
+      );
+    });
+
+  const tolerant = 'service update --no-resolve-image --update-failure-action continue';
+
+  it('an update that continues after failures fails if its domain is down', async (t) => {
+    const { deploy, run } = await start(t);
+    await deploy({ web: site('v1') });
+    const { last } = await run(`${tolerant} --image overdue shop_web`, 1);
+    assert.match(last ?? '', /shop_web was updated, but 1 of 1 tasks failed: .*HTTP 500/);
+  });
+
+  for (const [crashes, status] of [
+    [1, 0],
+    [Infinity, 1],
+  ] as const)
+    it(`an update that continues exits with ${status} if ${crashes} tasks crash after 4 seconds`, async (t) => {
+      const { cluster, deploy, run } = await start(t);
+      await deploy({ web: { image: 'v1' } });
+      const { store, clock } = cluster;
+      const crashed = new Set<string>();
+      const crash = (): void => {
+        for (const host of cluster.agents)
+          for (const {
+            id,
+            spec,
+            status: { containerId },
+          } of host.running()) {
+            const { goodSinceMs = 0 } = { ...store.view().get('TASK', id)?.status };
+            const isDue = spec.container.image === 'v2' && goodSinceMs !== 0 && clock.now() - goodSinceMs >= 4000;
+            if (!isDue || crashed.has(id) || crashed.size >= crashes) continue;
+            crashed.add(id);
+            host.containers.exit(containerId, 1);
+          }
+        clock.after(250, crash);
+      };
+      crash();
+      const { err } = await run(`${tolerant} --image v2 shop_web`, status);
+      assert.match(
+        err,
+        status === 0 ? /warning: shop_web: update completed; 1 of 1 tasks failed/ : /task shop_web.1 .* failed/,
+      );
+    });
 
   it('an update gives a task with a short start period 90 seconds while old tasks serve', async (t) => {
     const { deploy, image } = await start(t);

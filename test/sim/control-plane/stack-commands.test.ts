@@ -281,9 +281,43 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     await shop.write({ web: { image: 'bad', deploy: { replicas: 2 } } });
     await shop.run(deploy, 1);
     for (const lines of [['stack stop', 'stack start'], ['stack restart']]) {
-      for (const line of lines) await shop.run(line);
+      let output = '';
+      for (const line of lines) output = await shop.run(line);
       assert.equal(shop.running(), 'web:1 web:1');
+      assert.match(output, /shop_web: 2\/2 running/);
+      assert.match(output, /warning: shop_web keeps the versions that it ran, because its last update failed/);
     }
+  });
+
+  it('fails a restart after a failed update if the version that ran does not come back', async (t) => {
+    const shop = await Shop.deploy(t, { web: { image: 'web:1', deploy: { replicas: 2 } } });
+    await shop.write({ web: { image: 'bad', deploy: { replicas: 2 } } });
+    await shop.run(deploy, 1);
+    await shop.run('stack restart');
+    const running = new Set(
+      shop
+        .tasks()
+        .filter(isServing)
+        .map(({ id }) => id),
+    );
+    shop.cli.cluster.fate = ({ id }) => (running.has(id) ? 'RUNNING' : 'FAILED');
+    assert.match(await shop.run('stack restart', 1), /shop_web has 1 of 2 tasks running/);
+    assert.equal(shop.running(), 'web:1');
+  });
+
+  it('warns of a rollback that replaces a locked value', async (t) => {
+    const shop = await Shop.deploy(t, { db: { image: 'db', environment: { PAY: '${PAY:-sandbox}' } } });
+    await shop.cli.cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+    for (const line of ['stack env set PAY=live', deploy, 'stack env lock PAY']) await shop.run(line);
+    const warning = /warning: PAY of service shop_db loses the stored value of the locked variable PAY/;
+    assert.match(await shop.run('stack rollback 1'), warning);
+    assert.doesNotMatch(await shop.run('stack rollback 2'), /locked/);
+  });
+
+  it('does not report the last deploy of a removed stack as a success', async (t) => {
+    const shop = await Shop.deploy(t, { db });
+    await shop.run('stack rm shop');
+    assert.match(await shop.run('stack wait shop', 3), /stack shop was removed after its last deployment/);
   });
 
   it('compose up runs an exited service again, without a revision', async (t) => {

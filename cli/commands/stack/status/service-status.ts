@@ -143,6 +143,18 @@ export function withDeployAdvice(row: ServiceStatus, problems: readonly OpenProb
   return { ...row, next: command, ...(wait !== undefined && { wait }) };
 }
 
+/** Pure. Marks a service whose tasks run, but whose release failed its deploy because visitors got errors. */
+export function withRejection(row: ServiceStatus, service: Service, problems: readonly OpenProblem[]): ServiceStatus {
+  const { update, specVersion } = service;
+  const isRejected = update.isRejected === true && update.specVersion === specVersion;
+  if (!isRejected || !['healthy', 'running'].includes(row.health)) return row;
+  const { command = `tsctl service logs ${row.service}`, wait } = {
+    ...problems.find(({ kind }) => kind === 'deploy-failed'),
+  };
+  const cause = 'its deploy failed because visitors got errors';
+  return { ...row, health: 'degraded', cause, next: command, ...(wait !== undefined && { wait }) };
+}
+
 /**
  * Pure. The entries to print below the table. An entry that a row already shows is left out, unless it is the cause or the consequence of
  * another one.

@@ -24,6 +24,7 @@ import {
   statusOf,
   withDeployAdvice,
   withProblems,
+  withRejection,
   type ServiceStatus,
 } from './service-status.ts';
 
@@ -95,7 +96,7 @@ export function statusCommand(context: Context): Command {
       const rows = services.map((service) => {
         const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
         const own = withDeployAdvice(statusOf(service, byService.get(service.id) ?? [], view), problems);
-        const row = withProblems(own, problems.filter(isOwn));
+        const row = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
         const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
         const cause = [row.cause, isPortListed ? '' : ports.get(service.id)?.text].filter(Boolean).join('; ');
         return {
