@@ -92,7 +92,9 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
       ? 0
       : task.status.goodSinceMs +
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
-  const visitors = visitorCheck(slots, context, startEndOf);
+  const failsProbe = (task: Task): boolean =>
+    regressionOf(service, task, { old, baseline: service.baseline }, proxies()) !== undefined;
+  const visitors = visitorCheck(slots, context, startEndOf, failsProbe);
   // The proxies' findings about a task that is older than the update may still be those for the previous labels.
   const isRerouting = (task: Task): boolean =>
     baseline !== undefined &&

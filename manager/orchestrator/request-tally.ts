@@ -2,6 +2,7 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import { addCounts, countResponses, noRequests } from '../../proto/model/health/request-health.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
+import { statusClasses } from '../../proto/model/routes/request-stats.ts';
 
 /** How long request counts are kept in memory. That is ample, because the orchestrator adds them to the stored counts within seconds. */
 const retentionMs = 120_000;
@@ -30,7 +31,8 @@ export class RequestTally {
     const receivedAtMs = this.#clock.now();
     for (const { serviceId, responses, tasks } of requests) {
       const entries = this.#entries.get(serviceId) ?? [];
-      entries.push({ receivedAtMs, total: countResponses(responses), tasks });
+      const rejected = responses[statusClasses.indexOf('4xx')] ?? 0;
+      entries.push({ receivedAtMs, total: { ...countResponses(responses), rejected }, tasks });
       this.#entries.set(serviceId, entries);
     }
     for (const [serviceId, entries] of this.#entries) {

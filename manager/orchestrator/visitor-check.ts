@@ -1,4 +1,4 @@
-/** Compares the error rate that visitors get from the new tasks of an update with the error rate of the release before them. */
+/** Compares the responses that visitors get from the new tasks of an update with those of the release before them. */
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import {
   addCounts,
@@ -10,6 +10,8 @@ import {
 } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
+import { label, readLabel } from '../../proto/model/labels/table.ts';
+import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { compareErrors } from '../../proto/model/services/canary.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
@@ -35,6 +37,7 @@ export function visitorCheck(
   slots: readonly Slot[],
   context: Context,
   startEndOf: (task: Task) => number,
+  failsProbe: (task: Task) => boolean,
 ): RegressionCheck {
   const { service, isDirty, requests, nowMs } = context;
   const { requests: before, specVersion = 0 } = service.baseline ?? {};
@@ -51,14 +54,14 @@ export function visitorCheck(
     );
     return reported.reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
   };
-  // Leave out canaries, which `judgeCanary` compares with the old tasks.
-  const fresh = slots
-    .flatMap(({ runners }) => runners)
-    .filter((task) => isGood(task) && !isDirty(task) && task.canaryPercent === undefined);
+  const updated = slots.flatMap(({ runners }) => runners).filter((task) => isGood(task) && !isDirty(task));
+  // Leave out canaries, whose errors `judgeCanary` compares with those of the old tasks.
+  const fresh = updated.filter((task) => task.canaryPercent === undefined);
   // Leave out the tasks of a failed release, whose errors would excuse those of the new one.
-  const old = count(
-    slots.flatMap(({ tasks }) => tasks.filter((task) => isDirty(task) && task.specVersion < specVersion)),
+  const previous = slots.flatMap(({ tasks }) =>
+    tasks.filter((task) => isDirty(task) && task.specVersion < specVersion),
   );
+  const old = count(previous);
   const reference = addCounts(before, old);
   if (reference.requests < requestsMin) return () => undefined;
   const isSuspect = (tasks: readonly Task[]): boolean => {
@@ -80,9 +83,65 @@ export function visitorCheck(
   const isSampling =
     count(fresh).requests < sample.requests && nowMs < Math.max(firstMs, countedSinceMs) + sample.msMax;
   const isWindowFull = nowMs >= countedSinceMs + windowMs;
-  return (task) => {
+  const checkErrors: RegressionCheck = (task) => {
     if (!fresh.includes(task)) return undefined;
     if (cause !== undefined && isStarted(task)) return { cause, isFinal: true };
     return isSampling || (isInDoubt && !(isStarted(task) && isWindowFull)) ? { isFinal: false } : undefined;
+  };
+  const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
+  const rejection = isExpected
+    ? undefined
+    : findRejection({ updated, previous, reference, replicas: slots.length, count, nowMs });
+  // A failed probe is reported instead, because it names the route and the status.
+  if (rejection === undefined || updated.some(failsProbe)) return checkErrors;
+  const updatedAtMs = Math.min(...updated.map(({ status }) => status.goodSinceMs));
+  const isWatched = nowMs >= Math.max(updatedAtMs, countedSinceMs) + windowMs;
+  return (task) => {
+    const found = checkErrors(task);
+    if (found?.isFinal) return found;
+    if (!isWatched || !isStarted(task)) return { isFinal: false };
+    return rejection.cause === undefined ? found : { cause: rejection.cause, isFinal: true };
+  };
+}
+
+interface Comparison {
+  readonly updated: readonly Task[];
+  readonly previous: readonly Task[];
+  /** The requests of the previous release. */
+  readonly reference: RequestCounts;
+  readonly replicas: number;
+  readonly count: (tasks: readonly Task[], sinceMs?: number, untilMs?: number) => RequestCounts;
+  readonly nowMs: number;
+}
+
+/**
+ * Finds new tasks that answer nearly all requests with a 4xx status, although the previous release served most. Any client can cause such a
+ * status, so the other responses must also have all but stopped, which a scanner does not bring about. `cause` is absent while the rejected
+ * requests are too few or too brief for a verdict.
+ */
+function findRejection({
+  updated,
+  previous,
+  reference,
+  replicas,
+  count,
+  nowMs,
+}: Comparison): { readonly cause?: string } | undefined {
+  const served = reference.requests - reference.errors - (reference.rejected ?? 0);
+  if (served < requestsMin || served < (2 / 3) * reference.requests) return undefined;
+  const { requests, rejected = 0 } = count(updated);
+  const usual = (served * updated.length) / replicas;
+  if (rejected < failedRequestsMin || requests - rejected > Math.min(requests, usual) / 10) return undefined;
+  // If an old task rejects about as many requests at the same time, the clients are the cause.
+  if (previous.some((task) => (count([task]).rejected ?? 0) >= rejected / updated.length / 2)) return undefined;
+  const thirdMs = windowMs / 3;
+  const isLasting = [1, 2, 3].every((nth) => {
+    const part = count(updated, nowMs - nth * thirdMs, nth === 1 ? Infinity : nowMs - (nth - 1) * thirdMs);
+    return (part.rejected ?? 0) > part.requests / 2;
+  });
+  if (rejected < requestsMin || !isLasting) return {};
+  const counts = `${rejected} of ${requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
+  return {
+    cause: `${counts}; if that is intended, set the label ${label.expectStatus.key} to the status, such as 404`,
   };
 }

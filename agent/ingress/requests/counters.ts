@@ -139,7 +139,9 @@ export function requestsBetween(
     // Attribute the requests to the task only if it had the slot in both readings. Otherwise some may belong to the slot's previous task.
     const isOwn = (earlier?.taskId ?? taskId) === taskId;
     const tasks = canaries.has(backend) ? all.get(backend)?.tasks : undefined;
-    if (tasks && taskId !== undefined && isOwn && counts.requests > 0) tasks[taskId] = counts;
+    const rejected = growth(earlier?.answered4xx, server.answered4xx);
+    if (tasks && taskId !== undefined && isOwn && counts.requests > 0)
+      tasks[taskId] = { ...counts, ...(rejected > 0 && { rejected }) };
   }
   return sumRequests(
     [...all.values()].filter(({ responses, latencies }) => [...responses, ...latencies].some(Boolean)),

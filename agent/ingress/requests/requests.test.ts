@@ -145,14 +145,15 @@ test(
     await slow;
     const tookMs = performance.now() - startMs;
     await proxy.send('trial.admin', '/200');
-    for (const path of ['/200', '/200', '/503']) await proxy.send('trial', path);
+    await proxy.send('trial.admin', '/404');
+    for (const path of ['/200', '/200', '/403', '/503']) await proxy.send('trial', path);
     await until(() => counter.read().then(() => counter.totals[1]?.responses[4] === 1));
     const [shop, trial] = await counter.take();
     const at = shop?.latencies.indexOf(1) ?? -1;
     assert.ok((latencyBoundsMs[at] ?? 0) > 120 && (latencyBoundsMs[at - 1] ?? 0) <= tookMs, `bucket ${at}`);
     assert.deepEqual(shop?.tasks, {});
-    assert.deepEqual(trial?.responses, [0, 3, 0, 0, 1]);
-    assert.deepEqual(trial.tasks['old'], { requests: 4, errors: 1 });
+    assert.deepEqual(trial?.responses, [0, 3, 0, 2, 1]);
+    assert.deepEqual(trial.tasks['old'], { requests: 6, errors: 1, rejected: 2 });
     const { requests = 0, errors } = trial.tasks['dead'] ?? {};
     assert.ok(requests > 0 && errors === requests);
   },

@@ -3,7 +3,7 @@
  * health check and the dashboard all use them, so that they agree.
  */
 import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
-import { failedRequestsMin, latencyBoundsMs, quantile, statusClasses } from '../routes/request-stats.ts';
+import { addTwoCounts, failedRequestsMin, latencyBoundsMs, quantile, statusClasses } from '../routes/request-stats.ts';
 
 export const noRequests: RequestCounts = { requests: 0, errors: 0 };
 
@@ -18,7 +18,7 @@ const gStatisticMin = 9;
 const errorShareMargin = 0.02;
 
 export function addCounts(...all: readonly RequestCounts[]): RequestCounts {
-  return all.reduce((a, b) => ({ requests: a.requests + b.requests, errors: a.errors + b.errors }), noRequests);
+  return all.reduce((a, b) => addTwoCounts(a, b), noRequests);
 }
 
 /** Converts `RequestStats.responses` to counts. Only a 5xx status is an error, because any client can cause a 4xx status. */

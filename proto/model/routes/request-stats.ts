@@ -1,4 +1,5 @@
 /** The statistics and access logs of the requests that ingress nodes pass to services. */
+import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
 import type { RequestStats } from '../../gen/tallship/v1/RequestStats.ts';
 import type { NodeReport } from '../health/telemetry.ts';
 
@@ -23,14 +24,22 @@ export function accessLogId(serviceId: string): string {
   return `access${serviceId.slice('access'.length)}`;
 }
 
+export function addTwoCounts(a: RequestCounts, b: RequestCounts | undefined): RequestCounts {
+  const rejected = (a.rejected ?? 0) + (b?.rejected ?? 0);
+  return {
+    requests: a.requests + (b?.requests ?? 0),
+    errors: a.errors + (b?.errors ?? 0),
+    ...(rejected > 0 && { rejected }),
+  };
+}
+
 /** Adds up request statistics, and returns one sum for each service. */
 export function sumRequests(all: Iterable<RequestStats>): RequestStats[] {
   const sums = new Map<string, RequestStats>();
   for (const stats of all) {
     const { responses = [], latencies = [], tasks: before = {} } = sums.get(stats.serviceId) ?? {};
     const tasks = { ...before };
-    for (const [id, { requests, errors }] of Object.entries(stats.tasks))
-      tasks[id] = { requests: requests + (tasks[id]?.requests ?? 0), errors: errors + (tasks[id]?.errors ?? 0) };
+    for (const [id, counts] of Object.entries(stats.tasks)) tasks[id] = addTwoCounts(counts, tasks[id]);
     sums.set(stats.serviceId, {
       ...stats,
       responses: add(responses, stats.responses),

@@ -13,7 +13,10 @@ const route = 'shop.test';
 const expects404 = { 'tallship.domain.expect-status': '404' };
 const oneByOne = { replicas: 3, update: { parallelism: 1 } };
 
-/** The image `sNNN` answers the probe with that status. `eNN` fails that percentage of requests, and `warming` all of its first 40 seconds. */
+/**
+ * The image `sNNN` answers the probe with that status. `eNN` fails that percentage of requests, and `warming` all of its first 40 seconds.
+ * `rNN` answers that percentage of requests with a 4xx status.
+ */
 function site(image: string, own: object = {}, more: ServiceSpecInput = {}): DesiredStackInput {
   const domain = { 'tallship.domain': route, 'tallship.domain.port': '80', ...own };
   return chain({ ...service('web', image, { network: 'net' }), labels: { ...labels, ...domain }, ...more });
@@ -29,6 +32,8 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
   const numberOf = ({ spec }: Task, kind: string): number =>
     Number(new RegExp(`^${kind}(\\d+)`).exec(spec.container.image)?.[1] ?? 0);
   let silentUntilMs = 0;
+  /** The requests in each report. Those of the scanner get a 4xx status from every release. */
+  const traffic = { visitors: requestsPerReport, scanner: 0 };
   cluster.proxies = () => {
     const answers = tasks().map((task) => ({ taskId: task.id, route, status: numberOf(task, 's') || 200 }));
     const described = answers.map((one) => ({ ...one, reason: `the task responds with HTTP ${one.status}` }));
@@ -42,16 +47,23 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
   };
   const report = (): void => {
     const counts = tasks().map((task) => {
-      const requests = Math.round(requestsPerReport / tasks().length);
+      const requests = Math.round(traffic.visitors / tasks().length);
+      const scans = Math.round(traffic.scanner / tasks().length);
+      const rejected = scans + Math.round((requests * numberOf(task, 'r')) / 100);
       const isWarming = task.spec.container.image === 'warming' && clock.now() < task.status.goodSinceMs + 40_000;
       return [
         task.id,
-        { requests, errors: isWarming ? requests : Math.round((requests * numberOf(task, 'e')) / 100) },
+        {
+          requests: requests + scans,
+          rejected,
+          errors: isWarming ? requests : Math.round((requests * numberOf(task, 'e')) / 100),
+        },
       ] as const;
     });
     const errors = counts.reduce((sum, [, one]) => sum + one.errors, 0);
     const [backend] = ProxyFeed.build(cluster.store.view()).feed.list('ingressServices');
-    const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors), 0, 0, errors];
+    const rejected = counts.reduce((sum, [, one]) => sum + one.rejected, 0);
+    const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors - rejected), 0, rejected, errors];
     const requests = [{ serviceId: web().id, responses, tasks: backend?.canary ? Object.fromEntries(counts) : {} }];
     cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
     clock.after(5000, report);
@@ -83,7 +95,7 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
     tasks()
       .map(({ spec }) => spec.container.image)
       .toSorted();
-  return { stack, clock, web, elect, update, images };
+  return { stack, clock, web, elect, update, images, traffic };
 }
 
 test('a deploy fails while its release answers 404 where a page was, until a label expects that', async (t) => {
@@ -161,3 +173,51 @@ test('errors that the previous release had too, or that end while the app starts
   for (const image of ['e22', 'v1', 'warming']) await stack.mustDeploy(site(image));
   assert.deepEqual(new Set(stack.history()), new Set(['deploy healthy']));
 });
+
+const rejects =
+  /(\d+) of \1 requests got a 4xx status from the new version, and 0 of \d+ from the previous one; .*expect-status/;
+
+test('a release that passes the probe but rejects its visitors fails, until a label expects that', async (t) => {
+  const { stack, images } = await start(t, site('v1'), 5);
+  const { error, rollback } = await stack.deploy(site('r100'), { rollbackOnFailure: true });
+  assert.match(error?.message ?? '', rejects);
+  assert.deepEqual([rollback?.error, images()], [undefined, ['v1']]);
+  await stack.cluster.clock.advance(120_000);
+  assert.match((await stack.deploy(site('r100'))).error?.message ?? '', rejects);
+  await stack.mustDeploy(site('r100', expects404));
+});
+
+for (const [kind, own] of Object.entries({ task: {}, canary: { 'tallship.domain.canary': '30%' } }))
+  test(`a release that rejects its visitors gets no further than its first ${kind}`, async (t) => {
+    const more: ServiceSpecInput = { replicas: 3, update: { parallelism: 1, order: 'START_FIRST' } };
+    const { stack, images } = await start(t, site('v1', own, more), 30);
+    const seen = new Set<string>();
+    stack.onTick = () => void seen.add(images().join());
+    assert.match((await stack.deploy(site('r100', own, more))).error?.message ?? '', rejects);
+    assert.ok(![...seen].some((all) => all.includes('r100,r100')));
+  });
+
+test('a release may reject many visitors, and all of them if the previous one rejected most', async (t) => {
+  const { stack } = await start(t, site('v1'), 25);
+  await stack.mustDeploy(site('r70'));
+  await stack.cluster.clock.advance(120_000);
+  await stack.mustDeploy(site('r100'));
+  assert.deepEqual(new Set(stack.history()), new Set(['deploy healthy']));
+});
+
+for (const [name, visitors, scanMs, more] of [
+  ['that outnumbers the visitors', 10, 600_000, {}],
+  ['that sends a burst after the visitors have left', 0, 25_000, {}],
+  ['that the old tasks reject too', 0, 100_000, oneByOne],
+] as const)
+  test(`a scanner ${name} fails no release`, async (t) => {
+    const { stack, clock, traffic } = await start(t, site('v1', {}, more), 10);
+    stack.onTick = () => {
+      if (traffic.scanner > 0 || stack.services()[0]?.baseline === undefined) return;
+      Object.assign(traffic, { visitors, scanner: 900 });
+      clock.after(scanMs, () => void (traffic.scanner = 0));
+      stack.onTick = () => undefined;
+    };
+    await stack.mustDeploy(site('v2', {}, more));
+    assert.deepEqual(stack.history(), ['deploy healthy', 'deploy healthy']);
+  });

@@ -9,6 +9,10 @@ export interface RequestCountsInput {
    * The number of requests that got a 5xx status or no response.
    */
   'errors'?: (number | string | Long);
+  /**
+   * The number of requests that got a 4xx status. It is absent if there were none, or if they were not counted.
+   */
+  'rejected'?: (number | string | Long);
 }
 
 export interface RequestCounts {
@@ -17,4 +21,8 @@ export interface RequestCounts {
    * The number of requests that got a 5xx status or no response.
    */
   'errors': (number);
+  /**
+   * The number of requests that got a 4xx status. It is absent if there were none, or if they were not counted.
+   */
+  'rejected'?: (number);
 }
