@@ -17,13 +17,14 @@ import { acceptRelease, declareReplicas, protectionLostBy, retainSettings, rollB
 import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { describeVolumeRollback, restoreMountLabels } from '../volumes/settings/index.ts';
-import { describeReruns } from './job-wait.ts';
+import { describeReruns, restoredSpecs } from './job-wait.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { forgetPreview } from './preview-removal.ts';
 import { assess } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { removeObjects } from './removal.ts';
+import { retriedServices } from './rollback-jobs.ts';
 import { heldRoutes } from './routes.ts';
 import { keepsScale } from '../../proto/model/stacks/kept-scale.ts';
 import { changesOfStep, exitedTasks, isRunningCheck, rollbackSteps } from './steps.ts';
@@ -210,14 +211,24 @@ export class DeploymentUpdate {
   #restore(step: DeploymentStep): void {
     const { targetRevision: revision, status } = this.#deployment;
     const reruns = describeReruns(this.#tx.view, this.#deployment, step);
-    const { services, warnings } = this.#writer.restore(this.#tx, status.stack, revision, step.ids);
-    // If the revision is already restored, only add this step's warnings. It is the second restore step, which only removed the services
+    const skipped = step.services.map(({ name }) => name);
+    const retried = retriedServices(this.#tx.view, this.#deployment);
+    const restored = this.#writer.restore(this.#tx, status.stack, revision, step.ids, { skipped, retried });
+    const { warnings } = restored;
+    const services = restored.services.filter(({ spec }) => !skipped.includes(spec.name));
+    // A later restore step adds nothing to the plan. It restores jobs that have waited for their dependencies, or only removes the services
     // that the first step left running.
-    if (status.rollback?.restored) return this.#warn(warnings.filter((one) => !status.warnings.includes(one)));
+    if (status.rollback?.restored) {
+      if (skipped.length > 0) this.#expect(services);
+      return this.#warn(warnings.filter((one) => !status.warnings.includes(one)));
+    }
     this.#retain(services);
     this.#awaitRoutes(services);
     const others = { networks: [], secrets: [], configs: [] };
-    const specs = services.map(({ spec }) => withoutRegistryAuth(withNames(spec, namesIn(this.#tx))));
+    const specs = [
+      ...services.map(({ spec }) => withNames(spec, namesIn(this.#tx))),
+      ...restoredSpecs(this.#tx.view, this.#deployment).filter(({ name }) => skipped.includes(name)),
+    ].map(withoutRegistryAuth);
     const plan = planStack({ ...others, services: specs }, { ...storedStack(this.#tx.view, status.stack), ...others });
     this.#set({ services: services.map((service) => expectationOf(service, 0)) });
     this.#setStatus({

@@ -8,7 +8,7 @@ export { startDeployer } from './loop.ts';
 export { assess, isOpen, statusOf } from './progress.ts';
 export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
 export { adaptedStack, namesIn } from './stored-stack.ts';
-export type { RecordOptions, StackWriter } from './writer.ts';
+export type { RecordOptions, RestoreOptions, StackWriter } from './writer.ts';
 export { withServices } from './preview-removal.ts';
 export { beginRemoval, planRemoval } from './removal.ts';
 export { recordInputs, updateStack } from './stack.ts';

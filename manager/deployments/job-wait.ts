@@ -8,6 +8,7 @@ import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import { replacesTasks } from '../orchestrator/index.ts';
 import { awaitedJobsAmong, describeJobWait, isJobTask, mayUse, runningJobs, type View } from '../store/index.ts';
+import { retriedServices } from './rollback-jobs.ts';
 import { storedStack } from './stored-stack.ts';
 
 /** The steps that can stop tasks. The steps of `stack stop` and `stack rm` are not among them, because those commands end jobs. */
@@ -72,34 +73,39 @@ function effectsOf(view: View, deployment: Deployment, step: DeploymentStep, ser
     return { interrupted: services.filter(({ id }) => ids.includes(id)), written: [] };
   }
   const isRestore = step.action === 'STEP_RESTORE';
-  const specs = isRestore ? restoredSpecs(view, deployment) : step.services;
+  const isSkipped = ({ name }: ServiceSpec): boolean => step.services.some((one) => one.name === name);
+  const specs = isRestore ? restoredSpecs(view, deployment).filter((spec) => !isSkipped(spec)) : step.services;
   const others = { networks: [], secrets: [], configs: [] };
   const plan = planStack({ ...others, services: specs.map(withoutRegistryAuth) }, { ...others, services }).services;
   const stops = (service: Service): boolean => {
     const own = plan.find(({ name }) => name === service.spec.name);
-    if (own?.action === 'extra') return isRestore && !step.ids.includes(service.id);
+    if (own?.action === 'extra') return isRestore && !step.ids.includes(service.id) && !isSkipped(service.spec);
     return own?.action === 'update' && stopsTasks(service.spec, own.spec);
   };
   return { interrupted: services.filter(stops), written: plan.flatMap((one) => ('spec' in one ? one.spec : [])) };
 }
 
-/** A line of a rollback's plan for each job that its restore step runs again. */
+/** A line of a rollback's plan for each job that its restore steps run again. */
 export function describeReruns(view: View, deployment: Deployment, step: DeploymentStep): string[] {
   const { status, targetRevision } = deployment;
   const { services } = storedStack(view, status.stack);
-  const { interrupted, written } = effectsOf(view, deployment, step, services);
+  const { interrupted, written } = effectsOf(view, deployment, { ...step, services: [] }, services);
+  const retried = retriedServices(view, deployment);
+  const specs = restoredSpecs(view, deployment).filter(
+    ({ name }) => retried.includes(name) || written.some((spec) => spec.name === name),
+  );
   const recorded = view.get('REVISION', `${status.stack}/${targetRevision}`)?.awaitedJobs;
-  const awaited = awaitedJobsAmong(view, status.stack, written, recorded);
+  const awaited = awaitedJobsAmong(view, status.stack, specs, recorded);
   const runs = ({ name }: ServiceSpec): boolean => {
     const service = services.find(({ spec }) => spec.name === name);
-    return service === undefined || (!service.stopped && interrupted.includes(service));
+    return service === undefined || retried.includes(name) || (!service.stopped && interrupted.includes(service));
   };
-  return written
+  return specs
     .filter((spec) => (startsJob(spec, deployment) || awaited.includes(spec.name)) && runs(spec))
     .map(({ name }) => `job ${name} runs again, with the image and settings of revision ${targetRevision}`);
 }
 
-function restoredSpecs(view: View, { status, targetRevision }: Deployment): ServiceSpec[] {
+export function restoredSpecs(view: View, { status, targetRevision }: Deployment): ServiceSpec[] {
   const revision = view.get('REVISION', `${status.stack}/${targetRevision}`);
   return revision?.services.map((spec) => restoredSpec(spec, revision, view.byName('SERVICE', spec.name))) ?? [];
 }

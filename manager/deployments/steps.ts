@@ -27,6 +27,7 @@ import { awaitedJobsAmong, clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
 import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
+import { isGivenUp, jobBatches, jobsAmong } from './rollback-jobs.ts';
 import { startOrder, type Batch, type StartOrder } from './start-order.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
@@ -186,7 +187,10 @@ export function exitedTasks(view: View, service: Service): Task[] {
   return view.tasksOfService(service.id).filter((one) => isWanted(one) && isFinal(one.status.state));
 }
 
-/** Plans the steps that restore a revision, without side effects. All services are written together, regardless of `depends_on`. */
+/**
+ * Plans the steps that restore a revision, without side effects. All services are written together, except the jobs that must wait for
+ * their dependencies.
+ */
 export function rollbackSteps(view: View, revision: Revision, options: StepOptions): Steps {
   const { stack, services, networks, summary } = revision;
   const stored = storedStack(view, stack);
@@ -199,7 +203,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
   const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
   const { optionalServices } = summary;
   const release = releaseSteps(view, stored.services, specs, addedIds);
-  // Keep some added services until a second restore step: those that the outgoing tasks may still need, and a renamed service, which keeps
+  // Keep some added services until a last restore step: those that the outgoing tasks may still need, and a renamed service, which keeps
   // serving its routes.
   const isNeeded = (one: Service): boolean =>
     optionsOf(one.spec).domain === undefined ? release.length > 0 : awaitsSuccessor(view, one, specs);
@@ -207,12 +211,25 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     (one) => addedIds.includes(one.id) && isNeeded(one) && mayLinger(one, specs),
   );
   const jobs = awaitedJobsAmong(view, stack, specs, revision.awaitedJobs);
-  const judged = new Set([...changed, ...options.unverified, ...unfinished(view, jobs)]);
+  const allJobs = jobsAmong(specs, jobs);
+  const failed = allJobs.filter((name) => isGivenUp(view, name));
+  const names = specs.map(({ name }) => name);
+  const judged = new Set([...changed, ...options.unverified, ...unfinished(view, jobs), ...failed]).intersection(
+    new Set(names),
+  );
+  const batches = jobBatches(view, revision, allJobs, judged, optionalServices);
+  const restoreExcept = (skipped: readonly string[]): DeploymentStepInput[] => [
+    { action: 'STEP_RESTORE', ids: lingering.map(({ id }) => id), services: skipped.map((name) => ({ name })) },
+    ...(options.detach ? [recordStep('unverified')] : []),
+  ];
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
-    { action: 'STEP_RESTORE' as const, ids: lingering.map(({ id }) => id) },
-    ...(options.detach ? [recordStep('unverified')] : []),
+    ...restoreExcept(batches.flatMap((batch) => batch.names)),
+    ...batches.flatMap((batch) => [
+      ...waitSteps(batch.conditions),
+      ...restoreExcept(names.filter((name) => !batch.names.includes(name))),
+    ]),
     { ...verifyStep(specs, judged, optionalServices, jobs), settleMs },
     ...release,
     ...(lingering.length > 0 ? [{ action: 'STEP_RESTORE' as const }] : []),

@@ -24,6 +24,13 @@ export interface RecordOptions {
   readonly hasRouteDown?: boolean;
 }
 
+export interface RestoreOptions {
+  /** The names of the revision's services that are left as they are. */
+  readonly skipped?: readonly string[];
+  /** The names of the services that get new tasks even if their spec is unchanged. */
+  readonly retried?: readonly string[];
+}
+
 /** The control API's operations on stacks. A deployment writes through them, and so passes the checks of any other change. */
 export interface StackWriter {
   /** Applies the changes, and returns the services that they name in their updated state. */
@@ -36,6 +43,7 @@ export interface StackWriter {
     stack: string,
     revision: number,
     sparedIds: readonly string[],
+    options?: RestoreOptions,
   ): { readonly services: readonly Service[]; readonly warnings: readonly string[] };
   /** Records the stack's current specs as a revision, and returns the new history. */
   record(tx: Transaction, request: RecordStackRevisionRequest, actor: string, options: RecordOptions): Revision[];

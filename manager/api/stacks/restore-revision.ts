@@ -8,11 +8,11 @@ import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
 import { registryOf } from '../../../proto/model/images/registry.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { stoppedWarnings } from '../../../proto/model/stacks/stack-changes.ts';
-import { namesIn, stopped, updateStack } from '../../deployments/index.ts';
+import { namesIn, stopped, updateStack, type RestoreOptions } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../../volumes/index.ts';
 import { describeVolumeRollback } from '../../volumes/settings/index.ts';
-import { declareReplicas } from '../../orchestrator/index.ts';
+import { declareReplicas, replacesTasks } from '../../orchestrator/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { planChanges } from '../objects/change.ts';
 import { rollbackStatus } from '../services/change-service.ts';
@@ -27,16 +27,24 @@ export function restoreRevision(
   { stack, revision }: RestoreStackRevisionRequest,
   raft: RaftStatus,
   sparedIds: readonly string[] = [],
+  { skipped = [], retried = [] }: RestoreOptions = {},
 ): string[] {
   const { view } = tx;
   const wanted = revisionsOf(view, stack).find(({ summary }) => summary.revision === revision);
   if (wanted === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
-  const live = servicesOfStack(view, stack).filter(({ id }) => !sparedIds.includes(id));
+  const live = servicesOfStack(view, stack).filter(
+    ({ id, spec }) => !sparedIds.includes(id) && !skipped.includes(spec.name),
+  );
   const counts = new Map(wanted.services.map(({ name, replicas }) => [name, replicas]));
   const added = live.filter(({ spec }) => !counts.has(spec.name));
   const kept = added.filter((service) => ownsData(view, service));
   const changes = [
-    ...restoringChanges(view, wanted, live),
+    ...restoringChanges(
+      view,
+      { ...wanted, services: wanted.services.filter(({ name }) => !skipped.includes(name)) },
+      live,
+      retried,
+    ),
     ...added.map((service): ChangeInput => ({
       action: kept.includes(service) ? 'UPDATE' : 'DELETE',
       object: { service: { id: service.id, spec: stopped(service.spec) } },
@@ -78,7 +86,12 @@ export function restoreRevision(
   ];
 }
 
-function restoringChanges(view: View, revision: Revision, live: readonly Service[]): ChangeInput[] {
+function restoringChanges(
+  view: View,
+  revision: Revision,
+  live: readonly Service[],
+  retried: readonly string[],
+): ChangeInput[] {
   const { networks, services } = revision;
   const byName = new Map(live.map((service) => [service.spec.name, service]));
   const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
@@ -92,9 +105,10 @@ function restoringChanges(view: View, revision: Revision, live: readonly Service
       if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
         container.registryAuth = registryAuth;
       const { replicas } = restoredSpec({ ...rest, task }, revision, current);
+      const adapt = retried.includes(rest.name) ? forceRestart : keepRestart;
       const service = {
         id: current?.id ?? '',
-        spec: { ...rest, replicas, task: keepRestart({ ...task, container }, current, namesIn(view)) },
+        spec: { ...rest, replicas, task: adapt({ ...task, container }, current, namesIn(view)) },
       };
       return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
     }),
@@ -111,6 +125,15 @@ function keepRestart(task: TaskSpec, current: Service | undefined, names: Return
   const { task: present } = withNames(current.spec, names);
   const kept = { ...task, forceUpdate: present.forceUpdate };
   return isEqual(kept, present) ? kept : task;
+}
+
+/** Returns the revision's task spec with a new `forceUpdate` counter, unless the spec differs enough to get new tasks without it. */
+function forceRestart(task: TaskSpec, current: Service | undefined, names: ReturnType<typeof namesIn>): TaskSpec {
+  if (current === undefined) return task;
+  const { task: present } = withNames(current.spec, names);
+  const forced = { ...task, forceUpdate: Math.max(task.forceUpdate, present.forceUpdate) + 1 };
+  const same = { ...current.spec, task: { ...present, forceUpdate: task.forceUpdate } };
+  return replacesTasks(same, { ...same, task }) ? task : forced;
 }
 
 /**

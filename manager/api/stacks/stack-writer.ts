@@ -21,8 +21,8 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
     planChanges(tx, changes.map(parseDeployedChange), raft.status()).flatMap(({ kind, object }) =>
       kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : [],
     );
-  const restore: StackWriter['restore'] = (tx, stack, revision, sparedIds) => {
-    const warnings = restoreRevision(tx, { stack, revision }, raft.status(), sparedIds);
+  const restore: StackWriter['restore'] = (tx, stack, revision, sparedIds, options) => {
+    const warnings = restoreRevision(tx, { stack, revision }, raft.status(), sparedIds, options);
     const existing = servicesOfStack(tx.view, stack).flatMap(({ id }) => tx.get('SERVICE', id) ?? []);
     return {
       warnings,

@@ -221,7 +221,8 @@ export const deployFailed: Check = {
     if (cause === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
     const { rollback } = last.status;
     const isUndone = rollback !== undefined && rollback.error === undefined;
-    const title = `the deploy of stack ${stack} failed${isUndone ? ' and was rolled back' : ''}`;
+    const kind = last.status.error === undefined ? 'rollback' : 'deploy';
+    const title = `the ${kind} of stack ${stack} failed${isUndone ? ' and was rolled back' : ''}`;
     const advice = deployAdvice(view, last, cause);
     const description = {
       object: stack,
