@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
-import { deployFailed } from '../../../manager/health/checks/services.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { attachCli } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -14,7 +14,7 @@ const release = (version: number, { job = 'migrate', web = `web:${version}` } = 
   web: { image: web, ...awaits('seed') },
 });
 
-/** The project `shop`, with its second release next. A job fails unless the database of its own release runs. */
+/** The project `shop`. A job fails unless the database of its own release runs. */
 async function start(t: TestContext, first = release(1)) {
   const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
   await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
@@ -29,6 +29,7 @@ async function start(t: TestContext, first = release(1)) {
     if (!image.startsWith('job:')) return 'RUNNING';
     return images().includes(`db:${image.at(-1)}`) ? 'COMPLETE' : 'FAILED';
   };
+  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
   const cli = await attachCli(cluster);
   t.after(() => cli.stop().then(() => cluster.stop()));
   const run = async (line: string, status = 0): Promise<string> => {
@@ -44,7 +45,7 @@ async function start(t: TestContext, first = release(1)) {
   started.clear();
   /** The jobs of the first release that have started since its deploy, in order. */
   const reruns = (): string[] => [...started.values()].filter((image) => /^job:.*1$/.test(image));
-  return { cluster, run, deploy, images, broken, reruns };
+  return { cluster, notified, run, deploy, images, broken, reruns };
 }
 
 describe('a rollback', { concurrency: 4 }, () => {
@@ -93,11 +94,8 @@ describe('a rollback', { concurrency: 4 }, () => {
       await shop.run('stack rollback', 7);
       await new Promise<void>((resolve) => void shop.cluster.clock.after(30_000, resolve));
       assert.deepEqual(shop.images().toSorted(), ['db:1', 'web:1']);
-      const { state, description } = {
-        description: undefined,
-        ...deployFailed.judge(shop.cluster.store.view(), 'shop', { isOpen: false } as never),
-      };
-      assert.deepEqual([state, description?.title], ['failing', 'the rollback of stack shop failed']);
+      const problem = shop.notified.problems().find(({ kind }) => kind === 'deploy-failed');
+      assert.equal(problem?.title, 'the rollback of stack shop failed');
       assert.match(await shop.run('stack rollback shop 1', 7), /shop_migrate.* failed/);
       shop.broken.clear();
       assert.match(await shop.run('stack rollback shop 1'), /job shop_migrate runs again/);
