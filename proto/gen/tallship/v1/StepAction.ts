@@ -13,7 +13,7 @@ export const StepAction = {
    */
   STEP_RELEASE: 'STEP_RELEASE',
   /**
-   * Restores the specs of the revision in `Deployment.target_revision`.
+   * Restores the specs of the revision in `Deployment.target_revision`. From format version 5, it skips those that `services` names.
    */
   STEP_RESTORE: 'STEP_RESTORE',
   /**
@@ -70,7 +70,7 @@ export type StepActionInput =
   | 'STEP_RELEASE'
   | 2
   /**
-   * Restores the specs of the revision in `Deployment.target_revision`.
+   * Restores the specs of the revision in `Deployment.target_revision`. From format version 5, it skips those that `services` names.
    */
   | 'STEP_RESTORE'
   | 3
