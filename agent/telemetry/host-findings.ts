@@ -68,7 +68,11 @@ export class HostFindings {
 export function findingsToList(subject: Subject): Finding[] {
   const { freeBytes, totalBytes } = subject.facts;
   const isDiskListed = freeBytes <= (1 - listedDiskShare) * totalBytes;
-  return [...runChecks(subject), checkFeatures(subject.facts)].filter(
+  // A peer that refuses every port has no agent running. That is the peer's fault, which the leader lists, and not one of this host.
+  const probes = subject.probes.filter(({ hostname }) =>
+    subject.probes.some((other) => other.hostname === hostname && other.state !== 'refused'),
+  );
+  return [...runChecks({ ...subject, probes }), checkFeatures(subject.facts)].filter(
     ({ check, status, isAdvice }) => status !== 'ok' && !isAdvice && !(check === 'disk' && isDiskListed),
   );
 }

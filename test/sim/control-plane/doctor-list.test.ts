@@ -106,6 +106,14 @@ test('only advice about a host that works is left out of the list', () => {
   assert.equal(source.match(/ advice[()]/g)?.length, 3, 'the manual lists the findings that are only advice');
 });
 
+test('a stopped agent is no fault of its peers, but a single refused port is', () => {
+  const refused = { ...probe, state: 'refused', source: undefined } as const;
+  const checksWith = (state: 'open' | 'refused'): string[] =>
+    findingsToList({ ...healthy, probes: [refused, { ...refused, port: 2377, state }] }).map(({ check }) => check);
+  assert.deepEqual(checksWith('refused'), []);
+  assert.deepEqual(checksWith('open'), ['reachability']);
+});
+
 test('checks that cannot run are reported as unchecked, and a healthy host is checked rarely', async () => {
   const clock = new VirtualClock();
   const findings = new HostFindings(clock);
