@@ -31,8 +31,7 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   if (!(await runsDeployments(context)))
     throw new AppError('failedPrecondition', 'the managers are too old to carry out deploys; upgrade all of them');
   const latest = await latestDeployment(context, stack);
-  if (latest.state === 'DEPLOYMENT_SUCCEEDED' && latest.failedBefore === undefined)
-    await requireServices(context, stack);
+  if (latest.state !== 'DEPLOYMENT_RUNNING') await warnIfRemoved(context, stack);
   if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet)
     note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
   if (latest.failedBefore !== undefined) {
@@ -61,11 +60,11 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
 }
 
-/** Fails if the stack has been removed. The record of its last deployment outlives it, and would pass for a stack that runs. */
-async function requireServices(context: Context, stack: string): Promise<void> {
+/** Warns if the stack has been removed, because the record of its last deployment outlives it. */
+async function warnIfRemoved(context: Context, stack: string): Promise<void> {
   const services = await (await context.control()).list('SERVICE', inStack(stack));
   if (services.every(({ removing }) => removing))
-    throw new AppError('notFound', `stack ${stack} was removed after its last deployment; see \`tsctl stack ls\``);
+    note(context.io, `warning: stack ${stack} has been removed since its last deploy`);
 }
 
 /** Shows a stop, start or restart until it has ended. Its failure is only a warning, because the failed deploy before it is the outcome. */

@@ -314,10 +314,10 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.doesNotMatch(await shop.run('stack rollback 2'), /locked/);
   });
 
-  it('does not report the last deploy of a removed stack as a success', async (t) => {
+  it('says that the stack was removed when it reports the last deploy', async (t) => {
     const shop = await Shop.deploy(t, { db });
     await shop.run('stack rm shop');
-    assert.match(await shop.run('stack wait shop', 3), /stack shop was removed after its last deployment/);
+    assert.match(await shop.run('stack wait shop'), /warning: stack shop has been removed since its last deploy/);
   });
 
   it('compose up runs an exited service again, without a revision', async (t) => {
