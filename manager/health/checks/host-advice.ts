@@ -31,7 +31,7 @@ function adviceOf(node: Node, sign: SignOfLife): HostAdvice {
       };
     case 'host':
       return {
-        finding: `the host answers, so its agent has probably stopped; containers keep running while the agent restarts; if that does not help, \`${tsctl('doctor', name)}\` says why`,
+        finding: `the host answers, so its agent has probably stopped; its containers still run, but cannot look up names, so requests that need another service fail there; if a restart does not help, \`${tsctl('doctor', name)}\` says why`,
         step: { command: tsctl('machine', 'ssh', name, 'sudo', 'systemctl', 'restart', 'tsagent') },
       };
     case 'nothing':

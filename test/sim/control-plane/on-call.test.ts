@@ -8,6 +8,7 @@ import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Task } from '../../../proto/model/index.ts';
+import { ingressOverview } from '../../../manager/routes/index.ts';
 import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
@@ -328,4 +329,24 @@ test('an acknowledged finding about a host stays so while its restarted agent ha
   await audit(200, []);
   await audit(70, findings);
   assert.ok(find('host-unfit'));
+});
+
+test('stack status says that a domain is degraded while an ingress node is down', async (t) => {
+  const { cluster, type, tasksOf } = await startSite(t);
+  const used = tasksOf('web').map(({ nodeId }) => nodeId);
+  const idle =
+    cluster.store
+      .view()
+      .list('NODE')
+      .find(({ id }) => !used.includes(id)) ?? assert.fail();
+  let view = cluster.store.view();
+  const unused = (): never => assert.fail('the test makes no certificate');
+  const options = { store: cluster.store, proxies: () => [], openTunnel: unused, dnsHook: { check: unused } };
+  const Ingress = { ...createIngress(options), GetIngress: async () => ingressOverview(view, [], cluster.clock.now()) };
+  assert.doesNotMatch((await type('stack status s', 0, { Ingress })).out, /degraded/);
+  await cluster.store.update((tx) => void tx.patch('NODE', idle.id, { status: { ...idle.status, state: 'DOWN' } }));
+  // The simulated agent soon makes its node ready again.
+  view = cluster.store.view();
+  const { out } = await type('stack status s', 0, { Ingress });
+  assert.match(out, /^web +1\/1 .*\n +shop.test is degraded: node\d: the node is down$/m);
 });

@@ -12,6 +12,7 @@ import { listLines, withListFlags, type ListFlags, type Listing } from '../../..
 import { listSome } from '../../../output/units.ts';
 import { findPortProblems } from '../../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
+import { domainRemarks } from './domain-remarks.ts';
 import { latestDeployment } from '../follow.ts';
 import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
@@ -112,7 +113,10 @@ export function statusCommand(context: Context): Command {
       }));
       const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
       const evidence = await readEvidence(context, isForReading ? problems : []);
+      const remarks = await domainRemarks(context, isForReading ? services : [], nodes);
       const quoted = rows.map((row) => {
+        const remark = row.health === 'healthy' || row.health === 'running' ? remarks.get(row.service) : undefined;
+        if (remark !== undefined) return { ...row, cause: [remark, row.cause].filter(Boolean).join('; ') };
         const line = evidence.get(mainProblem(row.problems ?? [])?.id ?? '');
         return line === undefined ? row : { ...row, cause: `${row.cause}; log: ${line}` };
       });
