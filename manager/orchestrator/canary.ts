@@ -111,7 +111,7 @@ function count(
   if (reported.length === 0) return status;
   const add = (before: RequestCounts, tasks: readonly Task[]): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
-    const sum = (key: keyof RequestCounts): number =>
+    const sum = (key: 'requests' | 'errors'): number =>
       reported.reduce((total, [id, counts]) => total + (ids.has(id) ? counts[key] : 0), before[key]);
     return { requests: sum('requests'), errors: sum('errors') };
   };
