@@ -130,8 +130,8 @@ export function assessRollout(
 
 /** Names the fault of a new task that still has time to start in the update's message, and clears that message once the fault is gone. */
 function withStartWait(update: UpdateStatus, slots: readonly Slot[], regression: RegressionCheck): UpdateStatus {
-  if (update.state !== 'UPDATING' || !(update.message === '' || update.message.startsWith(startWaitPrefix)))
-    return update;
+  // Only a canary gives a running update any other message.
+  if (update.state !== 'UPDATING' || update.canary !== undefined) return update;
   const found = slots.flatMap(({ runners }) => runners.map(regression));
   const cause = found.find((one) => one?.isFinal === false && one.cause !== undefined)?.cause;
   const message = cause === undefined ? '' : startWaitPrefix + cause;

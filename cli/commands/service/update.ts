@@ -2,6 +2,7 @@ import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { manualScaleNote } from '../../../proto/model/stacks/kept-scale.ts';
+import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import { isSpecChanged } from '../../../proto/model/services/up-to-date.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
@@ -59,7 +60,7 @@ export function updateCommand(context: Context): Command {
       await requireKept(control, written, flags.rollback === true || image !== undefined);
       const routes = await reportUrls(context, [service.spec], { quiet: flags.quiet });
       if (failures !== undefined && routes.some(isDown))
-        throw new AppError('failedPrecondition', `${service.spec.name} was updated, but ${failures}`);
+        throw new AppError('failedPrecondition', `a domain of ${service.spec.name} is down: ${failures}`);
     });
 }
 
@@ -71,18 +72,22 @@ interface Written {
 
 /**
  * Warns if the update completed although tasks failed, as `failure_action: continue` and `max_failure_ratio` allow, and returns the
- * failures. It then watches the tasks that replaced the failed ones, because the update has not.
+ * update's message. It then watches the tasks that replaced the failed ones, because the update has not.
  */
 async function followTolerated(context: Context, service: Service, flags: WaitFlags): Promise<string | undefined> {
-  const { update } = await (await context.control()).get('SERVICE', service.id);
+  const control = await context.control();
+  const { update } = await control.get('SERVICE', service.id);
   const isOwn = update.specVersion === service.specVersion && update.completedAtMs >= service.updatedAtMs;
-  const failures = isOwn
-    ? /^(?:update|rollback) completed; (\d+ of \d+ tasks failed.*)/s.exec(update.message)?.[1]
-    : undefined;
-  if (failures === undefined) return undefined;
+  if (!isOwn || update.succeeded === true) return undefined;
+  const tasks = (await control.list('TASK', { serviceIds: [service.id] })).filter(
+    ({ createdAtMs }) => createdAtMs >= update.startedAtMs,
+  );
+  // An update that did not succeed although a task works has tolerated a failure, such as errors for visitors.
+  const isRejected = update.succeeded === false && tasks.some(({ status }) => status.healthy);
+  if (!isRejected && !tasks.some(hasFailed)) return undefined;
   note(context.io, `warning: ${service.spec.name}: ${update.message}`);
   await follow(context, [service], { ...flags, quiet: true }, { monitored: [service] });
-  return failures;
+  return update.message;
 }
 
 /** The differences that another client may overwrite without undoing an update: the scale, the count of forced updates, and credentials. */

@@ -103,7 +103,7 @@ function expectedMs(view: View, service: Service, tasks: readonly Task[]): numbe
   );
   const ofTask = (task: Task): number => {
     const { healthCheck, stopGraceMs = 0 } = task.spec.container;
-    const { message, error } = task.status;
+    const { error } = task.status;
     const state = stateOf(task);
     if (!isActive(task)) return state === 'RUNNING' || state === 'STARTING' ? stopGraceMs : 0;
     if (state === 'PREPARING') return error === '' ? pullMs : 0;
@@ -111,7 +111,7 @@ function expectedMs(view: View, service: Service, tasks: readonly Task[]): numbe
     if (state !== 'STARTING') return 0;
     if (healthCheck !== undefined) return healthCheck.startPeriodMs + (healthCheck.intervalMs || checkIntervalMs);
     // Only the agent knows the start period of an image's own health check, so wait for its verdict.
-    return error === '' && message.startsWith('waiting for the health check') ? Infinity : checkIntervalMs;
+    return error === '' ? Infinity : checkIntervalMs;
   };
   return pauseMs + Math.max(0, ...tasks.map(ofTask));
 }

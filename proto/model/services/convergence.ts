@@ -148,8 +148,9 @@ export function judge(
   if (done) return { state: 'done', ...shown, detail: '' };
   const due = current.filter(({ slot }) => !held.some((task) => task.slot === slot));
   const waiting = unhealthy[0] ?? due.find((task) => !isGood(task, goal) && !hasOldPort(task, service));
-  const { state, message } = service.update;
-  const starting = state === 'UPDATING' && message.startsWith(startWaitPrefix) && { startWait: message };
+  const { update } = service;
+  const isExplained = update.state === 'UPDATING' && update.canary === undefined && update.message !== '';
+  const starting = isExplained && { startWait: update.message };
   const working = { state: 'working', ...shown, ...starting, ...(held[0] && { waitsFor: held[0].waitsFor }) } as const;
   if (waiting === undefined) return { ...working, detail: '' };
   const crashed = crashBefore(waiting, own);

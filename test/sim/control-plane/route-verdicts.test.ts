@@ -451,7 +451,7 @@ describe('other commands', { concurrency: 4 }, () => {
     const { deploy, run } = await start(t);
     await deploy({ web: site('v1') });
     const { last } = await run(`${tolerant} --image overdue shop_web`, 1);
-    assert.match(last ?? '', /shop_web was updated, but 1 of 1 tasks failed: .*HTTP 500/);
+    assert.match(last ?? '', /a domain of shop_web is down: update completed; 1 of 1 tasks failed: .*HTTP 500/);
   });
 
   for (const [crashes, status] of [
