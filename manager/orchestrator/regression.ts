@@ -70,6 +70,7 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
     ),
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
     requests: requests.total(service.id),
+    periodMs: requests.periodMs(service.id),
     specVersion: service.specVersion,
   };
   plan.add({ type: 'progress', update, baseline });

@@ -1,7 +1,7 @@
 import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import { addCounts, countResponses, noRequests } from '../../proto/model/health/request-health.ts';
-import type { NodeReport } from '../../proto/model/health/telemetry.ts';
+import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { statusClasses } from '../../proto/model/routes/request-stats.ts';
 
 /** How long request counts are kept in memory. That is ample, because the orchestrator adds them to the stored counts within seconds. */
@@ -44,6 +44,12 @@ export class RequestTally {
   /** All requests of a service that the tally holds. */
   total(serviceId: string): RequestCounts {
     return (this.#entries.get(serviceId) ?? []).reduce((sum, { total }) => addCounts(sum, total), noRequests);
+  }
+
+  /** The length of the period that `total` covers, from the start of the first report with a request. */
+  periodMs(serviceId: string): number {
+    const first = this.#entries.get(serviceId)?.find(({ total }) => total.requests > 0);
+    return first === undefined ? 0 : Math.round(this.#clock.now() - first.receivedAtMs) + reportPeriodMs;
   }
 
   /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */

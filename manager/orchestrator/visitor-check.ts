@@ -31,6 +31,14 @@ const windowMs = 60_000;
 const latestMs = 2 * reportPeriodMs;
 /** If the service has visitors, the update waits for this many requests to its new tasks, but for no longer than `msMax`. */
 const sample = { requests: 2 * requestsMin, msMax: 3 * reportPeriodMs };
+/** A release is clearly worse if it rejects this share of the requests that its predecessor would have served. */
+const lostShareMin = 0.4;
+/** Traffic varies, so a measurement confirms a share if it reaches this fraction of that share. */
+const tolerance = 0.75;
+/** The previous release's request rate is averaged over at least this period, so that one page view does not count as heavy traffic. */
+const ratePeriodMsMin = 30_000;
+
+const countServed = ({ requests, errors, rejected = 0 }: RequestCounts): number => requests - errors - rejected;
 
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
 export function visitorCheck(
@@ -40,7 +48,7 @@ export function visitorCheck(
   failsProbe: (task: Task) => boolean,
 ): RegressionCheck {
   const { service, isDirty, requests, nowMs } = context;
-  const { requests: before, specVersion = 0 } = service.baseline ?? {};
+  const { requests: before, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
   if (before === undefined || requests === undefined) return () => undefined;
   const { startedAtMs } = currentUpdate(service, slots, isDirty, nowMs);
   const count = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
@@ -89,9 +97,13 @@ export function visitorCheck(
     return isSampling || (isInDoubt && !(isStarted(task) && isWindowFull)) ? { isFinal: false } : undefined;
   };
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
-  const rejection = isExpected
-    ? undefined
-    : findRejection({ updated, previous, reference, replicas: slots.length, count, nowMs });
+  const servedPerMs = Math.max(countServed(before) / Math.max(periodMs, ratePeriodMsMin), countServed(old) / windowMs);
+  const servingMs = updated.reduce(
+    (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
+    0,
+  );
+  const usual = (servedPerMs * Math.max(servingMs, 0)) / slots.length;
+  const rejection = isExpected ? undefined : findRejection({ updated, previous, reference, usual, count, nowMs });
   // A failed probe is reported instead, because it names the route and the status.
   if (rejection === undefined || updated.some(failsProbe)) return checkErrors;
   const updatedAtMs = Math.min(...updated.map(({ status }) => status.goodSinceMs));
@@ -109,35 +121,40 @@ interface Comparison {
   readonly previous: readonly Task[];
   /** The requests of the previous release. */
   readonly reference: RequestCounts;
-  readonly replicas: number;
+  /** How many requests the updated tasks would have served in the window, at the previous release's rate. */
+  readonly usual: number;
   readonly count: (tasks: readonly Task[], sinceMs?: number, untilMs?: number) => RequestCounts;
   readonly nowMs: number;
 }
 
 /**
- * Finds new tasks that answer nearly all requests with a 4xx status, although the previous release served most. Any client can cause such a
- * status, so the other responses must also have all but stopped, which a scanner does not bring about. `cause` is absent while the rejected
- * requests are too few or too brief for a verdict.
+ * Finds new tasks that answer with a 4xx status many of the requests that the previous release served. Any client can cause such a status,
+ * so the rate of the other responses must also have fallen by a comparable share, which a scanner does not bring about. `cause` is absent
+ * while the rejected requests are too few or too brief for a verdict.
  */
 function findRejection({
   updated,
   previous,
   reference,
-  replicas,
+  usual,
   count,
   nowMs,
 }: Comparison): { readonly cause?: string } | undefined {
-  const served = reference.requests - reference.errors - (reference.rejected ?? 0);
+  const served = countServed(reference);
   if (served < requestsMin || served < (2 / 3) * reference.requests) return undefined;
-  const { requests, rejected = 0 } = count(updated);
-  const usual = (served * updated.length) / replicas;
-  if (rejected < failedRequestsMin || requests - rejected > Math.min(requests, usual) / 10) return undefined;
+  const acceptedShare = ({ requests, rejected = 0 }: RequestCounts): number =>
+    requests === 0 ? 1 : 1 - rejected / requests;
+  const lostShare = (counts: RequestCounts): number => 1 - acceptedShare(counts) / acceptedShare(reference);
+  const all = count(updated);
+  const { requests, rejected = 0 } = all;
+  if (rejected < failedRequestsMin || lostShare(all) < lostShareMin) return undefined;
+  if (requests - rejected > usual * (1 - tolerance * lostShare(all))) return undefined;
   // If an old task rejects about as many requests at the same time, the clients are the cause.
   if (previous.some((task) => (count([task]).rejected ?? 0) >= rejected / updated.length / 2)) return undefined;
   const thirdMs = windowMs / 3;
   const isLasting = [1, 2, 3].every((nth) => {
     const part = count(updated, nowMs - nth * thirdMs, nth === 1 ? Infinity : nowMs - (nth - 1) * thirdMs);
-    return (part.rejected ?? 0) > part.requests / 2;
+    return lostShare(part) >= tolerance * lostShareMin;
   });
   if (rejected < requestsMin || !isLasting) return {};
   const counts = `${rejected} of ${requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;

@@ -197,13 +197,40 @@ for (const [kind, own] of Object.entries({ task: {}, canary: { 'tallship.domain.
     assert.ok(![...seen].some((all) => all.includes('r100,r100')));
   });
 
-test('a release may reject many visitors, and all of them if the previous one rejected most', async (t) => {
+for (const [percent, more] of [
+  [50, {}],
+  [75, {}],
+  [50, oneByOne],
+] as const)
+  test(`a release that rejects ${percent}% of its visitors fails${more === oneByOne ? ' in a rolling update' : ''}`, async (t) => {
+    const { stack } = await start(t, site('v1', {}, more), 12);
+    const { error } = await stack.deploy(site(`r${percent}`, {}, more));
+    const [, rejected, requests] = /(\d+) of (\d+) requests got a 4xx status/.exec(error?.message ?? '') ?? [];
+    assert.equal(Number(rejected) / Number(requests), percent / 100);
+  });
+
+test('a release may reject some visitors, and all of them if the previous one rejected most', async (t) => {
   const { stack } = await start(t, site('v1'), 25);
-  await stack.mustDeploy(site('r70'));
-  await stack.cluster.clock.advance(120_000);
-  await stack.mustDeploy(site('r100'));
+  for (const image of ['r30', 'r55', 'r100']) {
+    await stack.mustDeploy(site(image));
+    await stack.cluster.clock.advance(120_000);
+  }
   assert.deepEqual(new Set(stack.history()), new Set(['deploy healthy']));
 });
+
+for (const [name, visitors, scanner] of [
+  ['that sends as many requests as the visitors', 12, 12],
+  ['that arrives while half of the visitors leave', 6, 900],
+] as const)
+  test(`a scanner ${name} fails no release after long steady traffic`, async (t) => {
+    const { stack, clock, traffic } = await start(t, site('v1'), 12);
+    await clock.advance(90_000);
+    stack.onTick = () => {
+      if (stack.services()[0]?.baseline !== undefined) Object.assign(traffic, { visitors, scanner });
+    };
+    await stack.mustDeploy(site('v2'));
+    assert.deepEqual([traffic.scanner, stack.history()], [scanner, ['deploy healthy', 'deploy healthy']]);
+  });
 
 for (const [name, visitors, scanMs, more] of [
   ['that outnumbers the visitors', 10, 600_000, {}],

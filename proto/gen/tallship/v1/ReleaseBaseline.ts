@@ -24,6 +24,10 @@ export interface ReleaseBaselineInput {
    * The Service.spec_version of the first update that was compared with this. The tasks of the release before it have a lower one.
    */
   'specVersion'?: (number | string | Long);
+  /**
+   * The length of the period in which `requests` were counted.
+   */
+  'periodMs'?: (number | string | Long);
 }
 
 /**
@@ -46,4 +50,8 @@ export interface ReleaseBaseline {
    * The Service.spec_version of the first update that was compared with this. The tasks of the release before it have a lower one.
    */
   'specVersion': (number);
+  /**
+   * The length of the period in which `requests` were counted.
+   */
+  'periodMs'?: (number);
 }
