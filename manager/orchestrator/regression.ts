@@ -69,8 +69,7 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
       (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
     ),
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    requests: requests.total(service.id),
-    periodMs: requests.periodMs(service.id),
+    ...requests.recent(service.id, Math.max(0, ...old.map(({ status }) => status.goodSinceMs))),
     specVersion: service.specVersion,
   };
   plan.add({ type: 'progress', update, baseline });

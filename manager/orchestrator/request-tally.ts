@@ -1,6 +1,12 @@
 import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countResponses, noRequests } from '../../proto/model/health/request-health.ts';
+import {
+  addCounts,
+  countResponses,
+  isClearlyWorse,
+  noRequests,
+  requestsMin,
+} from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { statusClasses } from '../../proto/model/routes/request-stats.ts';
 
@@ -11,6 +17,16 @@ interface Entry {
   readonly receivedAtMs: number;
   readonly total: RequestCounts;
   readonly tasks: Readonly<Record<string, RequestCounts>>;
+}
+
+function sum(entries: readonly Entry[]): RequestCounts {
+  return entries.reduce((counts, { total }) => addCounts(counts, total), noRequests);
+}
+
+/** Counts rejected requests as errors, so that both are compared as error rates are. */
+function unserved(entries: readonly Entry[]): RequestCounts {
+  const { requests, errors, rejected = 0 } = sum(entries);
+  return { requests, errors: errors + rejected };
 }
 
 /**
@@ -41,15 +57,19 @@ export class RequestTally {
     }
   }
 
-  /** All requests of a service that the tally holds. */
-  total(serviceId: string): RequestCounts {
-    return (this.#entries.get(serviceId) ?? []).reduce((sum, { total }) => addCounts(sum, total), noRequests);
-  }
-
-  /** The length of the period that `total` covers, from the start of the first report with a request. */
-  periodMs(serviceId: string): number {
-    const first = this.#entries.get(serviceId)?.find(({ total }) => total.requests > 0);
-    return first === undefined ? 0 : Math.round(this.#clock.now() - first.receivedAtMs) + reportPeriodMs;
+  /**
+   * A service's recent requests, and the length of their period. The requests from before `sinceMs` are left out if clearly more of them
+   * went unserved, as they did if a failed release answered them.
+   */
+  recent(serviceId: string, sinceMs: number): { readonly requests: RequestCounts; readonly periodMs: number } {
+    const all = (this.#entries.get(serviceId) ?? []).filter(({ total }) => total.requests > 0);
+    const earlier = all.filter(({ receivedAtMs }) => receivedAtMs < sinceMs + reportPeriodMs);
+    const later = all.slice(earlier.length);
+    const hasRecovered = sum(later).requests >= requestsMin && isClearlyWorse(unserved(earlier), unserved(later));
+    const entries = hasRecovered ? later : all;
+    const [first] = entries;
+    const periodMs = first === undefined ? 0 : Math.round(this.#clock.now() - first.receivedAtMs) + reportPeriodMs;
+    return { requests: sum(entries), periodMs };
   }
 
   /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */

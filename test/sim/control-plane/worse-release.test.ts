@@ -209,6 +209,15 @@ for (const [percent, more] of [
     assert.equal(Number(rejected) / Number(requests), percent / 100);
   });
 
+for (const failed of ['r100', 'e100'])
+  test(`the responses of the failed release ${failed} do not excuse one that follows its rollback`, async (t) => {
+    const { stack, clock, images } = await start(t, site('v1'), 15);
+    const { rollback } = await stack.deploy(site(failed), { rollbackOnFailure: true });
+    assert.deepEqual([rollback?.error, images()], [undefined, ['v1']]);
+    await clock.advance(15_000);
+    assert.match((await stack.deploy(site('r100b'))).error?.message ?? '', rejects);
+  });
+
 test('a release may reject some visitors, and all of them if the previous one rejected most', async (t) => {
   const { stack } = await start(t, site('v1'), 25);
   for (const image of ['r30', 'r55', 'r100']) {
