@@ -28,6 +28,8 @@ export interface Description extends Text {
   readonly stack?: string;
   readonly serviceIds?: readonly string[];
   readonly nodeIds?: readonly string[];
+  /** Whether the entry of a node concerns only the stacks whose tasks on that node have a bind mount. */
+  readonly isOfBinds?: boolean;
   /**
    * The failing parts that the title names, such as routes. It is set if the subject has parts that can start to fail at different times.
    */

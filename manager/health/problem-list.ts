@@ -42,6 +42,8 @@ export class ProblemList {
    * cluster healthy while it finds out.
    */
   #isFirstPass = true;
+  /** The stored problems whose entries have left this leader's list. If such an entry returns, its age counts from its return. */
+  readonly #left = new WeakSet<object>();
 
   ids(): string[] {
     return [...this.#entries.keys(), ...this.#unchecked.keys()];
@@ -55,7 +57,11 @@ export class ProblemList {
     if (verdict.state === 'unknown' && verdict.unchecked !== undefined) this.#unchecked.set(id, verdict.unchecked);
     else this.#unchecked.delete(id);
     if (verdict.state === 'unknown' && verdict.isCovered !== true && this.has(id, nowMs)) return;
-    if (verdict.state !== 'failing' || verdict.occurrence?.end !== undefined) return void this.#entries.delete(id);
+    if (verdict.state !== 'failing' || verdict.occurrence?.end !== undefined) {
+      const stored = this.has(id, nowMs) ? view.get('PROBLEM', id) : undefined;
+      if (stored !== undefined) this.#left.add(stored.start);
+      return void this.#entries.delete(id);
+    }
     const seenAtMs = Math.min(this.#entries.get(id)?.seenAtMs ?? nowMs, nowMs);
     const { description } = verdict;
     const starts = this.#startsOf(view, id, description, nowMs);
@@ -67,13 +73,16 @@ export class ProblemList {
   }
 
   /**
-   * Returns when each failing part of the subject, such as a route, began to fail. After an election or a short recovery, the start time
-   * comes from the stored problem, unless that problem was about other parts.
+   * Returns when each failing part of the subject, such as a route, began to fail. After an election, the start time comes from the stored
+   * problem, unless that problem was about other parts or its entry has left the list since.
    */
   #startsOf(view: View, id: string, { parts }: Description, nowMs: number): Map<string, number> {
     const known = this.#entries.get(id)?.starts;
     const stored = known === undefined ? view.get('PROBLEM', id)?.start : undefined;
-    const isSame = stored !== undefined && (parts?.some((part) => stored.title.split(' ').includes(part)) ?? true);
+    const isSame =
+      stored !== undefined &&
+      !this.#left.has(stored) &&
+      (parts?.some((part) => stored.title.split(' ').includes(part)) ?? true);
     return new Map((parts ?? ['']).map((part) => [part, known?.get(part) ?? (isSame ? stored.startedAtMs : nowMs)]));
   }
 
@@ -160,7 +169,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const stacks = description.stack === undefined ? ofServices : [description.stack];
   const isOwn = stacks.includes(stack);
   const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
-  if (stack !== '' && !isOwn && !(isOfNodes && nodeIds.some((nodeId) => runsStack(view, nodeId, stack))))
+  if (stack !== '' && !isOwn && !(isOfNodes && nodeIds.some((nodeId) => runsStack(view, nodeId, stack, description))))
     return undefined;
   const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
   const cause = description.cause + laterText(starts, sinceMs);
@@ -174,8 +183,9 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
  * Whether a node has unfinished tasks of the stack. A node that is down keeps its tasks' last states, even after they were replaced
  * elsewhere.
  */
-function runsStack(view: View, nodeId: string, stack: string): boolean {
-  return view.tasksOfNode(nodeId).some(({ serviceId, status }) => {
+function runsStack(view: View, nodeId: string, stack: string, { isOfBinds }: Description): boolean {
+  return view.tasksOfNode(nodeId).some(({ serviceId, spec, status }) => {
+    if (isOfBinds === true && !spec.container.mounts.some(({ type }) => type === 'BIND')) return false;
     const service = view.get('SERVICE', serviceId);
     return !isFinal(status.state) && service !== undefined && stackOf(service.spec) === stack;
   });

@@ -133,6 +133,8 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
           ? spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined)
           : bindAdvice(object, cause, path)),
         nodeIds: [node.id],
+        // The node names only one path on the disk, so any other bind mount may be on it too.
+        ...(path !== undefined && { isOfBinds: true }),
         grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
       };
       // The node reports no pressure for the disk of a bind mount, so no other check turns this risk into a problem.

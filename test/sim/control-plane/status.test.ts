@@ -342,11 +342,13 @@ test('a problem is as old as the oldest route that still fails, and paths are no
   assert.equal(await ageAfter(5000, 'a.test,b.test'), 50);
   assert.match(lines(), /a.test and b.test are down: HTTP 500 \(b.test followed 45s later\)$/);
   assert.equal(await ageAfter(1000, 'b.test'), 6);
+  await ageAfter(1000, '');
+  assert.equal(await ageAfter(2000, 'a.test'), 2, 'an entry that left the list is as old as its return');
   // The problem that the targets were told of outlasts a short recovery.
   await ageAfter(1000, '');
   assert.equal(await ageAfter(2000, 'c.test'), 2);
   await notified.elect();
-  assert.equal(await ageAfter(1000, 'a.test'), 55);
+  assert.equal(await ageAfter(1000, 'a.test'), 58);
   await ageAfter(1000, 'a.test,b.test,c.test');
   assert.match(lines(), /a.test and 2 more domains are down/);
   await ageAfter(1000, domains);
