@@ -69,7 +69,7 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
       (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
     ),
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    ...requests.recent(service.id, Math.max(0, ...old.map(({ status }) => status.goodSinceMs))),
+    ...requests.recent(service.id),
     specVersion: service.specVersion,
   };
   plan.add({ type: 'progress', update, baseline });

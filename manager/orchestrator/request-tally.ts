@@ -3,6 +3,7 @@ import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts
 import {
   addCounts,
   countResponses,
+  errorShare,
   isClearlyWorse,
   noRequests,
   requestsMin,
@@ -27,6 +28,18 @@ function sum(entries: readonly Entry[]): RequestCounts {
 function unserved(entries: readonly Entry[]): RequestCounts {
   const { requests, errors, rejected = 0 } = sum(entries);
   return { requests, errors: errors + rejected };
+}
+
+/** The index from which the smallest share of the requests went unserved, or 0 if the earlier entries are not clearly worse. */
+function recoveryIndex(entries: readonly Entry[], nowMs: number): number {
+  let [index, share] = [0, Infinity];
+  for (const [at, { receivedAtMs }] of entries.entries()) {
+    const later = unserved(entries.slice(at));
+    // A shorter period could lack the reports of some proxies.
+    if (later.requests < requestsMin || receivedAtMs > nowMs - reportPeriodMs) break;
+    if (errorShare(later) < share) [index, share] = [at, errorShare(later)];
+  }
+  return index > 0 && isClearlyWorse(unserved(entries.slice(0, index)), unserved(entries.slice(index))) ? index : 0;
 }
 
 /**
@@ -58,15 +71,12 @@ export class RequestTally {
   }
 
   /**
-   * A service's recent requests, and the length of their period. The requests from before `sinceMs` are left out if clearly more of them
-   * went unserved, as they did if a failed release answered them.
+   * A service's recent requests, and the length of their period. If the service has clearly recovered during that period, as after the
+   * rollback of a failed release, only the requests since then count.
    */
-  recent(serviceId: string, sinceMs: number): { readonly requests: RequestCounts; readonly periodMs: number } {
+  recent(serviceId: string): { readonly requests: RequestCounts; readonly periodMs: number } {
     const all = (this.#entries.get(serviceId) ?? []).filter(({ total }) => total.requests > 0);
-    const earlier = all.filter(({ receivedAtMs }) => receivedAtMs < sinceMs + reportPeriodMs);
-    const later = all.slice(earlier.length);
-    const hasRecovered = sum(later).requests >= requestsMin && isClearlyWorse(unserved(earlier), unserved(later));
-    const entries = hasRecovered ? later : all;
+    const entries = all.slice(recoveryIndex(all, this.#clock.now()));
     const [first] = entries;
     const periodMs = first === undefined ? 0 : Math.round(this.#clock.now() - first.receivedAtMs) + reportPeriodMs;
     return { requests: sum(entries), periodMs };

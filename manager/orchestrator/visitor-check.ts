@@ -9,7 +9,7 @@ import {
   requestsMin,
 } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import { isFinal, type Service, type Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { compareErrors } from '../../proto/model/services/canary.ts';
@@ -66,8 +66,9 @@ export function visitorCheck(
   // Leave out canaries, whose errors `judgeCanary` compares with those of the old tasks.
   const fresh = updated.filter((task) => task.canaryPercent === undefined);
   // Leave out the tasks of a failed release, whose errors would excuse those of the new one.
+  const hadEnded = ({ status }: Task): boolean => isFinal(status.state) && status.atMs < startedAtMs;
   const previous = slots.flatMap(({ tasks }) =>
-    tasks.filter((task) => isDirty(task) && task.specVersion < specVersion),
+    tasks.filter((task) => isDirty(task) && task.specVersion < specVersion && !hadEnded(task)),
   );
   const old = count(previous);
   const reference = addCounts(before, old);

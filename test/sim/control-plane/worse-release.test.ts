@@ -218,6 +218,16 @@ for (const failed of ['r100', 'e100'])
     assert.match((await stack.deploy(site('r100b'))).error?.message ?? '', rejects);
   });
 
+test('the responses of a failed release do not excuse the next one if the old tasks never stopped', async (t) => {
+  const canary = { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '3m' };
+  const more: ServiceSpecInput = { update: { order: 'START_FIRST' } };
+  const { stack, clock, images } = await start(t, site('v1', canary, more), 30);
+  assert.match((await stack.deploy(site('r100', canary, more))).error?.message ?? '', rejects);
+  await clock.advance(20_000);
+  assert.deepEqual(images(), ['v1']);
+  assert.match((await stack.deploy(site('r100b'))).error?.message ?? '', rejects);
+});
+
 test('a release may reject some visitors, and all of them if the previous one rejected most', async (t) => {
   const { stack } = await start(t, site('v1'), 25);
   for (const image of ['r30', 'r55', 'r100']) {
