@@ -98,7 +98,10 @@ export function lifecycleSteps(
         isScheduled(service) && request.action === 'LIFECYCLE_RESTART' && request.services.includes(service.spec.name),
     )
     .map(({ spec }) => `${spec.name} runs only on its schedule; to run it now, use \`tsctl service run ${spec.name}\``);
-  return { services, warnings, steps: [...steps, ...healthy(services)].map(completeStep) };
+  const reruns = services
+    .filter((one) => (isJob(one.spec.mode) || jobs.includes(one.spec.name)) && batches.get(one)?.flat().some(hasFailed))
+    .map(({ spec }) => `job ${spec.name} has failed, and runs again`);
+  return { services, warnings: [...warnings, ...reruns], steps: [...steps, ...healthy(services)].map(completeStep) };
 }
 
 /**

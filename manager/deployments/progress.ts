@@ -201,7 +201,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
       restartWarning(service, tasks) ??
       healthWarning(service, tasks) ??
       startWarning(service, tasks) ??
-      (isMixed ? pauseWarning(service) : ''),
+      (isMixed && goal !== 'completed' ? pauseWarning(service) : ''),
   };
   const preparation = state === 'failed' ? undefined : preparationFor(service, view);
   // Only a deploy fails if a volume could not be prepared for replication, which moves it into the btrfs pool. A rollback or a start does

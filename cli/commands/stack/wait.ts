@@ -32,8 +32,10 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     throw new AppError('failedPrecondition', 'the managers are too old to carry out deploys; upgrade all of them');
   const latest = await latestDeployment(context, stack);
   if (latest.state !== 'DEPLOYMENT_RUNNING') await warnIfRemoved(context, stack);
-  if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet)
-    note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
+  if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet) {
+    const subject = latest.revision === 0 ? 'the deployment' : `the deployment of revision ${latest.revision}`;
+    note(context.io, `${subject} has already ended; for the present state, run: tsctl stack status ${stack}`);
+  }
   if (latest.failedBefore !== undefined) {
     const failed = await getDeployment(context, stack, latest.failedBefore);
     if (latest.state === 'DEPLOYMENT_RUNNING') await followLifecycle(context, latest, flags, report);

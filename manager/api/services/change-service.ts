@@ -33,6 +33,7 @@ import { describeVolumeRollback } from '../../volumes/settings/index.ts';
 import { refuse, type ObjectChange } from '../objects/object-change.ts';
 import { reloadTasks } from './reload-tasks.ts';
 import type { References } from '../objects/references.ts';
+import { lockedValueWarnings } from '../stacks/variable-locks.ts';
 
 /** The network drivers on which a container's ports cannot be published on the host. */
 const unpublishable = ['macvlan', 'host', 'none'];
@@ -204,7 +205,11 @@ export function rollbackWarnings(view: View, restored: readonly Service[]): stri
     const stored = view.get('SERVICE', id);
     return stored === undefined ? [] : protectionLostBy(view, stored, spec);
   });
-  return [...lost, ...describeVolumeRollback(view, restored)];
+  const locked = lockedValueWarnings(
+    view,
+    restored.map(({ spec }) => spec),
+  );
+  return [...lost, ...describeVolumeRollback(view, restored), ...locked];
 }
 
 export const noUpdate: UpdateStatus = {

@@ -81,7 +81,7 @@ export function restoreRevision(
     ...idle,
     ...describeVolumeRollback(view, written),
     ...lostPolicyWarnings(view, wanted.services),
-    ...lockedValueWarnings(view, stack, wanted.services),
+    ...lockedValueWarnings(view, wanted.services),
     ...stoppedWarnings(restored),
   ];
 }

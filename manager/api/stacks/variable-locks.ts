@@ -48,10 +48,10 @@ export function refuseLockedUpdate(view: View, { id, spec: after }: Service): vo
 }
 
 /** The warnings of a rollback that replaces or removes a locked variable's value. A lock never stops a rollback, which may be urgent. */
-export function lockedValueWarnings(view: View, stack: string, restored: readonly ServiceSpec[]): string[] {
-  const stored = view.get('STACK', stack);
+export function lockedValueWarnings(view: View, restored: readonly ServiceSpec[]): string[] {
   return restored
     .flatMap((after) => {
+      const stored = view.get('STACK', stackOf(after) ?? '');
       const before = view.byName('SERVICE', after.name)?.spec;
       return before === undefined || stored === undefined ? [] : replacedValues(stored, { before, after });
     })

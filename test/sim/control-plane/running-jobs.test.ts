@@ -196,6 +196,16 @@ describe('a running job', { concurrency: 4 }, () => {
     await shop.run('stack wait');
   });
 
+  it('that has failed runs again in a restart of the whole stack, which says so', async (t) => {
+    const shop = await start(t);
+    shop.cluster.fate = ({ spec }) => (spec.container.image === 'bad' ? 'FAILED' : 'RUNNING');
+    await shop.deploy(release('bad'), '', 1);
+    assert.doesNotMatch(await shop.run('stack restart web'), /runs again/);
+    const output = await shop.run('stack restart', 1);
+    assert.match(output, /job shop_migrate has failed, and runs again/);
+    assert.doesNotMatch(output, /keeps the versions/);
+  });
+
   it('that fails is reported by `stack wait` during a restart, after many restarts, and a day later', async (t) => {
     const shop = await start(t);
     shop.cluster.fate = ({ spec }) => (spec.container.image === 'bad' ? 'FAILED' : 'RUNNING');

@@ -258,7 +258,10 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.match(await shop.run('stack diff --no-resolve-image --exit-code'), /shop_report: unchanged/);
     await shop.run(deploy);
     assert.equal(await shop.history(), 'healthy\n');
-    assert.match(await shop.run('stack wait'), /already ended; for the present state, run: tsctl stack status shop/);
+    assert.match(
+      await shop.run('stack wait'),
+      /revision 1 has already ended; for the present state, run: tsctl stack status shop/,
+    );
   });
 
   it('restarts a stack whose scheduled job runs meanwhile', async (t) => {
@@ -312,6 +315,7 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     const warning = /warning: PAY of service shop_db loses the stored value of the locked variable PAY/;
     assert.match(await shop.run('stack rollback 1'), warning);
     assert.doesNotMatch(await shop.run('stack rollback 2'), /locked/);
+    assert.match(await shop.run('service rollback shop_db'), warning);
   });
 
   it('says that the stack was removed when it reports the last deploy', async (t) => {
