@@ -189,12 +189,13 @@ test('a lost volume names the command, and each failover is reported once with w
   await notified.expect(0, ['started failover data']);
   assert.match(
     notified.last.cause,
-    /^manual failover; the writes after \S+Z, 21s before a failed, are missing; .* data-a$/,
+    /^manual failover; the writes after \S+Z, 21s before a failed, are missing; .* failure was noticed; .* data-a$/,
   );
   await notified.elect();
   await notified.expect(30_000, ['ended volume-unavailable data']);
   await replicate(notified, { ...copyAt(clock.now(), 2), lastFailover: first });
   await notified.expect(0, ['ended failover data']);
+  assert.equal(notified.last.wait, undefined);
   await notified.elect();
   await notified.expect(1000, []);
   // This one is over before the notifier sees it.

@@ -84,7 +84,8 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
   const stored = tx.get('PROBLEM', id);
   if (verdict.state === 'unknown' || !isNews(stored, verdict)) return [];
   const open = stored?.hasEnded === false ? [stored.start] : [];
-  const endOf = (start: Notification, cause: string): Notification => ({
+  // A problem that has ended leaves nothing to wait for.
+  const endOf = ({ wait: _wait, ...start }: Notification, cause: string): Notification => ({
     ...start,
     event: 'ended',
     cause,

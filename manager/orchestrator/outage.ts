@@ -112,7 +112,7 @@ function explainWait(task: Task, node: Node, context: Context): string | undefin
   // A task that has both data on its node and a static address is not replaced. The replacement would take the address from the task, yet
   // could not run on any other node.
   if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
-  return `${describeSource(source)} is on ${hostname}, which is down; bring it back, or ${context.outage.choicesFor(source, node)}`;
+  return `${describeSource(source)} is on ${hostname}, which is down; ${context.outage.choicesFor(source, node)}`;
 }
 
 function explainPolicy(task: Task, node: Node, context: Context): string | undefined {

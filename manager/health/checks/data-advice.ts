@@ -29,7 +29,9 @@ export function restoreObstacleText(view: View, task: Task): string {
   if (node === undefined) return '';
   const isLost = (source: string): boolean => {
     const holder = holderOf(view, task, source);
-    return holder !== undefined && (holder.status.state === 'DOWN' || isGone(view, holder, source));
+    // The message for data on the node with the backups offers no restore.
+    if (holder === undefined || holder.id === node.id) return false;
+    return holder.status.state === 'DOWN' || isGone(view, holder, source);
   };
   const isOffered = dataMountsOf(task).some(
     ({ source }) => isLost(source) && backupTimesOf(source, view.list('BACKUP_RUN')).length > 0,

@@ -101,9 +101,10 @@ export const failoverUnready: Check = {
       });
       if (found.length === 0) return { state: 'ok', cause: 'its volumes can fail over as their labels ask' };
       const services = found.flatMap(({ users }) => users.map(({ service }) => service));
+      const hasFailedOver = found.every(({ source }) => view.get('REPLICATION', source)?.lastFailover !== undefined);
       const description = {
         ...scopeOf(group, services),
-        title: `${namesText(found.map(({ source }) => source).toSorted())} cannot fail over as requested`,
+        title: `${namesText(found.map(({ source }) => source).toSorted())} cannot fail over ${hasFailedOver ? 'again at present' : 'as requested'}`,
         cause: [...new Set(found.flatMap(({ reasons }) => reasons))].join('; '),
         command: showCommand(group),
         causedBy: downNodes(view),

@@ -1,8 +1,11 @@
 import { command } from '../../../proto/base/text/command-line.ts';
+import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { isBindSource, lackingPlacement, type Node, type Task } from '../../../proto/model/index.ts';
 import {
   explainChoices,
+  explainDown,
   explainRecoveries,
+  explainUnmounted,
   promotableStandbys,
   removalAdvice,
   type Loss,
@@ -69,6 +72,7 @@ function lossOf(source: string, nodeId: string, volumes: Volumes, lostAtMs?: num
     replication,
     labels,
     runs: view.list('BACKUP_RUN'),
+    hasRepository: view.get('BACKUP_CONFIG', backupConfigId)?.target?.directory?.nodeId === nodeId,
     volume: volumes.get(source),
     serviceOf: (name) => view.byName('SERVICE', name),
   };
@@ -99,7 +103,8 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
     [...adoptionsOf(source, volumes), explainChoices(lossOf(source, nodeId, volumes, node?.updatedAtMs))].join(', or ');
   if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices()}`;
   if (isShuttingDown(node)) return `${place}, which is shutting down`;
-  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${choices()}`;
+  if (node.status.state !== 'READY')
+    return `${place}, which is down; ${explainDown(lossOf(source, nodeId, volumes, node.updatedAtMs), adoptionsOf(source, volumes))}`;
   if (node.spec.availability === 'ACTIVE') return undefined;
   const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
   const activate = command('node', 'update', '--availability', 'active', hostname);
@@ -179,7 +184,7 @@ export function explainUnusable(source: string, node: Node, volumes: Volumes): s
   const forget = `start empty with ${command('volume', 'forget', source, hostname)}`;
   const choices =
     entry?.state === 'STORAGE_UNMOUNTED'
-      ? `mount its file system, or ${forget}`
+      ? explainUnmounted(lossOf(source, node.id, volumes), forget)
       : explainRecoveries(lossOf(source, node.id, volumes), ['restore it'], forget);
   return `${describeData(source, volumes.view)} is missing on ${hostname}; ${choices}`;
 }

@@ -17,6 +17,8 @@ export interface Loss {
   /** The volume's labels in effect. */
   readonly labels?: Labels | undefined;
   readonly runs: readonly BackupRun[];
+  /** Whether the backup directory is on the same node as the data. */
+  readonly hasRepository?: boolean;
   /** The volume's claims, which record the service slots that use it and their nodes. `serviceOf` finds those services by name. */
   readonly volume?: Pick<Volume, 'claims'> | undefined;
   readonly serviceOf?: (name: string) => Service | undefined;
@@ -106,9 +108,31 @@ export function explainChoices(loss: Loss): string {
   return explainRecoveries(loss, [manual], forget);
 }
 
+/** The advice for data on a node that is down. `others` are further ways to get the data back. */
+export function explainDown(loss: Loss, others: readonly string[] = []): string {
+  const { source, hostname, replication, runs, hasRepository = false } = loss;
+  const isOnlyWay = others.length + promotableStandbys(replication).length === 0;
+  if (hasRepository && isOnlyWay && backupTimesOf(source, runs).length > 0) {
+    const forget = `only if it is lost for good, start empty with ${command('volume', 'forget', source, hostname)}`;
+    return `bring it back, because it also has the backups; ${forget}`;
+  }
+  // No backup can be restored while the node with the backup directory is down.
+  return ['bring it back', ...others, explainChoices(hasRepository ? { ...loss, runs: [] } : loss)].join(', or ');
+}
+
+/** The advice for data whose file system is not mounted. It names no restore command, because a restore needs the file system. */
+export function explainUnmounted({ source, runs, volume }: Loss, last: string): string {
+  const times = backupTimesOf(source, runs);
+  // A restore would also roll back the copies of other replicas.
+  if (times.length === 0 || new Set(volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1)
+    return `mount its file system, or ${last}`;
+  const time = new Date(Math.max(...times)).toISOString().replace(/\.\d+Z$/, 'Z');
+  return `mount its file system; if that is lost, mount an empty one and then restore the backup from ${time}, or ${last}`;
+}
+
 /** Shortens a message about a node that is down to the fact, without the choices that give the node up. */
 export function withoutChoices(message: string): string {
-  return message.replace(/; bring it back, or .*/, '');
+  return message.replace(/; bring it back, (or|because) .*/, '');
 }
 
 function spanOf(durationMs: number): string {

@@ -204,12 +204,16 @@ test('deleted data gets a restore, but an unmounted disk and backups on a dead h
   for (const { id } of containers.list()) containers.exit(id, 1);
   await cluster.clock.advance(40_000);
   assert.equal(entryOf('db').command, 'tsctl backup restore data');
-  assert.match(entryOf('files').cause, /mount its file system/);
+  assert.match(entryOf('files').cause, /mount its file system; if that is lost, .* restore the backup from \S+Z, or /);
   assert.doesNotMatch(entryOf('files').command, /restore/);
   await data.power(1, 'off');
   await cluster.clock.advance(30_000);
   assert.doesNotMatch(entryOf('db').command, /restore/);
-  assert.match(entryOf('db').cause, /no restore works while node1, which has the backups, is down$/);
+  assert.match(
+    entryOf('db').cause,
+    /which is down; bring it back, because it also has the backups; only if it is lost for good, /,
+  );
+  assert.doesNotMatch(entryOf('db').cause, /restore/);
 });
 
 test('a task that cannot pull its image stays listed between attempts, and is not referred to its log', async (t) => {
