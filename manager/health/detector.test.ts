@@ -195,7 +195,7 @@ test('a lost volume names the command, and each failover is reported once with w
   await notified.expect(30_000, ['ended volume-unavailable data']);
   await replicate(notified, { ...copyAt(clock.now(), 2), lastFailover: first });
   await notified.expect(0, ['ended failover data']);
-  assert.equal(notified.last.wait, undefined);
+  assert.equal('wait' in notified.last, false);
   await notified.elect();
   await notified.expect(1000, []);
   // This one is over before the notifier sees it.
