@@ -26,7 +26,7 @@ import {
 } from '../volumes/index.ts';
 import { withProtection } from '../volumes/settings/index.ts';
 import { actorOf } from './rights/require-operator.ts';
-import { refuseLockedUpdate } from './stacks/variable-locks.ts';
+import { refuseLockedPlan, refuseLockedUpdate } from './stacks/variable-locks.ts';
 import { planChanges, type Changed } from './objects/change.ts';
 import { deploymentsOf, submitDeployment } from './stacks/deployments.ts';
 import { withRelocatedLabels } from './objects/labels.ts';
@@ -101,7 +101,7 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
       await store.update((tx) => {
         changed = planChanges(tx, requests, raft.status());
         const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
-        if (!isRollback) for (const service of services) refuseLockedUpdate(tx.view, service);
+        if (!isRollback) for (const service of services) refuseLockedUpdate(tx, service);
         const effects = findSideEffects(tx.view, services, { isRollback });
         refuse([...findDuplicateRoutes(tx.view, services), ...effects.errors]);
         routeWarnings = [...effects.warnings, ...(isRollback ? rollbackWarnings(tx.view, services) : [])];
@@ -119,9 +119,10 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
         ],
       };
     },
-    PlanDeployment: async ({ stack, desired }) => ({
-      warnings: await checkDeploy({ store, raft, openTunnel }, stack, desired),
-    }),
+    async PlanDeployment({ stack, desired }, { credential }) {
+      refuseLockedPlan(store.view(), stack, desired, credential);
+      return { warnings: await checkDeploy({ store, raft, openTunnel }, stack, desired) };
+    },
     Watch: (request, { signal }) => watchObjects(store, request, () => raft.status(), signal),
     Sync: (stream, context) => serveSync({ store, raft, leasedRead }, stream, context),
   } satisfies Methods;

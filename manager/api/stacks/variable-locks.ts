@@ -1,35 +1,32 @@
-/**
- * Enforces `stack env lock` when a deploy is stored or a service is updated. A plan is not checked here, because the answer would let a
- * read-only credential test its guesses of a value.
- */
+/** Enforces `stack env lock` when a deploy is planned or stored, and when a service is updated. */
 import { command } from '../../../proto/base/text/command-line.ts';
+import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Stack } from '../../../proto/gen/tallship/v1/Stack.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { hasRole } from '../../../proto/model/rights/rights.ts';
 import {
   describeReplacedValues,
   replacedValues,
   storedValuesOf,
+  type LockedVariables,
   type ReplacedValue,
+  type SecretReader,
 } from '../../../proto/model/stacks/locked-environment.ts';
+import { placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { filesWith, valueIn } from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { View } from '../../store/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import { redactedVariables } from './stack-variables.ts';
 
-/** Throws `failedPrecondition` if the deploy overrides a locked variable. Only a deploy from a Compose file has variables. */
+/** Throws `failedPrecondition` if the deploy overrides a locked variable, or takes its value from a deployed service. */
 export function refuseLockedOverrides(view: View, stack: string, desired: DesiredStack | undefined): void {
   const stored = view.get('STACK', stack);
-  if (stored === undefined || desired?.inputs === undefined) return;
-  const names = stored.lockedVariables.filter((name) => isOverridden(view, stored, desired, name));
-  if (names.length === 0) {
-    const replaced = desired.services.flatMap((after) => {
-      const before = view.byName('SERVICE', after.name)?.spec;
-      return before === undefined ? [] : replacedValues(stored, { before, after }, desired.inputs);
-    });
-    return refuseReplaced(stack, replaced);
-  }
+  if (stored === undefined || desired === undefined) return;
+  const names = stored.lockedVariables.filter((name) => isOverridden(stored, desired, name));
+  if (names.length === 0) return refuseReplaced(stack, replacedBy(view, stored, desired, secretsIn(view, desired)));
   throw new AppError(
     'failedPrecondition',
     `a locked variable cannot be overridden: ${names.join(', ')}\n` +
@@ -38,13 +35,37 @@ export function refuseLockedOverrides(view: View, stack: string, desired: Desire
   );
 }
 
-/** Throws `failedPrecondition` if an update outside a deploy replaces or removes a locked variable's value. `view` precedes the update. */
-export function refuseLockedUpdate(view: View, { id, spec: after }: Service): void {
-  const before = view.get('SERVICE', id)?.spec;
+/**
+ * Throws `failedPrecondition` if the planned deploy would take a locked value from a deployed service. The plan of a read-only credential
+ * is checked without hidden values and secrets, because the answer would let that credential test its guesses of them.
+ */
+export function refuseLockedPlan(
+  view: View,
+  stack: string,
+  desired: DesiredStack,
+  credential?: ClientCredential,
+): void {
+  const stored = view.get('STACK', stack);
+  // A plan without inputs is not for a deploy: `stack run` sends one to check the mounts of its job.
+  if (stored === undefined || stored.lockedVariables.length === 0 || desired.inputs === undefined) return;
+  if (credential === undefined || hasRole(credential, 'deployer'))
+    return refuseReplaced(stack, replacedBy(view, stored, desired, secretsIn(view, desired)));
+  const shown = redactedVariables(view, stack);
+  const lockedVariables = shown.lockedVariables.filter(
+    (name) => !storedValuesOf(shown, name).includes(placeholderOf(name)),
+  );
+  const noSecrets: SecretReader = () => undefined;
+  refuseReplaced(stack, replacedBy(view, { ...shown, lockedVariables }, desired, noSecrets));
+}
+
+/** Throws `failedPrecondition` if an update that `tx` has made outside a deploy takes a locked value from the service. */
+export function refuseLockedUpdate(tx: Transaction, { id, spec: after }: Service): void {
+  const before = tx.view.get('SERVICE', id)?.spec;
   const stack = before && stackOf(before);
-  const stored = stack === undefined ? undefined : view.get('STACK', stack);
-  if (before !== undefined && stored !== undefined)
-    refuseReplaced(stored.id, replacedValues(stored, { before, after }));
+  const stored = stack === undefined ? undefined : tx.view.get('STACK', stack);
+  if (before === undefined || stored === undefined) return;
+  const readSecret: SecretReader = (source) => (tx.get('SECRET', source) ?? tx.view.get('SECRET', source))?.spec.data;
+  refuseReplaced(stored.id, replacedValues(stored, { before, after }, readSecret));
 }
 
 /** The warnings of a rollback that replaces or removes a locked variable's value. A lock never stops a rollback, which may be urgent. */
@@ -52,8 +73,7 @@ export function lockedValueWarnings(view: View, restored: readonly ServiceSpec[]
   return restored
     .flatMap((after) => {
       const stored = view.get('STACK', stackOf(after) ?? '');
-      const before = view.byName('SERVICE', after.name)?.spec;
-      return before === undefined || stored === undefined ? [] : replacedValues(stored, { before, after });
+      return stored === undefined ? [] : replacedBy(view, stored, { services: [after] }, secretsIn(view));
     })
     .map(
       ({ name, service, key }) => `${key} of service ${service} loses the stored value of the locked variable ${name}`,
@@ -64,24 +84,32 @@ function refuseReplaced(stack: string, replaced: readonly ReplacedValue[]): void
   if (replaced.length > 0) throw new AppError('failedPrecondition', describeReplacedValues(stack, replaced));
 }
 
-function isOverridden(view: View, stored: Stack, desired: DesiredStack, name: string): boolean {
-  const { inputs, overrides } = desired;
+function replacedBy(
+  view: View,
+  stored: LockedVariables,
+  { services }: { readonly services: readonly ServiceSpec[] },
+  readSecret: SecretReader,
+): ReplacedValue[] {
+  return services.flatMap((after) => {
+    const service = view.byName('SERVICE', after.name);
+    if (service === undefined || service.removing) return [];
+    return replacedValues(stored, { before: service.spec, after }, readSecret);
+  });
+}
+
+/** Reads the stored secrets, and those that a deploy would create. A deploy leaves the content of a stored secret as it is. */
+function secretsIn(view: View, desired?: DesiredStack): SecretReader {
+  return (source) => {
+    const stored = view.get('SECRET', source) ?? view.byName('SECRET', source);
+    return (stored?.spec ?? desired?.secrets.find(({ name }) => name === source))?.data;
+  };
+}
+
+function isOverridden(stored: Stack, { inputs, overrides }: DesiredStack, name: string): boolean {
   const values = storedValuesOf(stored, name);
   const substituted = valueIn(inputs?.variables, name);
   const differs = Object.hasOwn(stored.variables, name) && substituted !== undefined && !values.includes(substituted);
+  if (overrides === undefined) return differs;
   // A name that is stored for an env file may have an unrelated value in another file, which only the client can tell.
-  if (overrides !== undefined)
-    return overrides.names.includes(name) || (differs && filesWith(stored, name).length === 0);
-  return differs || replacesSecret(view, stored.id, desired, values);
-}
-
-/** Whether a secret that is in use and holds a stored value would get other content. */
-function replacesSecret(view: View, stack: string, { secrets }: DesiredStack, values: readonly string[]): boolean {
-  const isStored = (data: Uint8Array): boolean => values.some((value) => Buffer.from(value).equals(data));
-  const withoutDigest = (name: string): string => name.replace(/-[0-9a-f]{10}t?$/, '');
-  const held = view
-    .lookup('SECRET', 'stack', stack)
-    .filter(({ id, spec }) => isStored(spec.data) && view.servicesUsing(id).length > 0)
-    .map(({ spec }) => withoutDigest(spec.name));
-  return secrets.some(({ name, data }) => held.includes(withoutDigest(name)) && !isStored(data));
+  return overrides.names.includes(name) || (differs && filesWith(stored, name).length === 0);
 }

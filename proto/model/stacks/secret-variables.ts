@@ -45,7 +45,7 @@ export function withSecretValues(entry: string, secrets: ReadonlyMap<string, Uin
 }
 
 /** Percent-encodes everything except the unreserved characters of RFC 3986, which are safe in every part of a URL. */
-function percentEncoded(text: string): string {
+export function percentEncoded(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 

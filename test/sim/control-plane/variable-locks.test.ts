@@ -58,7 +58,6 @@ test('a deployed service keeps a locked value, wherever another value comes from
     PGPASSWORD: '${PASS}',
     URL: 'db://u:${PASS}@db',
     MODE: '${MODE}',
-    TIER: 'live',
   };
   const shop = await Checkout.start(t, {});
   const compose = (changed: object, file = 'app.env', own = 'own'): Promise<void> => {
@@ -66,7 +65,7 @@ test('a deployed service keeps a locked value, wherever another value comes from
     return shop.compose({}, { services: { app: main, other: { image: 'app', environment: { PASS: own } } } });
   };
   await compose({});
-  for (const line of ['set PASS=hush-1 MODE=live', 'set --for app.env F=hush', 'lock PASS MODE F'])
+  for (const line of ['set PASS=hush-1 MODE=live', 'set --for app.env F=hushed', 'lock PASS MODE F'])
     await shop.run(`stack env ${line}`);
   await shop.run(deploy);
   const before = shop.container;
@@ -76,20 +75,21 @@ test('a deployed service keeps a locked value, wherever another value comes from
     assert.doesNotMatch(said, /hush/);
     return said;
   };
-  for (const key of ['PASS', 'PGPASSWORD', 'URL']) {
-    await compose({ [key]: 'dev' });
+  for (const [key, value] of Object.entries({ PASS: 'dev', PGPASSWORD: undefined, URL: 'dev' })) {
+    await compose({ [key]: value });
     for (const line of [`${deploy} --dry-run`, deploy]) await refuses(line, key, 'PASS');
   }
   await shop.write('dev.env', 'F=dev');
   await compose({}, 'dev.env');
   await refuses(deploy, 'F', 'F');
+  await refuses('service update -d --env-add PGPASSWORD=dev shop_app', 'PGPASSWORD', 'PASS');
   for (const flag of ['--env-add PASS=dev', '--env-rm PASS'])
     await refuses(`service update -d ${flag} shop_app`, 'PASS', 'PASS');
   assert.deepEqual(shop.container, before);
 
-  // A new stored value, a removal, an equal word and another service's own value are not overrides.
+  // A new stored value and another service's own value are not overrides.
   await shop.run('stack env set PASS=hush-2');
-  await compose({ TIER: 'test', PGPASSWORD: undefined }, 'app.env', 'changed');
+  await compose({}, 'app.env', 'changed');
   await shop.run(deploy);
   assert.ok(shop.container.env.includes('URL=db://u:hush-2@db'));
   await shop.run('service update -d --env-add PASS=third shop_other');
@@ -97,4 +97,45 @@ test('a deployed service keeps a locked value, wherever another value comes from
   await shop.run(suggestion(await refuses(update, 'MODE', 'MODE'), 'stack env unlock'));
   await shop.run(update);
   assert.ok(shop.container.env.includes('MODE=dev'));
+});
+
+test('a service keeps a locked value that it has under another name or through a secret', async (t) => {
+  const shop = await Checkout.start(t, {});
+  const readOnly = new Checkout(await attachCli(shop.cli.cluster, {}, undefined, {}, { role: 'read-only' }));
+  t.after(() => readOnly.cli.stop());
+  const compose = async (changed: object, tok: object = { environment: 'TOKEN' }): Promise<void> => {
+    const environment = { F_LEVEL: '${LEVEL:-warn}', F_TOKEN: 'secret://tok', ...changed };
+    for (const one of [shop, readOnly]) await one.compose({ environment, secrets: ['tok'] }, { secrets: { tok } });
+  };
+  await compose({});
+  for (const line of ['stack env set LEVEL=info TOKEN=hush-1', deploy, 'stack env lock LEVEL TOKEN'])
+    await shop.run(line);
+  const before = shop.container;
+  const refuses = async (line: string, key: string, checkout = shop): Promise<string> => {
+    const said = await checkout.run(line, 1);
+    assert.match(said, new RegExp(`^${key} of service shop_app would lose`, 'm'));
+    assert.doesNotMatch(said, /hush/);
+    return said;
+  };
+  for (const key of ['F_LEVEL', 'F_TOKEN']) await refuses(`service update -d --env-add ${key}=debug shop_app`, key);
+  await compose({ F_LEVEL: 'debug' });
+  await refuses(`${deploy} --dry-run`, 'F_LEVEL', readOnly);
+  // The answer to a read-only credential is the same for a right and a wrong guess of a hidden value.
+  for (const guess of ['hush-1', 'dev']) {
+    await compose({ F_TOKEN: guess });
+    await readOnly.run(`${deploy} --dry-run`);
+  }
+  for (const line of [`${deploy} --dry-run`, deploy]) await refuses(line, 'F_TOKEN');
+  await shop.write('dev.txt', 'dev');
+  await compose({}, { file: './dev.txt' });
+  await refuses(`${deploy} --dry-run`, '/run/secrets/tok');
+  assert.deepEqual(shop.container, before);
+
+  await compose({});
+  for (const line of ['stack env set TOKEN=hush-2', deploy]) await shop.run(line);
+  assert.notDeepEqual(shop.container.secrets, before.secrets);
+  await compose({ F_TOKEN: 'dev' });
+  await shop.run(suggestion(await refuses(deploy, 'F_TOKEN'), 'stack env unlock'));
+  await shop.run(deploy);
+  assert.ok(shop.container.env.includes('F_TOKEN=dev'));
 });

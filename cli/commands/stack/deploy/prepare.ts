@@ -45,7 +45,6 @@ import { desiredStack } from './desired.ts';
 import { prepareHost } from './project-host.ts';
 import { checkImplicitName, checkServiceName } from '../implicit-name.ts';
 import { clusterVersionOf } from '../legacy/version.ts';
-import { refuseReplacedValues } from './locked-values.ts';
 import { asPreview, checkAdmission, previewRequestOf, type PreviewFlags } from './preview.ts';
 import { readCompose, type ComposeFlags } from '../read-compose.ts';
 import type { Report, ValuesFlags } from '../report.ts';
@@ -132,7 +131,6 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const stored = current.services;
   await refuseBlanks(loaded.blanks, project, stored);
   refuseLostVariables(loaded.unrecordedFiles, project, stored);
-  refuseReplacedValues(read, project.name, written.services, stored);
   await prepareHost(control, all, stored);
   await Promise.all(shared.services.map((spec) => completeDomain(context, project, spec, stored, flags)));
   if (flags.forceRecreate)
