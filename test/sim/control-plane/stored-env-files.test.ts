@@ -55,6 +55,9 @@ describe('a missing env file', { concurrency: true }, () => {
     );
     assert.match(await shop.run('stack env ls -o wide'), /^PASSWORD +\(hidden\) +\.env, app\.env, db\.env$/m);
     assert.match(await shop.run('stack env ls --for db.env --show-values'), /^PASSWORD +db$/m);
+    const shown = await shop.run('stack env ls --show-values');
+    assert.match(shown, /^ADMIN +1 +db\.env\nPASSWORD +new +\.env=root, app\.env=app, db\.env=db$/m);
+    assert.match(await shop.run('stack env ls --show-values -o json'), /"fileValues": \{\s+"\.env": "root"/);
   });
 
   it("takes the stack's value of a name only if nothing else uses that name", async (t) => {
@@ -213,7 +216,9 @@ describe("a plan's variables", { concurrency: true }, () => {
   it('cannot be overridden while they are locked', async (t) => {
     const shop = await Checkout.start(t, app, secrets);
     await shop.run('stack env lock KEY', 3);
-    for (const line of ['set KEY=hush', 'set --for app.env F=hush', 'lock KEY F']) await shop.run(`stack env ${line}`);
+    for (const line of ['set KEY=hush', 'set --for app.env F=hushed', 'lock KEY F'])
+      await shop.run(`stack env ${line}`);
+    assert.match(await shop.run('stack env ls --show-values'), /^F +\(per file\) +yes +app\.env=hushed$/m);
     assert.match(await shop.run('stack env ls'), /^KEY +\(hidden\) +yes/m);
     await shop.write('.env', 'KEY=hush');
     await shop.run(deploy);

@@ -13,26 +13,33 @@ interface Row {
   readonly value: string | undefined;
   readonly locked?: true;
   readonly envFiles?: readonly string[];
+  /** The values of the env files that do not have the stack's value, by path. Only `--show-values` sets them. */
+  readonly fileValues?: Readonly<Record<string, string>>;
 }
 
-/** A column is left out if no row has a value in it. The env files need `-o wide`, unless a variable is stored for files alone. */
+/** A column is left out if no row has a value in it. The env files need `-o wide`, unless a file has a variable or a value of its own. */
 function listingOf(rows: readonly Row[], { variables }: StackVariables): Listing<Row> {
   const optional: Listing<Row>['columns'] = [
     { title: 'LOCKED', value: ({ locked }) => (locked ? 'yes' : '') },
     {
       title: 'ENV FILES',
-      ...(rows.every(({ name }) => Object.hasOwn(variables, name)) && { wide: true }),
-      value: ({ envFiles = [] }) => envFiles.join(', '),
+      ...(rows.every(({ name, fileValues }) => Object.hasOwn(variables, name) && !fileValues) && { wide: true }),
+      value: ({ envFiles = [], fileValues }) => envFiles.map((path) => describeFile(path, fileValues)).join(', '),
     },
   ];
   return {
     id: ({ name }) => name,
     columns: [
       { title: 'NAME', value: ({ name }) => name },
-      { title: 'VALUE', value: ({ value }) => value ?? '(hidden)' },
+      { title: 'VALUE', value: ({ value, fileValues }) => value ?? (fileValues ? '(per file)' : '(hidden)') },
       ...optional.filter((column) => rows.some((row) => column.value(row, true) !== '')),
     ],
   };
+}
+
+function describeFile(path: string, fileValues: Row['fileValues']): string {
+  const value = valueIn(fileValues, path);
+  return value === undefined ? path : `${path}=${value}`;
 }
 
 export async function listVariables(context: Context, { showValues = false, ...flags }: ShowFlags): Promise<void> {
@@ -45,11 +52,16 @@ export async function listVariables(context: Context, { showValues = false, ...f
   const names = new Set([...Object.keys(variables), ...inFiles.filter((name) => !isSetting(name))]);
   const rows = [...names].toSorted().map((name): Row => {
     const envFiles = envFile === undefined ? filesWith(stored, name) : [];
+    const own = envFiles.flatMap((path) => {
+      const value = valueIn(variablesOfFile(stored, path), name);
+      return value === undefined || value === valueIn(variables, name) ? [] : [[path, value] as const];
+    });
     return {
       name,
       value: showValues ? valueIn(variables, name) : undefined,
       ...(stored.lockedVariables.includes(name) && { locked: true }),
       ...(envFiles.length > 0 && { envFiles }),
+      ...(showValues && own.length > 0 && { fileValues: Object.fromEntries(own) }),
     };
   });
   await printList(context.io, listingOf(rows, stored), rows, { ...flags, ...(showValues && { trunc: false }) });
