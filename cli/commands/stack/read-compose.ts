@@ -62,6 +62,8 @@ export interface ReadProject extends LoadedCompose {
   /** The unset variables that became empty, but may have had a value in the deployed specs. Absent if there are none. */
   readonly blanks?: Blanks;
   readonly unrecordedFiles: readonly UnrecordedFile[];
+  /** The texts that the project has in place of the values that the credential cannot read. */
+  readonly placeholders?: readonly string[];
   /** The variables whose source the plan names. */
   readonly sources: readonly VariableSource[];
 }
@@ -157,6 +159,7 @@ export async function readCompose(
     inputs: { variables: Object.fromEntries(log.used), ...sources.deployedFiles(log), blanks, fromFiles },
     stored,
     unrecordedFiles: sources.unrecordedFiles(log),
+    placeholders: hidden.map(([, value]) => value),
     sources: listed,
   };
   const names = blanks.filter((name) => !inputs?.blanks.includes(name));

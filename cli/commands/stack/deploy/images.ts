@@ -34,6 +34,8 @@ export interface ImageFlags extends PinFlags, ResolveFlags {
    */
   readonly keepsBuildArgs?: boolean;
   readonly quietBuild?: boolean;
+  /** The texts that stand in for the variables that the credential cannot read. */
+  readonly placeholders?: readonly string[];
 }
 
 /**
@@ -100,6 +102,10 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
   const prepare = async (spec: ServiceSpec): Promise<string[]> => {
     const { container } = spec.task;
     const name = container.image;
+    if (hasPlaceholder(name, flags)) {
+      note(context.io, `note: the image of service ${spec.name} has a placeholder, so the plan does not check it`);
+      return [];
+    }
     await pin(spec);
     const deployed = (await request.deployed).find((one) => one.spec.name === spec.name);
     const inputs = built.inputs.get(built.imageIds.get(name) ?? '');
@@ -112,6 +118,11 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
       : checkUpgrade(context, spec, deployed, flags, listCopies);
   };
   return (await allLookups(services.map(prepare), flags.noLookupFlag)).flat();
+}
+
+/** Whether an image's name depends on a value that the credential cannot read, so that no registry knows the name. */
+export function hasPlaceholder(image: string, { placeholders = [] }: Pick<ImageFlags, 'placeholders'>): boolean {
+  return placeholders.some((one) => image.includes(one));
 }
 
 /** Pins a service to an image in a registry. `isBuilt` says that the deploy builds the image, or would if it were not a dry run. */

@@ -42,6 +42,7 @@ import { waitOptionsOf } from '../revision-flags.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { mayHaveContent, prepareContent, type ContentFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
+import { hasPlaceholder } from './images.ts';
 import { prepareHost } from './project-host.ts';
 import { checkImplicitName, checkServiceName } from '../implicit-name.ts';
 import { clusterVersionOf } from '../legacy/version.ts';
@@ -106,7 +107,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   if (!named) await checkImplicitName(control, read);
   else if (flags.service === undefined) await checkServiceName(context, read, flags);
   for (const text of flags.scale ?? []) applyScale(project, written, text);
-  const contentFlags = { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs };
+  const contentFlags = { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs, placeholders: read.placeholders ?? [] };
   // If there are builds or uploads, run the checks before them and read the stack after them, because they change the cluster and take a
   // long time. Otherwise everything is read concurrently.
   const isReadOnly = !mayHaveContent(project, all);
@@ -132,7 +133,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   await refuseBlanks(loaded.blanks, project, stored);
   refuseLostVariables(loaded.unrecordedFiles, project, stored);
   await prepareHost(control, all, stored);
-  await Promise.all(shared.services.map((spec) => completeDomain(context, project, spec, stored, flags)));
+  await Promise.all(shared.services.map((spec) => completeDomain(context, project, spec, stored, contentFlags)));
   if (flags.forceRecreate)
     forceRecreation(
       shared,
@@ -205,7 +206,7 @@ function completeDomain(
 ): Promise<void> {
   const source = project.services.find((one) => one.spec.name === spec.name);
   return applyDomainDefaults(context, spec, {
-    resolveImage: flags.resolveImage,
+    resolveImage: flags.resolveImage && !hasPlaceholder(spec.task.container.image, flags),
     unordered: (['update', 'rollback'] as const).filter((name) => source?.spec[name]?.order === undefined),
     deployed: stored.find((one) => one.spec.name === spec.name)?.spec,
     isUnbuilt: flags.dryRun === true && source?.build !== undefined,
