@@ -21,6 +21,7 @@ import {
   type Transaction,
 } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
+import { withProgress } from './baseline-requests.ts';
 import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
@@ -84,8 +85,7 @@ export function applyAction(
       });
     case 'progress': {
       const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
-      const isOver = action.update.state.endsWith('_COMPLETED');
-      tx.update('SERVICE', { ...service, update: action.update, ...(baseline && !isOver && { baseline }) });
+      tx.update('SERVICE', withProgress({ ...service, ...(baseline && { baseline }) }, action.update, nowMs));
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
       return;
     }

@@ -16,6 +16,7 @@ import {
   startMsOf,
 } from '../routes/index.ts';
 import type { Plan } from './action.ts';
+import { baselineRequests } from './baseline-requests.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
@@ -69,7 +70,7 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
       (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
     ),
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    ...requests.recent(service.id),
+    ...baselineRequests(service, old, requests, nowMs),
     specVersion: service.specVersion,
   };
   plan.add({ type: 'progress', update, baseline });

@@ -1,18 +1,19 @@
 import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import {
-  addCounts,
-  countResponses,
-  errorShare,
-  isClearlyWorse,
-  noRequests,
-  requestsMin,
-} from '../../proto/model/health/request-health.ts';
+import { addCounts, countResponses } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { statusClasses } from '../../proto/model/routes/request-stats.ts';
 
 /** How long request counts are kept in memory. That is ample, because the orchestrator adds them to the stored counts within seconds. */
-const retentionMs = 120_000;
+export const retentionMs = 120_000;
+/** A service's request rate is averaged over at least this period, so that one page view does not count as heavy traffic. */
+const ratePeriodMsMin = 30_000;
+
+export interface RequestSample {
+  readonly requests: RequestCounts;
+  /** The time in which the service receives that many requests. */
+  readonly periodMs: number;
+}
 
 interface Entry {
   readonly receivedAtMs: number;
@@ -20,26 +21,10 @@ interface Entry {
   readonly tasks: Readonly<Record<string, RequestCounts>>;
 }
 
-function sum(entries: readonly Entry[]): RequestCounts {
-  return entries.reduce((counts, { total }) => addCounts(counts, total), noRequests);
-}
-
-/** Counts rejected requests as errors, so that both are compared as error rates are. */
-function unserved(entries: readonly Entry[]): RequestCounts {
-  const { requests, errors, rejected = 0 } = sum(entries);
-  return { requests, errors: errors + rejected };
-}
-
-/** The index from which the smallest share of the requests went unserved, or 0 if the earlier entries are not clearly worse. */
-function recoveryIndex(entries: readonly Entry[], nowMs: number): number {
-  let [index, share] = [0, Infinity];
-  for (const [at, { receivedAtMs }] of entries.entries()) {
-    const later = unserved(entries.slice(at));
-    // A shorter period could lack the reports of some proxies.
-    if (later.requests < requestsMin || receivedAtMs > nowMs - reportPeriodMs) break;
-    if (errorShare(later) < share) [index, share] = [at, errorShare(later)];
-  }
-  return index > 0 && isClearlyWorse(unserved(entries.slice(0, index)), unserved(entries.slice(index))) ? index : 0;
+/** The requests per millisecond from the first entry until `nowMs`, averaged over at least `periodMsMin`. */
+function rateOf(entries: readonly Entry[], nowMs: number, periodMsMin = 0): number {
+  const periodMs = nowMs - (entries[0]?.receivedAtMs ?? nowMs) + reportPeriodMs;
+  return entries.reduce((sum, { total }) => sum + total.requests, 0) / Math.max(periodMs, periodMsMin);
 }
 
 /**
@@ -71,15 +56,19 @@ export class RequestTally {
   }
 
   /**
-   * A service's recent requests, and the length of their period. If the service has clearly recovered during that period, as after the
-   * rollback of a failed release, only the requests since then count.
+   * The recent requests to the release that has served alone since `sinceMs`. Earlier reports include the responses of other releases, so
+   * only their counts for the tasks `taskIds` are used.
    */
-  recent(serviceId: string): { readonly requests: RequestCounts; readonly periodMs: number } {
+  recent(serviceId: string, taskIds: readonly string[], sinceMs: number): RequestSample {
+    const ownOf = ({ receivedAtMs, total, tasks }: Entry): RequestCounts =>
+      receivedAtMs >= sinceMs ? total : addCounts(...taskIds.flatMap((id) => tasks[id] ?? []));
     const all = (this.#entries.get(serviceId) ?? []).filter(({ total }) => total.requests > 0);
-    const entries = all.slice(recoveryIndex(all, this.#clock.now()));
-    const [first] = entries;
-    const periodMs = first === undefined ? 0 : Math.round(this.#clock.now() - first.receivedAtMs) + reportPeriodMs;
-    return { requests: sum(entries), periodMs };
+    const own = all.filter((entry) => ownOf(entry).requests > 0);
+    const requests = addCounts(...own.map(ownOf));
+    const nowMs = this.#clock.now();
+    // The rate comes from the totals, because a release gets only a part of the traffic while it replaces another.
+    const perMs = Math.min(rateOf(own, nowMs), rateOf(all, nowMs, ratePeriodMsMin));
+    return { requests, periodMs: perMs > 0 ? Math.round(requests.requests / perMs) : 0 };
   }
 
   /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */

@@ -9,7 +9,7 @@ import {
   requestsMin,
 } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import { isFinal, type Service, type Task } from '../../proto/model/index.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { compareErrors } from '../../proto/model/services/canary.ts';
@@ -35,8 +35,6 @@ const sample = { requests: 2 * requestsMin, msMax: 3 * reportPeriodMs };
 const lostShareMin = 0.4;
 /** Traffic varies, so a measurement confirms a share if it reaches this fraction of that share. */
 const tolerance = 0.75;
-/** The previous release's request rate is averaged over at least this period, so that one page view does not count as heavy traffic. */
-const ratePeriodMsMin = 30_000;
 
 const countServed = ({ requests, errors, rejected = 0 }: RequestCounts): number => requests - errors - rejected;
 
@@ -65,12 +63,13 @@ export function visitorCheck(
   const updated = slots.flatMap(({ runners }) => runners).filter((task) => isGood(task) && !isDirty(task));
   // Leave out canaries, whose errors `judgeCanary` compares with those of the old tasks.
   const fresh = updated.filter((task) => task.canaryPercent === undefined);
-  // Leave out the tasks of a failed release, whose errors would excuse those of the new one.
-  const hadEnded = ({ status }: Task): boolean => isFinal(status.state) && status.atMs < startedAtMs;
   const previous = slots.flatMap(({ tasks }) =>
-    tasks.filter((task) => isDirty(task) && task.specVersion < specVersion && !hadEnded(task)),
+    tasks.filter((task) => isDirty(task) && task.specVersion < specVersion),
   );
-  const old = count(previous);
+  // Earlier reports are left to the baseline. They may be those of a rolled-back release, whose errors would excuse those of the new one.
+  const countOld = (tasks: readonly Task[]): RequestCounts =>
+    count(tasks, Math.max(nowMs - windowMs, startedAtMs + reportPeriodMs));
+  const old = countOld(previous);
   const reference = addCounts(before, old);
   if (reference.requests < requestsMin) return () => undefined;
   const isSuspect = (tasks: readonly Task[]): boolean => {
@@ -98,13 +97,14 @@ export function visitorCheck(
     return isSampling || (isInDoubt && !(isStarted(task) && isWindowFull)) ? { isFinal: false } : undefined;
   };
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
-  const servedPerMs = Math.max(countServed(before) / Math.max(periodMs, ratePeriodMsMin), countServed(old) / windowMs);
+  const servedPerMs = Math.max(periodMs > 0 ? countServed(before) / periodMs : 0, countServed(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
     0,
   );
   const usual = (servedPerMs * Math.max(servingMs, 0)) / slots.length;
-  const rejection = isExpected ? undefined : findRejection({ updated, previous, reference, usual, count, nowMs });
+  const oldRejected = previous.reduce((most, task) => Math.max(most, countOld([task]).rejected ?? 0), 0);
+  const rejection = isExpected ? undefined : findRejection({ updated, oldRejected, reference, usual, count, nowMs });
   // A failed probe is reported instead, because it names the route and the status.
   if (rejection === undefined || updated.some(failsProbe)) return checkErrors;
   const updatedAtMs = Math.min(...updated.map(({ status }) => status.goodSinceMs));
@@ -112,14 +112,15 @@ export function visitorCheck(
   return (task) => {
     const found = checkErrors(task);
     if (found?.isFinal) return found;
-    if (!isWatched || !isStarted(task)) return { isFinal: false };
+    if (!isWatched || (rejection.isDisplacing && !isStarted(task))) return { isFinal: false };
     return rejection.cause === undefined ? found : { cause: rejection.cause, isFinal: true };
   };
 }
 
 interface Comparison {
   readonly updated: readonly Task[];
-  readonly previous: readonly Task[];
+  /** The highest number of requests that one task of the previous release has rejected in the window. */
+  readonly oldRejected: number;
   /** The requests of the previous release. */
   readonly reference: RequestCounts;
   /** How many requests the updated tasks would have served in the window, at the previous release's rate. */
@@ -128,19 +129,18 @@ interface Comparison {
   readonly nowMs: number;
 }
 
+interface Rejection {
+  /** Whether the rate of the other responses has fallen by a comparable share, which a scanner does not bring about. */
+  readonly isDisplacing: boolean;
+  /** Absent unless the rejected requests displace the others, and are numerous and lasting enough for a verdict. */
+  readonly cause?: string;
+}
+
 /**
  * Finds new tasks that answer with a 4xx status many of the requests that the previous release served. Any client can cause such a status,
- * so the rate of the other responses must also have fallen by a comparable share, which a scanner does not bring about. `cause` is absent
- * while the rejected requests are too few or too brief for a verdict.
+ * and the rates of a few seconds cannot tell a scanner from a broken release, so every finding holds the update for a whole window.
  */
-function findRejection({
-  updated,
-  previous,
-  reference,
-  usual,
-  count,
-  nowMs,
-}: Comparison): { readonly cause?: string } | undefined {
+function findRejection({ updated, oldRejected, reference, usual, count, nowMs }: Comparison): Rejection | undefined {
   const served = countServed(reference);
   if (served < requestsMin || served < (2 / 3) * reference.requests) return undefined;
   const acceptedShare = ({ requests, rejected = 0 }: RequestCounts): number =>
@@ -149,17 +149,18 @@ function findRejection({
   const all = count(updated);
   const { requests, rejected = 0 } = all;
   if (rejected < failedRequestsMin || lostShare(all) < lostShareMin) return undefined;
-  if (requests - rejected > usual * (1 - tolerance * lostShare(all))) return undefined;
   // If an old task rejects about as many requests at the same time, the clients are the cause.
-  if (previous.some((task) => (count([task]).rejected ?? 0) >= rejected / updated.length / 2)) return undefined;
+  if (oldRejected >= rejected / updated.length / 2) return undefined;
+  if (requests - rejected > usual * (1 - tolerance * lostShare(all))) return { isDisplacing: false };
   const thirdMs = windowMs / 3;
   const isLasting = [1, 2, 3].every((nth) => {
     const part = count(updated, nowMs - nth * thirdMs, nth === 1 ? Infinity : nowMs - (nth - 1) * thirdMs);
     return lostShare(part) >= tolerance * lostShareMin;
   });
-  if (rejected < requestsMin || !isLasting) return {};
+  if (rejected < requestsMin || !isLasting) return { isDisplacing: true };
   const counts = `${rejected} of ${requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
   return {
+    isDisplacing: true,
     cause: `${counts}; if that is intended, set the label ${label.expectStatus.key} to the status, such as 404`,
   };
 }

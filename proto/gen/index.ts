@@ -166,6 +166,7 @@ import type * as JobSchedule_ from './tallship/v1/JobSchedule.ts';
 import type * as KeptVolume_ from './tallship/v1/KeptVolume.ts';
 import type * as KeyAndCertificate_ from './tallship/v1/KeyAndCertificate.ts';
 import type * as KeySettings_ from './tallship/v1/KeySettings.ts';
+import type * as LastBaseline_ from './tallship/v1/LastBaseline.ts';
 import type * as LeaderlessPeriod_ from './tallship/v1/LeaderlessPeriod.ts';
 import type * as Lease_ from './tallship/v1/Lease.ts';
 import type * as LeaseRequest_ from './tallship/v1/LeaseRequest.ts';
@@ -622,6 +623,7 @@ export interface MessageTypes {
   KeptVolume: { input: KeptVolume_.KeptVolumeInput; output: KeptVolume_.KeptVolume };
   KeyAndCertificate: { input: KeyAndCertificate_.KeyAndCertificateInput; output: KeyAndCertificate_.KeyAndCertificate };
   KeySettings: { input: KeySettings_.KeySettingsInput; output: KeySettings_.KeySettings };
+  LastBaseline: { input: LastBaseline_.LastBaselineInput; output: LastBaseline_.LastBaseline };
   LeaderlessPeriod: { input: LeaderlessPeriod_.LeaderlessPeriodInput; output: LeaderlessPeriod_.LeaderlessPeriod };
   Lease: { input: Lease_.LeaseInput; output: Lease_.Lease };
   LeaseRequest: { input: LeaseRequest_.LeaseRequestInput; output: LeaseRequest_.LeaseRequest };

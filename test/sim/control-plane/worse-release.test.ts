@@ -218,6 +218,95 @@ for (const failed of ['r100', 'e100'])
     assert.match((await stack.deploy(site('r100b'))).error?.message ?? '', rejects);
   });
 
+type Site = Awaited<ReturnType<typeof start>>;
+
+async function rollBackService({ stack, web }: Site): Promise<void> {
+  await stack.change({ action: 'ROLLBACK', object: { service: { id: web().id } } });
+  await stack.until(() => web().update.state === 'ROLLBACK_COMPLETED');
+}
+
+async function rollBackStack({ stack }: Site): Promise<void> {
+  assert.equal((await stack.ended(await stack.submit({ rollbackTo: 1 }))).error, undefined);
+}
+
+/** Deploys a release that rejects its visitors but is accepted, and lets it serve until the leader has no other counts. */
+async function acceptBad({ stack, clock }: Site): Promise<void> {
+  await stack.mustDeploy(site('r80', expects404));
+  await clock.advance(130_000);
+}
+
+/** The ways in which a good release takes over from a bad one. */
+const recoveries: Record<string, (at: Site) => Promise<void>> = {
+  'the rollback of --rollback-on-failure': async ({ stack }) => {
+    assert.ok((await stack.deploy(site('r80'), { rollbackOnFailure: true })).rollback);
+  },
+  'the rollback of failure_action': async ({ stack, web }) => {
+    assert.ok((await stack.deploy(site('e80', {}, { update: { failureAction: 'FAILURE_ROLLBACK' } }))).error);
+    await stack.until(() => web().update.state === 'ROLLBACK_COMPLETED');
+  },
+  'the service rollback of a failed update': async (at) => {
+    assert.match(await at.update('r80'), /^update paused/);
+    await rollBackService(at);
+  },
+  'the stack rollback of a failed deploy': async (at) => {
+    assert.ok((await at.stack.deploy(site('e80'))).error);
+    await rollBackStack(at);
+  },
+  'the service rollback of an accepted release': (at) => acceptBad(at).then(() => rollBackService(at)),
+  'the stack rollback and a change of leader': async (at) => {
+    await acceptBad(at);
+    await rollBackStack(at);
+    await at.elect();
+  },
+  'the deploy of a fix': async (at) => {
+    await acceptBad(at);
+    await at.stack.mustDeploy(site('v1'));
+  },
+};
+const failedWith5xx = ['the rollback of failure_action', 'the stack rollback of a failed deploy'];
+const verdicts = {
+  r80: /requests got a 4xx status from the new version, and 0 of \d+ from the previous one/,
+  e80: /\(80.0%\) failed on the new version, and 0 of \d+ requests on the previous one/,
+};
+
+for (const [name, recover] of Object.entries(recoveries))
+  for (const image of failedWith5xx.includes(name) ? (['r80', 'e80'] as const) : (['r80'] as const))
+    test(`the release ${image} fails with no pause after ${name}`, async (t) => {
+      const at = await start(t, site('v1'), 25);
+      await recover(at);
+      assert.deepEqual(at.images(), ['v1']);
+      assert.match((await at.stack.deploy(site(`${image}b`))).error?.message ?? '', verdicts[image]);
+    });
+
+test('an update of the only replica fails seconds after a rollback and scaling', async (t) => {
+  const two = { replicas: 2, update: { parallelism: 1 } };
+  const { stack, clock, web, update, images } = await start(t, site('v1', {}, two), 20);
+  assert.ok((await stack.deploy(site('r80', {}, two), { rollbackOnFailure: true })).rollback);
+  await stack.change({ action: 'UPDATE', object: { service: { ...web(), spec: { ...web().spec, replicas: 1 } } } });
+  await clock.advance(3000);
+  assert.deepEqual(images(), ['v1']);
+  assert.match(await update('r80b'), verdicts.r80);
+});
+
+test('a scanner that arrives during a rollback delays the next release, but does not fail it', async (t) => {
+  const at = await start(t, site('v1'), 25);
+  assert.match(await at.update('r80'), verdicts.r80);
+  at.traffic.scanner = 900;
+  await rollBackService(at);
+  await at.clock.advance(20_000);
+  await at.stack.mustDeploy(site('v2'));
+  const { startedAtMs, completedAtMs } = at.web().update;
+  assert.ok(completedAtMs - startedAtMs >= 60_000);
+});
+
+test('an app that has always rejected its visitors stays healthy with no pause after a rollback', async (t) => {
+  const at = await start(t, site('r80'), 25);
+  await at.stack.mustDeploy(site('r80b'));
+  await rollBackService(at);
+  await at.stack.mustDeploy(site('r80c'));
+  assert.deepEqual(at.images(), ['r80c']);
+});
+
 test('the responses of a failed release do not excuse the next one if the old tasks never stopped', async (t) => {
   const canary = { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '3m' };
   const more: ServiceSpecInput = { update: { order: 'START_FIRST' } };

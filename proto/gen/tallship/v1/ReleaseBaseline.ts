@@ -17,7 +17,7 @@ export interface ReleaseBaselineInput {
    */
   'answeredRoutes'?: (string)[];
   /**
-   * The visitors' requests in the last minutes before the update.
+   * The visitors' requests to the release before the update, or those of `Service.last_baseline`.
    */
   'requests'?: (_tallship_v1_RequestCountsInput);
   /**
@@ -25,7 +25,7 @@ export interface ReleaseBaselineInput {
    */
   'specVersion'?: (number | string | Long);
   /**
-   * The length of the period in which `requests` were counted.
+   * The time in which the service received as many requests as `requests` counts.
    */
   'periodMs'?: (number | string | Long);
 }
@@ -43,7 +43,7 @@ export interface ReleaseBaseline {
    */
   'answeredRoutes': (string)[];
   /**
-   * The visitors' requests in the last minutes before the update.
+   * The visitors' requests to the release before the update, or those of `Service.last_baseline`.
    */
   'requests': (_tallship_v1_RequestCounts);
   /**
@@ -51,7 +51,7 @@ export interface ReleaseBaseline {
    */
   'specVersion': (number);
   /**
-   * The length of the period in which `requests` were counted.
+   * The time in which the service received as many requests as `requests` counts.
    */
   'periodMs'?: (number);
 }

@@ -10,6 +10,7 @@ import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _ta
 import type { RetainedSettingsInput as _tallship_v1_RetainedSettingsInput, RetainedSettings as _tallship_v1_RetainedSettings } from '../../tallship/v1/RetainedSettings.ts';
 import type { AwaitedRoutesInput as _tallship_v1_AwaitedRoutesInput, AwaitedRoutes as _tallship_v1_AwaitedRoutes } from '../../tallship/v1/AwaitedRoutes.ts';
 import type { ReleaseBaselineInput as _tallship_v1_ReleaseBaselineInput, ReleaseBaseline as _tallship_v1_ReleaseBaseline } from '../../tallship/v1/ReleaseBaseline.ts';
+import type { LastBaselineInput as _tallship_v1_LastBaselineInput, LastBaseline as _tallship_v1_LastBaseline } from '../../tallship/v1/LastBaseline.ts';
 import type { AutoscaleStatusInput as _tallship_v1_AutoscaleStatusInput, AutoscaleStatus as _tallship_v1_AutoscaleStatus } from '../../tallship/v1/AutoscaleStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -65,6 +66,10 @@ export interface ServiceInput {
    * What the new tasks of an update are compared with. It is set from the start of an update until an update or a rollback completes.
    */
   'baseline'?: (_tallship_v1_ReleaseBaselineInput);
+  /**
+   * What the last update was compared with. It serves the next update too, if that starts before the running release has enough requests.
+   */
+  'lastBaseline'?: (_tallship_v1_LastBaselineInput);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.
@@ -145,6 +150,10 @@ export interface Service {
    * What the new tasks of an update are compared with. It is set from the start of an update until an update or a rollback completes.
    */
   'baseline'?: (_tallship_v1_ReleaseBaseline);
+  /**
+   * What the last update was compared with. It serves the next update too, if that starts before the running release has enough requests.
+   */
+  'lastBaseline'?: (_tallship_v1_LastBaseline);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.
