@@ -126,8 +126,7 @@ export function explainUnmounted({ source, runs, volume }: Loss, last: string): 
   // A restore would also roll back the copies of other replicas.
   if (times.length === 0 || new Set(volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1)
     return `mount its file system, or ${last}`;
-  const time = new Date(Math.max(...times)).toISOString().replace(/\.\d+Z$/, 'Z');
-  return `mount its file system; if that is lost, mount an empty one and then restore the backup from ${time}, or ${last}`;
+  return `mount its file system; if that is lost, mount an empty one and then restore its newest backup, or ${last}`;
 }
 
 /** Shortens a message about a node that is down to the fact, without the choices that give the node up. */

@@ -204,7 +204,7 @@ test('deleted data gets a restore, but an unmounted disk and backups on a dead h
   for (const { id } of containers.list()) containers.exit(id, 1);
   await cluster.clock.advance(40_000);
   assert.equal(entryOf('db').command, 'tsctl backup restore data');
-  assert.match(entryOf('files').cause, /mount its file system; if that is lost, .* restore the backup from \S+Z, or /);
+  assert.match(entryOf('files').cause, /mount its file system; if that is lost, .* restore its newest backup, or /);
   assert.doesNotMatch(entryOf('files').command, /restore/);
   await data.power(1, 'off');
   await cluster.clock.advance(30_000);

@@ -34,7 +34,7 @@ export interface ImageFlags extends PinFlags, ResolveFlags {
    */
   readonly keepsBuildArgs?: boolean;
   readonly quietBuild?: boolean;
-  /** The texts that stand in for the variables that the credential cannot read. */
+  /** The placeholders for the variables that the credential cannot read. */
   readonly placeholders?: readonly string[];
 }
 
