@@ -33,9 +33,9 @@ export function findMisses(record: Record, entries: readonly Entry[], sinceMs: n
 
 /** Finds lapsed protection that no entry names. It applies only until advice is typed, which may restore the protection. */
 export function findUnlistedLapses(record: Record, entries: readonly Entry[], nowMs: number): Finding[] {
-  return record.planted.flatMap(({ fault, atMs, healedAtMs }) => {
+  return record.planted.flatMap(({ fault, atMs, healedAtMs, endedAtMs }) => {
     const { lapse } = traitsOf(fault);
-    if (lapse === undefined || healedAtMs !== undefined || nowMs < atMs + lapse.dueMs) return [];
+    if (lapse === undefined || (endedAtMs ?? healedAtMs) !== undefined || nowMs < atMs + lapse.dueMs) return [];
     return lapse
       .subjects(fault)
       .filter((subject) => !isNamed(entries, subject))
@@ -46,7 +46,7 @@ export function findUnlistedLapses(record: Record, entries: readonly Entry[], no
 /** Finds entries that name neither a subject that was harmed lately, nor one that a fault has touched lately. */
 export function findFalseProblems(record: Record, entries: readonly Entry[], nowMs: number): Finding[] {
   const suspects = record.planted
-    .filter(({ healedAtMs = Infinity }) => nowMs <= healedAtMs + lingerMs)
+    .filter(({ healedAtMs = Infinity, endedAtMs = Infinity }) => nowMs <= Math.min(healedAtMs, endedAtMs) + lingerMs)
     .flatMap(({ fault }) => traitsOf(fault).suspects(fault));
   const isTrue = (subject: Subject): boolean =>
     suspects.includes(subject) || record.wasHarmed(subject, nowMs - lingerMs, nowMs);

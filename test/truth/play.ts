@@ -148,6 +148,7 @@ class Run implements Outcome {
     const nowMs = player.now();
     record.add('visitor', nowMs, visits);
     record.add('writer', nowMs, writes);
+    for (const planted of record.planted) if (player.hasEnded?.(planted.fault) === true) planted.endedAtMs ??= nowMs;
     const entries = await player.status();
     this.#noteChanges(entries, nowMs);
     this.#entries = entries;

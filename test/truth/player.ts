@@ -36,6 +36,8 @@ export interface Player {
   plant(fault: Fault): Promise<void>;
   /** Removes the cause as its owner would, for example by deploying the good image. The advice may have removed it already. */
   heal(fault: Fault): Promise<void>;
+  /** Whether a fault has ended without a repair, as a hung run has once its host has died and a later run has completed. Only the simulation can tell. */
+  hasEnded?(fault: Fault): boolean;
   /** The requests to `web` and `auth` that ended since the last call. The visitor uses the proxy of every host that no fault took down. */
   visit(): Promise<readonly Attempt[]>;
   /** The writes that ended since the last call. The writer posts rows to `web`, which stores them in `db`, so their subject is `web`. */

@@ -18,6 +18,8 @@ export interface Planted {
   readonly fault: Fault;
   readonly atMs: number;
   healedAtMs: number | undefined;
+  /** When the fault ended by itself, if it did. */
+  endedAtMs?: number;
 }
 
 /** An observer counts as harmed in a period in which at least this share of its requests failed or were slow. */

@@ -40,6 +40,8 @@ export class Applications {
   /** The connections from `web` to `db`, which the agents take for their reports. */
   connections: Connection[] = [];
   acknowledgedRows = 0;
+  /** Whether a run of the job has completed since one began to hang. */
+  hasJobResumed = false;
   readonly #sim: SimulatedCluster;
   readonly #instances = new Map<string, Instance>();
   readonly #rows = new Map<string, number>();
@@ -185,8 +187,9 @@ export class Applications {
       this.#log(instance, logLines.jobHangs);
     }
     if (ageMs < 3000 || instance.defect === 'hangs') return;
-    if (this.faults.has('job-fails')) this.#exit(instance, 1, logLines.job);
-    else this.#exit(instance, 0, 'the report is done');
+    if (this.faults.has('job-fails')) return this.#exit(instance, 1, logLines.job);
+    this.hasJobResumed = this.#hasJobHung;
+    this.#exit(instance, 0, 'the report is done');
   }
 
   #exit(instance: Instance, code: number, line: string): void {

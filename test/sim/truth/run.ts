@@ -124,6 +124,10 @@ class SimulatedPlayer implements Player {
     }
   }
 
+  hasEnded({ kind }: Fault): boolean {
+    return kind === 'job-hangs' && this.#shop.applications.hasJobResumed;
+  }
+
   async visit(): Promise<Attempt[]> {
     return this.#shop.attempts.visitor.splice(0);
   }
@@ -204,7 +208,10 @@ class SimulatedPlayer implements Player {
   }
 }
 
-export async function runTruth({ seed, listener }: Pick<ChaosOptions, 'seed' | 'listener'>): Promise<Outcome> {
+export async function runTruth(
+  { seed, listener }: Pick<ChaosOptions, 'seed' | 'listener'>,
+  plan: readonly Fault[] = generatePlan(seed),
+): Promise<Outcome> {
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener, pollMs: 3000 });
   await new DataCluster(sim).upgrade();
   const shop = new Shop(sim);
@@ -212,7 +219,7 @@ export async function runTruth({ seed, listener }: Pick<ChaosOptions, 'seed' | '
     const player = new SimulatedPlayer(shop);
     await player.start();
     const tally = new Tally();
-    const outcome = await play(player, generatePlan(seed), tally);
+    const outcome = await play(player, plan, tally);
     for (const text of outcome.transcript) listener?.({ atMs: sim.world.nowMs, who: 'truth', text });
     const [finding] = outcome.findings;
     const violation = finding && new Violation(`no ${finding.rule}`, describeOutcome(outcome));
