@@ -95,6 +95,21 @@ export function findIncident(
   return undefined;
 }
 
+/** Whether the last requests between two times look like the start of an incident, which needs more time to show. */
+export function isSuspected(buckets: readonly Bucket[], symptom: Symptom, sinceMs: number, untilMs: number): boolean {
+  const startMs = untilMs - Math.min(...windowsMs);
+  const measure = symptom(
+    buckets.filter(({ atMs }) => atMs <= startMs),
+    startMs,
+  );
+  const window = buckets.filter(({ atMs }) => atMs > Math.max(startMs, sinceMs) && atMs <= untilMs);
+  return (
+    measure !== undefined &&
+    window.some((bucket) => isHigh(measure.count(bucket), measure)) &&
+    sum(window, measure.count).errors > 1
+  );
+}
+
 /**
  * Whether an incident has ended. That takes more evidence than its start did, so that an entry does not come and go. `replacedAtMs` is
  * when the service's oldest task began to serve. If all tasks are newer than the incident, only their requests count, so a fix shows soon.

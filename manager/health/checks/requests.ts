@@ -23,6 +23,7 @@ import {
   errors,
   findIncident,
   isOver,
+  isSuspected,
   slowResponses,
   type Incident,
   type Measure,
@@ -65,7 +66,7 @@ const listenMs = 60_000;
 
 /** For this long after an outage has interrupted an incident, a domain that still fails in part is the only entry. */
 const relapseMs = 120_000;
-/** An open incident lasts through this long without a ready task, because no other entry reports a restart that is so short. */
+/** An open or suspected incident lasts through this long without a ready task, because no other entry reports so short a restart. */
 const restartMs = 20_000;
 
 /** For this long after the proxies' connections to a service have timed out, the timeouts explain its failed requests. */
@@ -103,8 +104,11 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
     const endedAt = new Map<string, number>();
     /** When an outage that interrupted a service's incident was last seen. */
     const interruptedAt = new Map<string, number>();
-    /** Since when a service with an open incident has had no ready task. */
+    /** Since when a service with an open or suspected incident has had no ready task. */
     const idleSince = new Map<string, number>();
+    /** Whether requests showed the symptom before the last reports, which may have the errors of a restart that has just begun. */
+    const wasFailing = (id: string, nowMs: number): boolean =>
+      isSuspected(history.of(id, nowMs), kind.symptom, endedAt.get(id) ?? 0, nowMs - 2 * reportPeriodMs);
     return {
       kind: kind.kind,
       delayMs: () => flapMs,
@@ -129,7 +133,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         }
         const expiresAtMs = nowMs + reportPeriodMs;
         if (Math.abs(nowMs - (interruptedAt.get(id) ?? nowMs)) > relapseMs) interruptedAt.delete(id);
-        const isIdle = incidents.has(id) && !view.tasksOfService(id).some(isServing) && !isCrashing(view, service);
+        const isIdle =
+          !view.tasksOfService(id).some(isServing) &&
+          !isCrashing(view, service) &&
+          (incidents.has(id) || idleSince.has(id) || wasFailing(id, nowMs));
         if (isIdle) idleSince.set(id, Math.min(idleSince.get(id) ?? nowMs, nowMs));
         else idleSince.delete(id);
         const isRestarting = nowMs - (idleSince.get(id) ?? -Infinity) < restartMs;
