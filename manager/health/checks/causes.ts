@@ -2,11 +2,11 @@
 import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isGlobal, isJob, type Node, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
-import { isServing } from '../../../proto/model/services/task-status.ts';
+import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type ChangeEvent, type View } from '../../store/index.ts';
 import { nameOf, tsctl, type Check, type Description } from '../check.ts';
-import { logsCommand } from './services.ts';
+import { failureAdvice, isCrashing, logsCommand } from './services.ts';
 
 /** Adds causes to the verdicts of a check whose subjects are services. */
 export function withCauses(check: Check): Check {
@@ -26,6 +26,28 @@ export function withCauses(check: Check): Check {
       const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service)];
       const isInLog = description.command === logsCommand(service.spec.name);
       return { ...verdict, description: { ...(isInLog && { logSource: id }), ...description, causedBy } };
+    },
+  };
+}
+
+/** Points from a deploy that was rolled back to a failing service that the blamed one needs, because the next deploy would fail too. */
+export function withFailedDependency(check: Check): Check {
+  return {
+    ...check,
+    judge(view, stack, context) {
+      const verdict = check.judge(view, stack, context);
+      const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+      if (verdict.state !== 'failing' || verdict.description.wait !== undefined) return verdict;
+      if (last?.status.rollback === undefined || last.status.rollback.error !== undefined) return verdict;
+      const blamed = last.blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
+      for (const service of blamed.flatMap((one) => neededServices(view, one))) {
+        const tasks = view.tasksOfService(service.id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+        const failed = tasks.findLast(hasFailed);
+        if (failed === undefined || (tasks.some(isServing) && !isCrashing(view, service))) continue;
+        const cause = `${verdict.description.cause}; it needs ${service.spec.name}, which is failing`;
+        return { ...verdict, description: { ...verdict.description, cause, ...failureAdvice(service, failed) } };
+      }
+      return verdict;
     },
   };
 }

@@ -16,7 +16,7 @@ interface HostAdvice {
   readonly step?: Pick<Description, 'command' | 'wait'>;
 }
 
-function adviceOf(node: Node, sign: SignOfLife): HostAdvice {
+export function hostAdviceOf(node: Node, sign: SignOfLife): HostAdvice {
   const name = nameOf(node);
   if (isExpectedBack(node)) {
     const wait = `${name} may be rebooting, and rejoins by itself; if it is not back within ${rebootMsMax / 60_000} minutes, start it`;
@@ -67,7 +67,7 @@ export function withHostAdvice(check: Check, probes: HostProbes): Check {
         .find((one) => one?.status.state === 'DOWN' && one.status.hasLeft !== true);
       if (node === undefined) return verdict;
       const sign = probes.signOf(node);
-      const { finding, step } = adviceOf(node, sign);
+      const { finding, step } = hostAdviceOf(node, sign);
       const fact = step === undefined ? description.cause : withoutChoices(description.cause);
       const cause = isOfNodes && finding !== undefined ? `${fact}; ${finding}` : fact;
       const againAtMs = context.nowMs + (sign === 'unknown' ? firstResultMs : probePeriodMs);

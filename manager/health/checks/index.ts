@@ -6,7 +6,7 @@ import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
 import { deployStuck } from '../risks/stuck-deploy.ts';
 import { backupFailed } from './backups.ts';
-import { withCauses } from './causes.ts';
+import { withCauses, withFailedDependency } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
@@ -21,6 +21,7 @@ import { moveFailed, restoreFailed } from './operations.ts';
 import { requestChecks } from './requests.ts';
 import { restarting } from './restarts.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
+import { withStaleProxies } from './stale-proxies.ts';
 import { tasksFailing } from './tasks.ts';
 import { throughRestarts } from './through-restarts.ts';
 import { copyLate, failover, volumeUnavailable } from './volumes.ts';
@@ -51,14 +52,14 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     withHostAdvice(volumeUnavailable, hostProbes),
     ...[crashLoop, restarting, withHostAdvice(tasksFailing, hostProbes), jobLate].map(withCauses),
     withCauses({
-      ...throughRestarts(ofDomains),
+      ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
     }),
     ...requestChecks(ofDomains, pastStats, erring).map(withCauses),
     certificateFailed,
     certificateExpiring,
-    deployFailed,
+    withFailedDependency(deployFailed),
     updateFailed,
     deployStuck(),
     moveFailed,

@@ -1,7 +1,7 @@
 /** The next step after a failed deploy or update. A rollback is suggested only if it cannot meet changed data or undo later work. */
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isJob, optionsOf, ownerOfSlot, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
-import { ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
+import { comparesErrors, ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import {
   describeRollbackHazard,
   hasRunOtherImage,
@@ -21,9 +21,9 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   if (later?.status.state === 'DEPLOYMENT_RUNNING')
     return { cause, command: tsctl('stack', 'wait', stack), wait: 'a later deploy or rollback is running' };
   if (rollback !== undefined && rollback.error === undefined) {
-    const crashed = crashedService(view, deployment)?.spec.name;
+    const logged = loggingService(view, deployment)?.spec.name;
     const history = tsctl('stack', 'history', '--no-trunc', stack);
-    return { cause, command: crashed === undefined ? history : tsctl('service', 'logs', '--tail', '50', crashed) };
+    return { cause, command: logged === undefined ? history : tsctl('service', 'logs', '--tail', '50', logged) };
   }
   const job = lateJob(view, deployment)?.spec.name;
   if (job !== undefined) {
@@ -66,8 +66,8 @@ function lateJob(view: View, { status, blamedServices }: Deployment): Service | 
   return services.every(hasCompleted) ? services[0] : undefined;
 }
 
-/** The service that a deploy's error names, if its program exited during that deploy. Only the program's log says why it did. */
-function crashedService(
+/** The service that a deploy's error names, if its program exited or failed requests during that deploy. Only its log says why it did. */
+function loggingService(
   view: View,
   { status, blamedServices, createdAtMs, updatedAtMs }: Deployment,
 ): Service | undefined {
@@ -77,9 +77,9 @@ function crashedService(
     !ranOutOfMemory({ error }) &&
     atMs >= createdAtMs &&
     atMs <= updatedAtMs;
-  return view
-    .lookup('SERVICE', 'stack', status.stack)
-    .find(({ id, spec }) => blamedServices.includes(spec.name) && view.tasksOfService(id).some(hasCrashed));
+  const blamed = view.lookup('SERVICE', 'stack', status.stack).filter(({ spec }) => blamedServices.includes(spec.name));
+  const crashed = blamed.find(({ id }) => view.tasksOfService(id).some(hasCrashed));
+  return crashed ?? (comparesErrors(status.error?.message ?? '') ? blamed[0] : undefined);
 }
 
 export function updateAdvice(view: View, service: Service, cause: string): Advice {

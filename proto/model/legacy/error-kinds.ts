@@ -41,3 +41,8 @@ export function isConnectTimeout(reason: string): boolean {
 export function ranOutOfMemory({ error }: { readonly error: string }): boolean {
   return error.startsWith('out of memory');
 }
+
+/** Whether a failed release's error has the text of `compareErrors`, which means that the new version failed too many requests. */
+export function comparesErrors(message: string): boolean {
+  return message.includes('failed on the new version');
+}

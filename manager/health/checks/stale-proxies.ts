@@ -1,0 +1,80 @@
+/** Judges what the proxy of a node without an agent serves. That proxy keeps its last list of tasks, and reports no requests. */
+import type { Node, Service } from '../../../proto/model/index.ts';
+import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
+import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import { isExpectedBack } from '../../../proto/model/cluster/shutdown.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { isStandby, needsTasks } from '../../routes/index.ts';
+import type { View } from '../../store/index.ts';
+import { nameOf, type Check, type Description } from '../check.ts';
+import { probePeriodMs, type HostProbes } from '../host-probes.ts';
+import { hostAdviceOf } from './host-advice.ts';
+import { routesText } from './services.ts';
+
+/** Adds to the check of the domains that a proxy which still runs on a node that is down uses an outdated list of a service's tasks. */
+export function withStaleProxies(check: Check, probes: HostProbes): Check {
+  /** When each node last reported before it went down. Its proxy knows the tasks that were ready by then. */
+  const heardAtMs = new Map<string, number>();
+  return {
+    ...check,
+    observeStats(view, report, nowMs) {
+      if (view.get('NODE', report.nodeId)?.status.state === 'READY') heardAtMs.set(report.nodeId, nowMs);
+      return check.observeStats?.(view, report, nowMs) ?? [];
+    },
+    judge(view, id, context) {
+      const verdict = check.judge(view, id, context);
+      const service = view.get('SERVICE', id);
+      if (service === undefined || verdict.state === 'failing' || verdict.state === 'removed') return verdict;
+      // A domain that is down on every node is the entry of `crash-loop` or `tasks-failing`. An open entry stays, so that it does not flap.
+      if (verdict.state === 'unknown' && !context.isOpen && !view.tasksOfService(id).some(isServing)) return verdict;
+      const nodes = silentIngressNodes(view);
+      if (nodes.length === 0) return verdict;
+      const expiresAtMs = Math.min(verdict.expiresAtMs ?? Infinity, context.nowMs + probePeriodMs);
+      for (const node of nodes) {
+        const sign = probes.signOf(node);
+        const step = sign === 'host' || sign === 'agent' ? hostAdviceOf(node, sign).step : undefined;
+        if (step === undefined) continue;
+        const found = describe(view, service, node, heardAtMs.get(node.id) ?? node.updatedAtMs);
+        if (found !== undefined) return { state: 'failing', description: { ...found, ...step }, expiresAtMs };
+      }
+      return { ...verdict, expiresAtMs };
+    },
+  };
+}
+
+function silentIngressNodes(view: View): Node[] {
+  const isSilent = (node: Node): boolean =>
+    node.status.state === 'DOWN' && node.status.hasLeft !== true && !isExpectedBack(node);
+  return view.list('NODE').filter((node) => isSilent(node) && runsProxy(node, ingressSettingsOf(view)));
+}
+
+/** Returns undefined if the node runs no task of the service, and its proxy knows one elsewhere that is still ready. */
+function describe(
+  view: View,
+  service: Service,
+  node: Node,
+  heardAtMs: number,
+): Omit<Description, 'command'> | undefined {
+  const routes =
+    domainOf(service)?.routes.filter((one) => needsTasks(view, one) && !isStandby(view, service, one)) ?? [];
+  const tasks = view.tasksOfService(service.id);
+  const serving = tasks.filter((task) => task.nodeId !== node.id && isServing(task));
+  const hasOwn = tasks.some(({ nodeId, status }) => nodeId === node.id && status.state === 'RUNNING');
+  const knowsOther = serving.some(({ status }) => status.goodSinceMs <= heardAtMs);
+  if (routes.length === 0 || (knowsOther && !hasOwn)) return undefined;
+  const name = nameOf(node);
+  const outcome = hasOwn
+    ? `it still sends ${knowsOther ? 'some' : 'all'} of its requests to the old task on ${name}, which nothing checks or restarts, and their errors are not counted`
+    : 'every task that it knows has ended, so the requests that arrive there fail';
+  return {
+    object: service.spec.name,
+    title: `${routesText(routes)} ${hasOwn ? `served unchecked on ${name}` : 'failing in part'}`,
+    cause: `the proxy on ${name} gets no updates; ${outcome}`,
+    serviceIds: [service.id],
+    nodeIds: [node.id],
+    parts: routes.map(formatRoute),
+    causedBy: [`node-down/${node.id}`],
+  };
+}
