@@ -4,7 +4,6 @@ import { backoffMs, type Clock } from '../../proto/base/index.ts';
 import type { ClosedPorts } from '../../proto/gen/tallship/v1/ClosedPorts.ts';
 import type { CrowdedTable } from '../../proto/gen/tallship/v1/CrowdedTable.ts';
 import type { NodeAudit } from '../../proto/gen/tallship/v1/NodeAudit.ts';
-import type { ProxyProbe } from '../../proto/gen/tallship/v1/ProxyProbe.ts';
 import type { Finding } from '../../proto/model/health/host-checks.ts';
 import { faultsOfObservation, foreignAddresses } from '../../proto/model/health/network-fault.ts';
 import { failureCount, type Flow, type PathSample } from '../../proto/model/health/telemetry.ts';
@@ -16,6 +15,7 @@ import { listenersIn, probeHalfOpen, type HostNetwork } from '../network/index.t
 import { withoutPrefixLength } from '../network/records.ts';
 import { examineHost, HostFindings } from './host-findings.ts';
 import { PortProber, publishedTargets, type PortTarget } from './port-prober.ts';
+import { ProxyProber } from './proxy-prober.ts';
 
 /** What the auditor reads from its host. */
 export interface AuditedHost {
@@ -64,7 +64,8 @@ export class HostAuditor {
   readonly #clock: Clock;
   readonly #findings: HostFindings;
   readonly #ports: PortProber;
-  #audit: NodeAudit | undefined;
+  readonly #proxy: ProxyProber;
+  #audit: Omit<NodeAudit, 'proxyProbes'> | undefined;
   #isRunning = false;
   #hasFailed = false;
   #checkedAtMs: number;
@@ -77,13 +78,13 @@ export class HostAuditor {
   #overflows = new Map<string, number>();
   /** The containers that listened on all their published ports. They are read again only with the expensive checks. */
   readonly #listening = new Set<string>();
-  #lastProbe: ProxyProbe | undefined;
 
   constructor(host: AuditedHost, clock: Clock) {
     this.#host = host;
     this.#clock = clock;
     this.#findings = new HostFindings(clock);
     this.#ports = new PortProber(host.answers);
+    this.#proxy = new ProxyProber(host.probeProxy, clock);
     this.#checkedAtMs = this.#examinedAtMs = clock.now();
   }
 
@@ -93,7 +94,8 @@ export class HostAuditor {
     this.#hasSymptom ||= flows.some((flow) => failureCount(flow) > 0) || paths.some(({ state }) => state !== 'up');
     // Use the absolute difference, so that a clock which is set back does not suspend the checks.
     if (!this.#isRunning && Math.abs(this.#clock.now() - this.#checkedAtMs) >= periodMs) void this.#run(interval);
-    return this.#audit;
+    const proxyProbes = this.#proxy.next(() => (interval.runsProxy ? this.#nextPeer(interval) : undefined));
+    return this.#audit && { ...this.#audit, proxyProbes };
   }
 
   async #run(interval: Interval): Promise<void> {
@@ -109,7 +111,7 @@ export class HostAuditor {
     const tables = await attempt(() => this.#checkTables());
     const closedPorts = await attempt(() => this.#checkPorts());
     const peerId = this.#nextPeer(interval);
-    const proxyProbes = await attempt(() => this.#checkProxy(interval.runsProxy ? peerId : undefined));
+    error ||= this.#proxy.error;
     const portProbes = await attempt(() => this.#ports.probe(this.#host.publishedPorts(peerId)));
     const hostFindings = await this.#findings.next(this.#host.examinations(), () =>
       this.#host.examine(interval.paths, peerId),
@@ -119,7 +121,6 @@ export class HostAuditor {
       networkFaults,
       tables,
       closedPorts,
-      proxyProbes,
       portProbes,
       hostFindings,
       error: this.#hasFailed ? error : '',
@@ -174,16 +175,6 @@ export class HostAuditor {
     const peers = paths.filter(({ state }) => state === 'up').map(({ peerNodeId }) => peerNodeId);
     peers.sort();
     return peers.find((id) => id > this.#host.nodeId()) ?? peers[0];
-  }
-
-  async #checkProxy(nodeId: string | undefined): Promise<ProxyProbe[]> {
-    const last = this.#lastProbe;
-    this.#lastProbe = undefined;
-    if (nodeId === undefined) return [];
-    const blockedPorts = await this.#host.probeProxy(nodeId);
-    this.#lastProbe = { nodeId, blockedPorts };
-    const isConfirmed = blockedPorts.every((port) => last?.nodeId === nodeId && last.blockedPorts.includes(port));
-    return isConfirmed ? [this.#lastProbe] : [];
   }
 }
 

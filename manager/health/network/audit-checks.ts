@@ -18,6 +18,11 @@ export const freshMs = 60_000;
 export const confirmMs = 45_000;
 /** For how long a request that a proxy has served shows that its ports are reachable. */
 const servedMs = 10 * 60_000;
+/**
+ * For a proxy that has served nothing since its ports were found blocked: how long its requests must be missing, and how much longer the
+ * fault must last to be listed. The agent needs up to 25 seconds to report the ports, and visitors' harm must be listed within a minute.
+ */
+const cutOff = { quietMs: 15_000, listDelayMs: 20_000 } as const;
 /** How long a restarted agent may need to confirm the findings about its host again. It reports none until then. */
 const reexaminedMs = 180_000;
 const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
@@ -240,9 +245,14 @@ export function proxyBlocked(proxies: ProxyReports): Check {
       const isAdmitting = lastMs > probe.sinceMs + confirmMs;
       const hadVisitors = reached.has(nodeId) && lastMs > probe.sinceMs - servedMs;
       const isHarmful = !isAdmitting && (hadVisitors || (stored !== undefined && stored.start.isRisk !== true));
-      if (nowMs - lastMs < (isHarmful ? freshMs : servedMs)) return { state: 'ok', cause: 'the proxy gets requests' };
+      // A later request may have come over a connection that was already open, or through the firewall, so that case needs more time.
+      const { quietMs, listDelayMs } =
+        isHarmful && lastMs <= probe.sinceMs
+          ? cutOff
+          : { quietMs: isHarmful ? freshMs : servedMs, listDelayMs: confirmMs };
+      if (nowMs - lastMs < quietMs) return { state: 'ok', cause: 'the proxy gets requests' };
       const description = describeBlocked(view, node, probe, isHarmful);
-      return { state: 'failing', description, listDelayMs: confirmMs, expiresAtMs: probe.atMs + freshMs };
+      return { state: 'failing', description, listDelayMs, expiresAtMs: probe.atMs + freshMs };
     },
   };
 }

@@ -241,7 +241,12 @@ test('a proxy that stops being reachable is a problem only if its visitors stop 
   assert.deepEqual([await isBlocked(60, [443]), isRisk()], [false, true], 'a site without visitors');
   await isBlocked(5, []);
   visit();
-  assert.equal(await isBlocked(120, [443]), true);
+  assert.equal(await isBlocked(25, [443]), false, 'a short interruption');
+  await isBlocked(5, []);
+  visit();
+  await isBlocked(20, []);
+  assert.equal(await isBlocked(25, [443]), true, 'the agent has taken 25 seconds, so this is within a minute');
+  assert.equal(await isBlocked(95, [443]), true);
   visit();
   assert.equal(await isBlocked(30, [443]), false);
   assert.deepEqual([await isBlocked(300, [443]), isRisk()], [false, false], 'a visitor has come through');
