@@ -55,6 +55,29 @@ test('a trace sends one request without credentials, and prints neither them nor
   assert.doesNotMatch(text, /secret/);
 });
 
+test('a domain that does not resolve fails the DNS step, and is then requested from the ingress nodes', async (t) => {
+  const seen: unknown[] = [];
+  const server = createServer(({ url, headers }, response) => {
+    if (url !== healthPath) seen.push(headers.host);
+    response.writeHead(url === healthPath ? 200 : 502).end('ok\n');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const host = `shop.test:${(server.address() as AddressInfo).port}`;
+  const overview = overviewOf({ host: 'shop.test' });
+  const nodes = overview.nodes.slice(0, 2).map((node) => ({ ...node, address: '127.0.0.1' }));
+  const trace = await traceUrl(parseUrl(`http://${host}`), { ...overview, nodes }, t.signal, async () => ({
+    error: 'ENOTFOUND',
+  }));
+  assert.deepEqual(seen, [host]);
+  const [, dns = '', proxy = '', task = '', , later, first = ''] = drawUrlTrace(trace, (_, plain) => plain);
+  assert.match(dns, /^✗ dns +shop.test has no address$/);
+  assert.match(proxy, /^✓ proxy +answers on port \d+ at 127.0.0.1 \(vm1\)$/, 'the node that is down is not asked');
+  assert.match(task, /^✗ task +1 of 1 tasks ready; HTTP 502 /);
+  assert.match(first, /fails at the step "dns": point the DNS records/);
+  assert.equal(later, 'apart from DNS, the step "task" fails: see `tsctl service logs web`');
+});
+
 test('every address must lead to a proxy', () => {
   const overview = overviewOf();
   const { settings } = overview;

@@ -32,9 +32,17 @@ export function parseUrl(text: string): URL {
   return url;
 }
 
-/** Checks each step from a URL to a task. The URL is contacted only if its domain belongs to this cluster. */
-export async function traceUrl(given: URL, overview: IngressOverview, signal: AbortSignal): Promise<UrlTrace> {
-  const { routes } = overview;
+/**
+ * Checks each step from a URL to a task. The URL is contacted only if its domain belongs to this cluster. If the domain does not resolve,
+ * the later steps are checked at the ingress nodes' own addresses.
+ */
+export async function traceUrl(
+  given: URL,
+  overview: IngressOverview,
+  signal: AbortSignal,
+  resolve: typeof resolveHost = resolveHost,
+): Promise<UrlTrace> {
+  const { routes, nodes } = overview;
   const url = new URL(given);
   const find = (all: typeof routes): (typeof routes)[number] | undefined => matchRoute(all, url.hostname, url.pathname);
   const route = find(routes.filter(({ health }) => health !== 'inactive')) ?? find(routes);
@@ -47,8 +55,9 @@ export async function traceUrl(given: URL, overview: IngressOverview, signal: Ab
   const trace = { url: url.origin + url.pathname, checks };
   if (route === undefined || routing.advice !== undefined) return trace;
 
-  const found = await resolveHost(url.hostname);
-  const addresses = 'error' in found ? [] : found.slice(0, addressesMax);
+  const found = await resolve(url.hostname);
+  const ofNodes = nodes.flatMap(({ state, address }) => (state === 'down' || address === '' ? [] : address));
+  const addresses = ('error' in found ? ofNodes : found).slice(0, addressesMax);
   const ask = (origin: URL): Promise<Parameters<typeof checkProxies>[1]> =>
     Promise.all(
       addresses.map(async (address) => ({
@@ -72,6 +81,8 @@ export async function traceUrl(given: URL, overview: IngressOverview, signal: Ab
 
 export function drawUrlTrace({ url, checks }: UrlTrace, paint: Paint): string[] {
   const first = checks.find(({ advice }) => advice !== undefined);
+  // A DNS failure may exist only on this machine, so it must not hide the advice for the fault that visitors get.
+  const later = checks.filter(({ advice }) => first?.step === 'dns' && advice !== undefined && advice !== first.advice);
   return [
     ...checks.map(({ step, detail, advice, isUntested }) => {
       const unfailed = isUntested ? paint('yellow', '?') : paint('green', '✓');
@@ -79,6 +90,7 @@ export function drawUrlTrace({ url, checks }: UrlTrace, paint: Paint): string[] 
       return `${mark} ${step.padEnd('certificate'.length)}  ${detail}`;
     }),
     '',
+    ...later.map(({ step, advice }) => `apart from DNS, the step "${step}" fails: ${advice}`),
     first === undefined ? `${url} works` : `${url} fails at the step "${first.step}": ${first.advice}`,
   ];
 }
