@@ -114,17 +114,22 @@ function redirectOutput(command: Command, io: Io): void {
     writeErr: (text) => io.stderr.write(text),
     outputError: (text, write) => {
       const usage = command.createHelp().commandUsage(command);
-      write(wrapFor(io.stderr, `${text.replace(/^error: /, 'tsctl: ')}${hintFor(text)}usage: ${usage}; see --help\n`));
+      write(
+        wrapFor(
+          io.stderr,
+          `${text.replace(/^error: /, 'tsctl: ')}${hintFor(text, command.args)}usage: ${usage}; see --help\n`,
+        ),
+      );
     },
   });
   for (const child of command.commands) redirectOutput(child, io);
 }
 
 /** A line of advice for a common usage error, or an empty string. */
-function hintFor(error: string): string {
+function hintFor(error: string, [, node = 'NODE']: readonly string[]): string {
   const [, global] = /unknown option '(--context|--host|-H)['=]/.exec(error) ?? [];
   if (global !== undefined) return `${global} goes before the command, as in: tsctl ${global} VALUE COMMAND\n`;
   if (!error.includes("unknown command 'drain'")) return '';
   const data = 'tasks stay with their data unless it is replicated or you add --move-volumes';
-  return `run \`tsctl node update --availability drain NODE\`; ${data}\n`;
+  return `run \`tsctl node update --availability drain ${node.startsWith('-') ? 'NODE' : node}\`; ${data}\n`;
 }

@@ -362,7 +362,10 @@ describe('planning project files', () => {
     for (const volume of ['db:/db', 'db/inner:/db'])
       await assert.rejects(deploy(laptop, volume), /\/a\/db, \/b\/db.*volume forget/);
     history = { services: [], copies: [copyAt('/a/db'), copyAt(join(directory, 'db'))] };
-    await assert.rejects(deploy('n1', 'db:/db'), /several paths/);
+    await assert.rejects(
+      deploy('n1', 'db:/db'),
+      /several paths.* with `tsctl volume forget \/\S+ n\d` or `tsctl volume forget /,
+    );
   });
 
   it('refuses a missing file, and announces a new directory', async () => {

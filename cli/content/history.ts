@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { command } from '../../proto/base/text/command-line.ts';
 import { recordedLocations, type DataLocation, type DataRecord } from '../../proto/model/data/project-data.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Source } from './sources.ts';
@@ -70,9 +71,13 @@ export function recordedLocation(source: Source, { copies }: History, inherits: 
   const locations = recordedLocations(source.key, records, inherits);
   if (locations.length <= 1) return locations[0];
   const paths = locations.map(({ dataRoot }) => dataRoot).join(', ');
+  const isListed = (found: DataLocation): boolean => locations.some((one) => one.source === found.source);
+  const forget = records
+    .filter((copy) => recordedLocations(source.key, [copy], inherits).some(isListed))
+    .map((copy) => command('volume', 'forget', copy.source, copy.nodeId));
   throw new AppError(
     'failedPrecondition',
-    `${source.name} has data at several paths: ${paths}; find their nodes with \`tsctl volume ls --cluster\`, and give up the outdated ones with \`tsctl volume forget PATH NODE\``,
+    `${source.name} has data at several paths: ${paths}; find their nodes with \`tsctl volume ls --cluster\`, and give up the outdated ones with ${forget.join(' or ')}`,
   );
 }
 

@@ -49,7 +49,8 @@ export function pathProblem(topology: Topology, path: HostPath): string | undefi
 export function unassignedAddress(topology: Topology, host: string): string | undefined {
   const { vtep = '', addresses = [vtep] } = hostNamed(topology, host) ?? {};
   if (addresses.includes(vtep)) return undefined;
-  return `${host} is registered at ${vtep}, which is on none of its interfaces (it has ${addresses.join(', ')}); if its address changed, run \`tsctl cluster move ADDRESS\` on it`;
+  const moves = addresses.map((address) => `\`tsctl cluster move ${address}\``).join(' or ');
+  return `${host} is registered at ${vtep}, which is on none of its interfaces (it has ${addresses.join(', ')}); if its address changed, run ${moves || '`tsctl cluster move ADDRESS`'} on it`;
 }
 
 export function handshakeProblem(topology: Topology, { from, to, encrypted }: Tunnel): string | undefined {

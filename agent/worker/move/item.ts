@@ -8,6 +8,7 @@ import { Marker, type MarkerOptions } from './marker.ts';
 
 export interface ItemOptions extends MarkerOptions {
   readonly runtime: Pick<Runtime, 'list' | 'remove'>;
+  readonly node: { readonly hostname: string };
 }
 
 /** One volume, directory or file of a move, as this node has it. */
@@ -53,6 +54,11 @@ export class Item {
     const uses = ({ type, name, source, readOnly }: Container['mounts'][number]): boolean =>
       type === 'volume' ? name === this.source : !readOnly && isWithin(source, this.source);
     return this.#options.runtime.list().filter(({ mounts }) => mounts.some(uses));
+  }
+
+  /** The hostname of this node. */
+  get hostname(): string {
+    return this.#options.node.hostname;
   }
 
   refusal(reason: string): AppError {

@@ -36,6 +36,7 @@ async function openHost(t: TestContext, disk?: string): Promise<Host> {
   const volumes = await openVolumeStore({ clock: systemClock, root: join(stateDirectory, 'volumes') });
   const path = join(volumes.directoryOf('data'), '_data');
   const steps = new MoveSteps({
+    node: { hostname: 'h2' },
     stateDirectory,
     volumes,
     clock: systemClock,
@@ -124,7 +125,7 @@ test('a move keeps metadata, and catches changes that keep size and modification
 
 test('only an untouched copy that a move left behind can be replaced or discarded', { skip }, async (t) => {
   const host = await openFilledHost(t);
-  await assert.rejects(host.run({ type: 'prepare' }), /holds other data/);
+  await assert.rejects(host.run({ type: 'prepare' }), /holds other data; give it up with `tsctl volume forget \S+ h2`/);
   await host.run({ type: 'scan', item: 'data', pass: 'first' });
   await host.run({ type: 'retire' });
   await host.run({ type: 'prepare' });

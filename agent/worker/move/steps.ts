@@ -223,7 +223,7 @@ async function nameToKeep(
   if (Object.hasOwn(keepAs, item.source)) return keepAs[item.source];
   const advice = isBindSource(item.source)
     ? 'rename it there with `mv`'
-    : `give it up with ${command('volume', 'forget', item.source, 'NODE')}`;
+    : `give it up with ${command('volume', 'forget', item.source, item.hostname)}`;
   throw item.refusal(`already exists on the target and holds other data; ${advice}, and repeat the move`);
 }
 

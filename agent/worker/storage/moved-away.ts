@@ -10,7 +10,10 @@ const fingerprintMsMax = 10 * 60_000;
  * Throws if the task would use a copy that was moved to another node. A cluster that was restored from a snapshot older than the move
  * mistakes that copy for the current one.
  */
-export async function refuseMovedAway(task: Task, options: MarkerOptions & { readonly clock: Clock }): Promise<void> {
+export async function refuseMovedAway(
+  task: Task,
+  options: MarkerOptions & { readonly clock: Clock; readonly node: { readonly hostname: string } },
+): Promise<void> {
   const { required = [], adopted = [] } = { ...task.storage };
   for (const source of new Set([...required, ...dataMountsOf(task).map((mount) => mount.source)])) {
     const marker = new Marker(source, options);
@@ -23,7 +26,7 @@ export async function refuseMovedAway(task: Task, options: MarkerOptions & { rea
     if ((await check.finally(cancel)) !== undefined) {
       throw new AppError(
         'failedPrecondition',
-        `${describeSource(source)} was moved to another node, so this copy is stale; scale the service to 0, then choose a copy with ${command('volume', 'adopt', source, 'NODE')}`,
+        `${describeSource(source)} was moved to another node, so this copy is stale; scale the service to 0, then adopt the newer copy (see ${command('volume', 'ls', '--cluster')}), or give up the later writes with ${command('volume', 'adopt', source, options.node.hostname)}`,
       );
     }
     await marker.remove();

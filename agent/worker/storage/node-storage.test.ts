@@ -78,6 +78,29 @@ function statesOf(storage: NodeStorage): string[] {
   return storage.inventory().entries.map(({ state }) => state.replace('STORAGE_', ''));
 }
 
+test('the written binds are the writable host paths of unfinished tasks, on local disks', async (t) => {
+  const host = await openHost(t);
+  host.mounts.push(
+    { mountPoint: join(host.root, 'disk'), type: 'xfs' },
+    { mountPoint: join(host.root, 'nfs'), type: 'nfs4' },
+  );
+  const bind = (path: string, readOnly = false): Task =>
+    taskOf({ type: 'BIND', source: join(host.root, path), readOnly });
+  const ended = bind('ended');
+  const tasks: Task[] = [
+    bind('uploads'),
+    bind('disk/{{.Node.Hostname}}'),
+    bind('config', true),
+    bind('nfs/shared'),
+    taskOf({ type: 'VOLUME', source: 'db' }),
+    { ...ended, status: { ...ended.status, state: 'FAILED' } },
+  ];
+  assert.deepEqual(host.start({ tasks: () => tasks }).writtenBinds(), [
+    { path: join(host.root, 'uploads'), mountPoint: '/' },
+    { path: join(host.root, 'disk/h1'), mountPoint: join(host.root, 'disk') },
+  ]);
+});
+
 test('classifies volumes, and remembers removals and node ids across a rejoin', async (t) => {
   const host = await openHost(t);
   const before = host.start();
@@ -190,7 +213,12 @@ test('rejects a copy that was moved away, until it is adopted or replaced', asyn
   const storage = host.start();
   const { path } = await host.create('db');
   const runtime = { list: () => [], remove: () => assert.fail() };
-  const item = new Item('m1', 'db', { stateDirectory: host.root, volumes: host.volumes, runtime });
+  const item = new Item('m1', 'db', {
+    stateDirectory: host.root,
+    volumes: host.volumes,
+    runtime,
+    node: { hostname: 'h1' },
+  });
   const { root, work } = item.tree;
   mkdirSync(work, { recursive: true });
   const task = taskOf({ source: 'db' }, ['db']);
@@ -203,7 +231,7 @@ test('rejects a copy that was moved away, until it is adopted or replaced', asyn
   const adopt = (): Promise<unknown> => storage.attach(taskOf({ source: 'db' }, ['db'], ['db']), config);
   for (const release of [adopt, moveBack, async () => writeFileSync(join(path, 'restored'), '')]) {
     await item.marker.write(root, 'm1', t);
-    await assert.rejects(storage.attach(task, config), /volume db was moved .*tsctl volume adopt db NODE/);
+    await assert.rejects(storage.attach(task, config), /volume db was moved .*tsctl volume adopt db h1/);
     await release();
     assert.equal(await storage.attach(task, config), config);
   }

@@ -126,8 +126,8 @@ export function restoreCommand(context: Context): Command {
         ).resume();
         print(io, source);
         const isCurrent = currentOf(copies).some(({ nodeId, hostname }) => node === nodeId || node === hostname);
-        if (copies.length > 0 && !isCurrent) {
-          note(io, `to make services use this copy, run ${command('volume', 'adopt', source, node ?? 'NODE')}`);
+        if (node !== undefined && copies.length > 0 && !isCurrent) {
+          note(io, `to make services use this copy, run ${command('volume', 'adopt', source, node)}`);
         }
       },
     );

@@ -221,8 +221,6 @@ export async function reportVolumesOn(context: Context, node: Node): Promise<voi
   for (const { source, services } of copies)
     note(context.io, `  ${source} (${services.join(', ') || 'pins no service'})`);
   if (copies.every(({ services }) => services.length === 0)) return;
-  note(
-    context.io,
-    'its services wait for the node; to move them, add --move-volumes or run `tsctl volume move NAME NODE`',
-  );
+  const move = command('node', 'update', '--availability', 'drain', '--move-volumes', node.description.hostname);
+  note(context.io, `its services wait for the node; to move them, run ${move}`);
 }

@@ -135,5 +135,8 @@ test('the data path port is blamed only if other traffic passes', () => {
     lostInTransit(topology, { from, to, encrypted: false }, answers).reason;
   assert.match(reasonFor('b', 'a', true), /^VXLAN \(7789\/udp\).*blocks that port/);
   assert.doesNotMatch(reasonFor('b', 'a', false), /7789/);
-  assert.match(reasonFor('a', 'b', false), /192.0.2.1, which is on none of its interfaces \(it has 192.0.2.9\)/);
+  assert.match(
+    reasonFor('a', 'b', false),
+    /192.0.2.1, which is on none of its interfaces \(it has 192.0.2.9\).*`tsctl cluster move 192.0.2.9`/,
+  );
 });

@@ -14,6 +14,7 @@ import {
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { hostModeSyntax, isBusPort } from '../../../proto/model/network/validate-ports.ts';
 import { problemOfVolumeOptions } from '../../../proto/model/data/volume-options.ts';
+import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { canBeProbed, probeHosts, type HostReports } from './probe-hosts.ts';
@@ -248,9 +249,9 @@ function externalFindings({ view, nodes, reports }: Context, { name, service, ca
   if (old.length > 0) return [`cannot check external volume ${name}: ${namesOf(old)} must be upgraded to list volumes`];
   if (holders.length > 0) {
     const problem = `external volume ${name} is on ${namesOf(holders)}, where service ${service} cannot run`;
-    return [
-      new AppError('invalid', `${problem}; change its constraints, or use ${command('volume', 'move', name, 'NODE')}`),
-    ];
+    const target = candidates.find(acceptsTasks)?.description.hostname;
+    const move = target === undefined ? '' : `, or use ${command('volume', 'move', name, target)}`;
+    return [new AppError('invalid', `${problem}; change its constraints${move}`)];
   }
   if (service !== '') return [];
   const where = down.length === 0 ? 'any node' : `any node that is up (down: ${namesOf(down)})`;

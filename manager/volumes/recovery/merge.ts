@@ -37,7 +37,7 @@ export function mergeCopies(tx: Transaction, source: string, reference: string):
   if (blocked !== undefined) throw refuse(`${blocked}; try again shortly`);
   const nodes = copies.map(({ nodeId }) => find(view, 'NODE', nodeId));
   if (volumes.get(source).database !== undefined || nodes.some((one) => entryOn(view, one, source)?.database)) {
-    const forget = command('volume', 'forget', source, 'NODE');
+    const forget = copies.map(({ hostname }) => command('volume', 'forget', source, hostname)).join(' or ');
     throw refuse(
       `mixing the files of a database would corrupt it; keep one copy, and give up each other with ${forget}`,
     );

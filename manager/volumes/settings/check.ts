@@ -67,7 +67,8 @@ function obstacleOnNodes(name: string, view: View): string | undefined {
   const current = view.get('VOLUME', name)?.copies.filter(({ state }) => state !== 'COPY_STALE') ?? [];
   if (current.length <= 1) return undefined;
   const hostnames = current.map(({ hostname }) => hostname).toSorted();
-  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with ${command('volume', 'merge', name)}, or keep one and give up the others with ${command('volume', 'forget', name, 'NODE')}`;
+  const forget = hostnames.map((hostname) => command('volume', 'forget', name, hostname)).join(' or ');
+  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with ${command('volume', 'merge', name)}, or keep one and give up the others with ${forget}`;
 }
 
 function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[], view: View): string | undefined {

@@ -241,7 +241,7 @@ describe('the commands in a message about data help', { concurrency: true }, () 
         cluster.agent(1).disk.rows.set('left', ['a']);
         await cluster.deploy('web', ['left']);
         const said = await follow(cluster, 'node update --availability drain node1');
-        await follow(cluster, suggestion(said, 'volume move').replace('NAME NODE', 'left node2'));
+        await follow(cluster, suggestion(said, 'node update'));
         await cluster.setAvailability(1, 'ACTIVE');
         assert.deepEqual(seen(cluster, 'web', 'left'), ['node2: a']);
       },
@@ -260,7 +260,7 @@ describe('the commands in a message about data help', { concurrency: true }, () 
           .view()
           .list('TASK')
           .map(({ status }) => status.error);
-        const adopt = suggestion(errors.join(), 'volume adopt').replace('NODE', 'node1');
+        const adopt = suggestion(errors.join(), 'volume adopt');
         await follow(cluster, 'service scale web=0', adopt, 'service scale -d web=1');
         assert.deepEqual(seen(cluster, 'web', 'moved'), ['node1: a']);
       },
@@ -336,7 +336,7 @@ describe('the commands in a message about data help', { concurrency: true }, () 
     await follow(cluster, `--node node1 ${suggestion(await refusalOf(cluster, deploy), 'volume create')}`);
     cluster.agent(1).disk.rows.set('data', ['a']);
     await cluster.settle();
-    await follow(cluster, suggestion(await refusalOf(cluster, deploy), 'volume move').replace('NODE', 'node2'));
+    await follow(cluster, suggestion(await refusalOf(cluster, deploy), 'volume move'));
     await follow(cluster, deploy);
     assert.deepEqual(seen(cluster, 'shop_db'), ['node2: a']);
   });

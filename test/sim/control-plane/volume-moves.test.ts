@@ -80,11 +80,11 @@ test('`node drain` names the command that drains, and both say that tasks stay w
   t.after(cli.stop);
   const slip = await cli.tsctl('node drain node1');
   assert.deepEqual([slip.code, /tasks stay with their data/.test(slip.err)], [2, true]);
-  const { code, err } = await cli.tsctl(suggestion(slip.err, 'node update').replace('NODE', 'node1'));
+  const { code, err } = await cli.tsctl(suggestion(slip.err, 'node update'));
   assert.equal(code, 0, err);
   assert.match(
     err,
-    /stays on node1:\n {2}data \(db\)\nits services wait for the node; to move them, add --move-volumes/,
+    /stays on node1:\n {2}data \(db\)\nits services wait for the node; to move them, run `tsctl node update .* --move-volumes node1`/,
   );
 });
 
