@@ -92,7 +92,7 @@ function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): Dat
   const slot = copy.isGlobal && volume.accessMode !== 'ACCESS_SINGLE_COPY' ? undefined : slotOfCopy(volume, nodeId);
   const node = view.get('NODE', nodeId);
   if (node !== undefined) return copyOn(view, users, node, source, copy).map((found) => ({ ...found, slot }));
-  const error = explainUnavailable(source, nodeId, new Volumes(view)) ?? '';
+  const error = explainUnavailable(source, nodeId, new Volumes(view))?.reason ?? '';
   return [
     { source, nodeId, hostname, slot, isDatabase: false, error, ...usage(view, users.get(source), source, source) },
   ];

@@ -42,7 +42,12 @@ export type Action =
    * Shuts down a task whose node is down. After `evict`, the task may keep running if its node returns (see `adopt`). After `writeOff`, it
    * may not.
    */
-  | { readonly type: 'evict' | 'writeOff'; readonly taskId: string; readonly reason: string }
+  | {
+      readonly type: 'evict' | 'writeOff';
+      readonly taskId: string;
+      readonly reason: string;
+      readonly fact?: string | undefined;
+    }
   /** Readopts an evicted task whose node has returned. The task keeps running, and its replacements are removed. */
   | { readonly type: 'adopt'; readonly taskId: string; readonly replacementIds: readonly string[] }
   | { readonly type: 'orphan'; readonly taskId: string }

@@ -10,6 +10,7 @@ import {
 import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/cluster/outage.ts';
 import { portOfSpec, portOfTask, withDomainPort } from '../../proto/model/routes/routes.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
+import type { WaitReason } from '../../proto/model/services/wait-reason.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { claimRoutes, findDuplicateRoutes } from '../routes/index.ts';
 import {
@@ -17,6 +18,7 @@ import {
   dependenciesOf,
   memberServices,
   saveHostname,
+  sinceVersion5,
   takeTurn,
   type Transaction,
 } from '../store/index.ts';
@@ -70,7 +72,7 @@ export function applyAction(
         tx.update('TASK', { ...task, ...(action.reason !== undefined && { waitsFor: action.reason }) });
       });
     case 'evict':
-      return withTask(tx, action.taskId, (task) => evictTask(tx, task, action.reason, nowMs));
+      return withTask(tx, action.taskId, (task) => evictTask(tx, task, action, nowMs));
     case 'writeOff':
       return withTask(tx, action.taskId, (task) => writeOffTask(tx, task, action.reason));
     case 'adopt':
@@ -123,15 +125,21 @@ function stopTask(tx: Transaction, task: Task, desiredState: 'SHUTDOWN' | 'REMOV
   else if (compareTaskStates(task.desiredState, desiredState) < 0) tx.patch('TASK', task.id, { desiredState });
 }
 
-function evictTask(tx: Transaction, task: Task, error: string, nowMs: number): void {
+function evictTask(tx: Transaction, task: Task, { reason, fact }: WaitReason, nowMs: number): void {
   if (isFinal(task.status.state) || !(isWanted(task) || isAdoptable(task))) return;
   const evictedAtMs = task.evictedAtMs ?? nowMs;
-  tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN', evictedAtMs, status: { ...task.status, error } });
+  const status = { ...withError(task, reason), ...(fact !== undefined && sinceVersion5(tx.view, { fact })) };
+  tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN', evictedAtMs, status });
+}
+
+/** The task's status with another error, and without the `fact` of the previous one. */
+function withError({ status: { fact: _, ...status } }: Task, error: string): Task['status'] {
+  return { ...status, error };
 }
 
 function writeOffTask(tx: Transaction, stored: Task, error: string): void {
   const { evictedAtMs: _, ...task } = stored;
-  if (!isFinal(task.status.state)) tx.update('TASK', { ...task, status: { ...task.status, error } });
+  if (!isFinal(task.status.state)) tx.update('TASK', { ...task, status: withError(task, error) });
   stopTask(tx, task, 'SHUTDOWN');
 }
 
@@ -139,7 +147,7 @@ function adoptTask(tx: Transaction, task: Task, replacementIds: readonly string[
   if (!isAdoptable(task) || !new OutageFacts(tx.view).isIntact(task)) return;
   for (const id of task.endpointIds) tx.expect('ENDPOINT', id);
   const { evictedAtMs: _, ...adopted } = task;
-  tx.update('TASK', { ...adopted, desiredState: 'RUNNING', status: { ...task.status, error: '' } });
+  tx.update('TASK', { ...adopted, desiredState: 'RUNNING', status: withError(task, '') });
   for (const id of replacementIds) withTask(tx, id, (replacement) => stopTask(tx, replacement, 'REMOVE'));
 }
 

@@ -6,6 +6,7 @@ import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import {
+  backupFactsOf,
   claimedSlots,
   clusterVersion,
   jobBlockingStop,
@@ -261,6 +262,9 @@ class DirtyServices {
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {
       this.#addNode(event.object.id, view);
+      // The status of a task that waits for a node offers a restore only while the node with the backups is up.
+      if (backupFactsOf(view, event.object.id).hasRepository === true)
+        for (const { id, status } of view.list('NODE')) if (status.state === 'DOWN') this.#addNode(id, view);
       for (const service of view.globalServices()) this.#now.add(service.id);
     }
   }

@@ -3,9 +3,8 @@ import { managedPathOf } from '../../proto/model/images/content.ts';
 import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data/data-mounts.ts';
 import { dataMountsOf, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/cluster/outage.ts';
-import { backupConfigId } from '../../proto/model/backups/backups.ts';
 import { explainDown } from '../../proto/model/data/recovery-advice.ts';
-import { storageOf, type View } from '../store/index.ts';
+import { backupFactsOf, storageOf, type View } from '../store/index.ts';
 
 /** Looks up the cluster state, beyond a task's own service, that determines what happens to a task whose node is down. */
 export class OutageFacts {
@@ -28,7 +27,7 @@ export class OutageFacts {
 
   /** Describes the user's options for a volume or bind directory whose node is down. */
   choicesFor(source: string, { id, description: { hostname }, updatedAtMs: lostAtMs }: Node): string {
-    const [replication, runs] = [this.#view.get('REPLICATION', source), this.#view.list('BACKUP_RUN')];
+    const replication = this.#view.get('REPLICATION', source);
     const labels = this.#view.get('VOLUME_SETTINGS', source)?.labels;
     return explainDown({
       source,
@@ -36,8 +35,7 @@ export class OutageFacts {
       lostAtMs,
       replication,
       labels,
-      runs,
-      hasRepository: this.#view.get('BACKUP_CONFIG', backupConfigId)?.target?.directory?.nodeId === id,
+      ...backupFactsOf(this.#view, id),
       volume: this.#view.get('VOLUME', source),
       serviceOf: (name) => this.#view.byName('SERVICE', name),
     });

@@ -9,6 +9,7 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { holdsLease, isAdoptable } from '../../proto/model/cluster/outage.ts';
+import { withAdvice, type WaitReason } from '../../proto/model/services/wait-reason.ts';
 import type { Plan } from './action.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { isDrained, type FindNode, type Slot } from './slot.ts';
@@ -71,8 +72,8 @@ function planLost(task: Task, slot: Slot, context: Context): boolean {
   const wasRunning = task.desiredState === 'RUNNING' && compareTaskStates(task.status.state, 'STARTING') >= 0;
   if (node !== undefined && (wasRunning || isAdoptable(task)) && mayReturn(task, slot, context)) {
     const wait = slot.runners.length === 0 ? explainWait(task, node, context) : undefined;
-    const reason = wait ?? `node ${node.description.hostname} is down`;
-    if (wasRunning || task.status.error !== reason) plan.add({ type: 'evict', taskId: task.id, reason });
+    const reason = wait?.reason ?? `node ${node.description.hostname} is down`;
+    if (wasRunning || task.status.error !== reason) plan.add({ type: 'evict', taskId: task.id, reason, ...wait });
     return wait !== undefined;
   }
   const reason = holdsLease(task) ? 'its node is unreachable; waiting for its lease to expire' : '';
@@ -104,22 +105,35 @@ function isReported(task: Task, context: Context): boolean {
 }
 
 /** Returns why an evicted task gets no replacement yet, or undefined if it may be replaced. */
-function explainWait(task: Task, node: Node, context: Context): string | undefined {
+function explainWait(task: Task, node: Node, context: Context): WaitReason | undefined {
   const { hostname } = node.description;
   const wait = explainPolicy(task, node, context);
   const source = context.outage.pinOf(task);
-  if (source === undefined) return wait === undefined ? undefined : `node ${hostname} is down; ${wait}`;
+  if (source === undefined) {
+    if (wait === undefined) return undefined;
+    const fact = `node ${hostname} is down`;
+    return waitsForUser(task, context) ? withAdvice(fact, wait) : { reason: `${fact}; ${wait}` };
+  }
   // A task that has both data on its node and a static address is not replaced. The replacement would take the address from the task, yet
   // could not run on any other node.
   if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
-  return `${describeSource(source)} is on ${hostname}, which is down; ${context.outage.choicesFor(source, node)}`;
+  return withAdvice(
+    `${describeSource(source)} is on ${hostname}, which is down`,
+    context.outage.choicesFor(source, node),
+  );
+}
+
+/**
+ * If the task has no lease, any outage policy other than `replace` waits for the user to act. That includes a task that started before its
+ * service got the fencing policy, because it has no lease that could expire.
+ */
+function waitsForUser(task: Task, { service }: Context): boolean {
+  return optionsOf(service).outagePolicy !== 'OUTAGE_REPLACE' && !holdsLease(task);
 }
 
 function explainPolicy(task: Task, node: Node, context: Context): string | undefined {
-  const { service, outage, nowMs } = context;
-  // If the task has no lease, any outage policy other than `replace` waits for the user to act. That includes a task that started before
-  // its service got the fencing policy, because it has no lease that could expire.
-  if (optionsOf(service).outagePolicy !== 'OUTAGE_REPLACE' && !holdsLease(task)) {
+  const { outage, nowMs } = context;
+  if (waitsForUser(task, context)) {
     return `bring it back, or replace the task with \`tsctl node update --availability drain ${node.description.hostname}\``;
   }
   if (holdsLease(task)) return "waiting for the task's lease to expire";

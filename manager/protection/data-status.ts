@@ -84,7 +84,9 @@ function explainLoss({ source, nodeId }: DataCopy, view: View): string | undefin
   const { claims, anonymous, database } = { ...view.get('VOLUME', source) };
   if (anonymous !== undefined && database === undefined) return undefined;
   const isClaimed = claims?.some((claim) => claim.nodeId === nodeId);
-  return isClaimed && !isReady(nodeId, view) ? explainUnavailable(source, nodeId, new Volumes(view)) : undefined;
+  return isClaimed && !isReady(nodeId, view)
+    ? explainUnavailable(source, nodeId, new Volumes(view))?.reason
+    : undefined;
 }
 
 export function explainSharedNode(service: string, { nodeId, hostname }: DataCopy, view: View): string | undefined {

@@ -10,11 +10,11 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   if (task?.status.state !== 'PENDING' || !isWanted(task)) {
     throw new AppError('conflict', `task ${decision.task.id} is no longer pending`);
   }
-  const { obstacle: _, ...status } = task.status;
+  const { obstacle: _, fact: __, ...status } = task.status;
   if (decision.type === 'explain') {
-    const { message, obstacle } = decision;
-    const kind = obstacle && sinceVersion5(tx.view, { obstacle });
-    tx.patch('TASK', task.id, { status: { ...status, message, blocked: true, ...kind } });
+    const { message, fact, obstacle } = decision;
+    const details = sinceVersion5(tx.view, { ...(obstacle && { obstacle }), ...(fact !== undefined && { fact }) });
+    tx.patch('TASK', task.id, { status: { ...status, message, blocked: true, ...details } });
     if (decision.stopFirst === true)
       tx.patch('TASK', task.id, { storage: { required: [], adopted: [], warning: '', stopFirst: true } });
     return;

@@ -14,6 +14,7 @@ export interface Explanation {
   readonly type: 'explain';
   readonly task: Task;
   readonly message: string;
+  readonly fact?: string | undefined;
   readonly obstacle?: TaskObstacle | undefined;
   /** If true, the task's predecessor must stop before the task can be placed. See `TaskStorage.stopFirst`. */
   readonly stopFirst?: boolean;

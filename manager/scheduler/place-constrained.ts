@@ -36,8 +36,9 @@ export class ConstrainedPlacer {
   place(task: Task): Decision {
     const { model, view } = this.#pass;
     const constraint = this.#data.constraintOf(task, this.#user);
-    const { nodes, reason, obstacle, home, stopFirst = false } = constraint;
-    if (nodes.length === 0 && reason !== '') return { type: 'explain', task, message: reason, obstacle, stopFirst };
+    const { nodes, reason, fact, obstacle, home, stopFirst = false } = constraint;
+    if (nodes.length === 0 && reason !== '')
+      return { type: 'explain', task, message: reason, fact, obstacle, stopFirst };
     const own = reason !== '' && nodes.length === 1 ? nodes[0] : nodes.find((node) => node === home);
     if (own !== undefined && this.#fits(own)) {
       this.#previous = undefined;

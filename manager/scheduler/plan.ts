@@ -39,8 +39,9 @@ function reserve(assignment: Assignment, model: SchedulerModel): Assignment {
   return { ...assignment, task };
 }
 
-function isChange({ task, message, obstacle, stopFirst = false }: Explanation, view: View): boolean {
-  if (sinceVersion5(view, { obstacle }).obstacle !== task.status.obstacle) return true;
+function isChange({ task, message, fact, obstacle, stopFirst = false }: Explanation, view: View): boolean {
+  const stored = sinceVersion5(view, { fact, obstacle });
+  if (stored.obstacle !== task.status.obstacle || stored.fact !== task.status.fact) return true;
   return message !== task.status.message || (stopFirst && task.storage?.stopFirst !== true);
 }
 

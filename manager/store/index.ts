@@ -25,3 +25,4 @@ export {
   runningJobs,
   runningJobsOf,
 } from './running-jobs.ts';
+export { backupFactsOf } from './backup-facts.ts';

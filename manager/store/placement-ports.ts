@@ -39,6 +39,8 @@ export interface DataConstraint {
   readonly nodes: readonly Node[];
   /** Why the other nodes are ruled out. It is empty if no node is ruled out. */
   readonly reason: string;
+  /** `reason` without its advice. See `TaskStatus.fact`. */
+  readonly fact?: string | undefined;
   /** The machine-readable category of `reason`. */
   readonly obstacle?: TaskObstacle | undefined;
   /** If true, the task's predecessor must stop even though the task is still waiting for a node. */

@@ -23,22 +23,6 @@ export function lostRepositoryHost(view: View): Node | undefined {
   return node?.status.state === 'DOWN' ? node : undefined;
 }
 
-/** Says that no restore can work at present, if the stored message of a task that lacks its data offers one. Otherwise it is empty. */
-export function restoreObstacleText(view: View, task: Task): string {
-  const node = lostRepositoryHost(view);
-  if (node === undefined) return '';
-  const isLost = (source: string): boolean => {
-    const holder = holderOf(view, task, source);
-    // The message for data on the node with the backups offers no restore.
-    if (holder === undefined || holder.id === node.id) return false;
-    return holder.status.state === 'DOWN' || isGone(view, holder, source);
-  };
-  const isOffered = dataMountsOf(task).some(
-    ({ source }) => isLost(source) && backupTimesOf(source, view.list('BACKUP_RUN')).length > 0,
-  );
-  return isOffered ? `; no restore works while ${nameOf(node)}, which has the backups, is down` : '';
-}
-
 /** The node that has a task's copy of the data. */
 function holderOf(view: View, task: Task, source: string): Node | undefined {
   const { claims = [], ownerNodeId = '' } = { ...view.get('VOLUME', source) };

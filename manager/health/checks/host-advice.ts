@@ -1,6 +1,5 @@
 /** The next step for a node that is down, and for whatever waits for that node. */
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
-import { withoutChoices } from '../../../proto/model/data/recovery-advice.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { nameOf, tsctl, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes, type SignOfLife } from '../host-probes.ts';
@@ -68,7 +67,7 @@ export function withHostAdvice(check: Check, probes: HostProbes): Check {
       if (node === undefined) return verdict;
       const sign = probes.signOf(node);
       const { finding, step } = hostAdviceOf(node, sign);
-      const fact = step === undefined ? description.cause : withoutChoices(description.cause);
+      const fact = step === undefined ? description.cause : (description.fact ?? description.cause);
       const cause = isOfNodes && finding !== undefined ? `${fact}; ${finding}` : fact;
       const againAtMs = context.nowMs + (sign === 'unknown' ? firstResultMs : probePeriodMs);
       return {

@@ -7,7 +7,7 @@ import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.t
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
-import { restoreObstacleText, strandedCommand } from './data-advice.ts';
+import { strandedCommand } from './data-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import {
   allServices,
@@ -55,7 +55,8 @@ export const tasksFailing: Check = {
       title: isJob(mode)
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
-      cause: fault.cause + restoreObstacleText(view, fault.task),
+      cause: fault.cause,
+      fact: fault.fact ?? fault.cause,
       ...adviceOf(view, service, fault),
       causedBy: causesOf(view, fault),
       serviceIds: [id],

@@ -130,6 +130,11 @@ function recoveryOf(
 export const volumeUnavailable: Check = {
   ...ofVolumes,
   kind: 'volume-unavailable',
+  // A restore is suggested only while the node with the backups is up.
+  affected: (event, view) =>
+    event.kind === 'NODE' && event.object.status.state !== event.previous?.status.state
+      ? view.list('REPLICATION').flatMap(({ id, ownerLostAtMs }) => (ownerLostAtMs === undefined ? [] : id))
+      : ofVolumes.affected(event, view),
   delayMs: (_, state) => (state === 'ok' ? flapMs : recoveryMs),
   judge: (view, name) =>
     ifReplicated(view, name, (replication, options) => {

@@ -183,7 +183,7 @@ export class DataPreview {
     return pin.nodeIds.flatMap((nodeId) => {
       const node = volumes.view.get('NODE', nodeId);
       const unusable = node === undefined ? undefined : explainUnusable(pin.source, node, volumes);
-      return explainUnavailable(pin.source, nodeId, volumes) ?? unusable ?? [];
+      return explainUnavailable(pin.source, nodeId, volumes)?.reason ?? unusable ?? [];
     });
   }
 

@@ -8,6 +8,7 @@ import {
   type Task,
   type VolumeUser,
 } from '../../../proto/model/index.ts';
+import type { WaitReason } from '../../../proto/model/services/wait-reason.ts';
 import type { DataConstraint } from '../../store/index.ts';
 import { anonymousVolumesOf } from '../inventory/anonymous.ts';
 import {
@@ -57,7 +58,7 @@ export function constraintOf(
   const held = hold ?? explainStopped(task, volumes);
   if (held !== undefined) return { ...wait(held), obstacle: 'OBSTACLE_DATA_HELD' };
   const obstacle = findObstacle(user, pins, volumes);
-  if (obstacle !== undefined) return wait(obstacle);
+  if (obstacle !== undefined) return { nodes: [], ...obstacle };
   const readOnly = readOnlyPathsOf(task);
   // Check read-only bind mounts too. Even a read-only mount creates a missing source directory, which would hide that another service's
   // data is missing.
@@ -102,15 +103,15 @@ export function isLocal(source: string, volumes: Volumes): boolean {
   );
 }
 
-function findObstacle(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): string | undefined {
+function findObstacle(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): WaitReason | undefined {
   const doubt = pins.find(({ type }) => type === 'doubt');
-  if (doubt !== undefined) return doubt.reason;
+  if (doubt !== undefined) return { reason: doubt.reason ?? '' };
   const probing = pins.find(({ type }) => type === 'probing');
-  if (probing !== undefined) return `looking for ${probing.source} on the nodes`;
+  if (probing !== undefined) return { reason: `looking for ${probing.source} on the nodes` };
   const ambiguous = pins.find(({ type }) => type === 'ambiguous');
-  if (ambiguous !== undefined) return explainAmbiguity(ambiguous, volumes);
+  if (ambiguous !== undefined) return { reason: explainAmbiguity(ambiguous, volumes) };
   const contradiction = findContradiction(user, pins, volumes);
-  if (contradiction !== undefined) return contradiction;
+  if (contradiction !== undefined) return { reason: contradiction };
   for (const { source, nodeIds } of pins.filter(isBinding)) {
     const reasons = nodeIds.map((nodeId) => explainUnavailable(source, nodeId, volumes));
     if (!reasons.includes(undefined)) return reasons[0];
@@ -187,7 +188,7 @@ function narrowForPeer(
   const pins = mountsOf(peer, slot).map((mount) => pinOf(peer, slot, mount, context));
   const undecided = pins.filter(({ type }) => type === 'probing' || type === 'ambiguous' || type === 'doubt');
   const obstacle = findObstacle(peer, undecided, volumes);
-  if (obstacle !== undefined) return wait(obstacle);
+  if (obstacle !== undefined) return { nodes: [], ...obstacle };
   const binding = pins.filter(isBinding);
   const sources = pins.filter((pin) => !binding.includes(pin)).map(({ source }) => source);
   const usable = withoutUnusable(constraint, sources, pins, volumes);

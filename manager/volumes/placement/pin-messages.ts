@@ -1,5 +1,4 @@
 import { command } from '../../../proto/base/text/command-line.ts';
-import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { isBindSource, lackingPlacement, type Node, type Task } from '../../../proto/model/index.ts';
 import {
   explainChoices,
@@ -11,6 +10,8 @@ import {
   type Loss,
 } from '../../../proto/model/data/recovery-advice.ts';
 import { acceptsTasks, isShuttingDown } from '../../../proto/model/cluster/shutdown.ts';
+import { withAdvice, type WaitReason } from '../../../proto/model/services/wait-reason.ts';
+import { backupFactsOf } from '../../store/index.ts';
 import { explainBlocked } from '../hold.ts';
 import { hasMember } from '../move/state.ts';
 import { rivalsOf } from '../inventory/discovery.ts';
@@ -71,8 +72,7 @@ function lossOf(source: string, nodeId: string, volumes: Volumes, lostAtMs?: num
     lostAtMs,
     replication,
     labels,
-    runs: view.list('BACKUP_RUN'),
-    hasRepository: view.get('BACKUP_CONFIG', backupConfigId)?.target?.directory?.nodeId === nodeId,
+    ...backupFactsOf(view, nodeId),
     volume: volumes.get(source),
     serviceOf: (name) => view.byName('SERVICE', name),
   };
@@ -95,16 +95,20 @@ function adoptionsOf(source: string, volumes: Volumes): string[] {
 }
 
 /** Why the node that holds the data takes no tasks; undefined when it does. */
-export function explainUnavailable(source: string, nodeId: string, volumes: Volumes): string | undefined {
+export function explainUnavailable(source: string, nodeId: string, volumes: Volumes): WaitReason | undefined {
   const node = volumes.view.get('NODE', nodeId);
   const hostname = volumes.hostnameOf(nodeId, source);
   const place = `${describeData(source, volumes.view)} is on ${hostname}`;
   const choices = (): string =>
     [...adoptionsOf(source, volumes), explainChoices(lossOf(source, nodeId, volumes, node?.updatedAtMs))].join(', or ');
-  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices()}`;
-  if (isShuttingDown(node)) return `${place}, which is shutting down`;
+  if (node === undefined)
+    return { reason: `${place}, which was removed from the cluster; join it again, or ${choices()}` };
+  if (isShuttingDown(node)) return { reason: `${place}, which is shutting down` };
   if (node.status.state !== 'READY')
-    return `${place}, which is down; ${explainDown(lossOf(source, nodeId, volumes, node.updatedAtMs), adoptionsOf(source, volumes))}`;
+    return withAdvice(
+      `${place}, which is down`,
+      explainDown(lossOf(source, nodeId, volumes, node.updatedAtMs), adoptionsOf(source, volumes)),
+    );
   if (node.spec.availability === 'ACTIVE') return undefined;
   const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
   const activate = command('node', 'update', '--availability', 'active', hostname);
@@ -112,7 +116,8 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
   const target = volumes.nodes.find(
     (one) => acceptsTasks(one) && users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined),
   );
-  return `${place}, which is ${state}; run ${activate}${target === undefined ? '' : `, or ${moveAdvice(source, target)}`}`;
+  const move = target === undefined ? '' : `, or ${moveAdvice(source, target)}`;
+  return { reason: `${place}, which is ${state}; run ${activate}${move}` };
 }
 
 export function explainSilence(source: string, silent: readonly Node[], volumes: Volumes): string {

@@ -19,6 +19,8 @@ export interface Loss {
   readonly runs: readonly BackupRun[];
   /** Whether the backup directory is on the same node as the data. */
   readonly hasRepository?: boolean;
+  /** The hostname of the node with the backup directory, if that node is down. */
+  readonly lostRepositoryHost?: string | undefined;
   /** The volume's claims, which record the service slots that use it and their nodes. `serviceOf` finds those services by name. */
   readonly volume?: Pick<Volume, 'claims'> | undefined;
   readonly serviceOf?: (name: string) => Service | undefined;
@@ -29,10 +31,10 @@ export function removalAdvice(name: string, hostname: string): string {
   return `delete it with ${command('--node', hostname, 'volume', 'rm', name)}`;
 }
 
-/** Advice to inspect a diverged volume before deleting it, because it may hold the only copy of the last writes before a failover. */
+/** Advice to save a diverged volume before deleting it, because it may hold the only copy of the last writes before a failover. */
 export function divergedAdvice(name: string, hostname: string): string {
-  const look = command('--node', hostname, 'run', '--rm', '-v', `${name}:/data:ro`, 'IMAGE', 'ls', '-l', '/data');
-  return `it may have the only copy of the last writes, so look at it with ${look} before you ${removalAdvice(name, hostname)}`;
+  const save = command('--node', hostname, 'volume', 'backup', '-o', `${name}.tar.gz`, name);
+  return `it may have the only copy of the last writes, so save it with ${save} before you ${removalAdvice(name, hostname)}`;
 }
 
 /** The standby copies that `volume promote` accepts, as far as the record tells. */
@@ -55,7 +57,7 @@ export function backupTimesOf(source: string, runs: readonly BackupRun[]): numbe
 }
 
 /** The ways to get the data back without its node, the least lossy first. Empty if there is no copy and no backup. */
-function recoveriesOf({ source, lostAtMs, replication, runs }: Loss): string[] {
+function recoveriesOf({ source, lostAtMs, replication, runs, lostRepositoryHost }: Loss): string[] {
   // Give a copy's age at the time of the failure. The message is stored, so an age relative to the current time would soon be wrong.
   const age = (atMs: number): string => {
     const lossMs = replication?.ownerLostAtMs ?? lostAtMs;
@@ -71,13 +73,17 @@ function recoveriesOf({ source, lostAtMs, replication, runs }: Loss): string[] {
   const times = backupTimesOf(source, runs);
   const atMs = Math.max(...times);
   const which = times.length === 1 ? 'the backup' : `the newest of ${times.length} backups`;
-  const backup = { atMs, text: `restore ${which}${age(atMs)} with ${command('backup', 'restore', source)}` };
+  const how =
+    lostRepositoryHost === undefined
+      ? `with ${command('backup', 'restore', source)}`
+      : `once ${lostRepositoryHost} is back`;
+  const backup = { atMs, text: `restore ${which}${age(atMs)} ${how}` };
   return [...copies, ...(times.length === 0 ? [] : [backup])]
     .toSorted((a, b) => b.atMs - a.atMs)
     .map(({ text }) => text);
 }
 
-/** Lists the ways to recover the data, or `fallback` if there is none, followed by `last`. Also says why no standby copy takes over. */
+/** Lists the ways to recover the data, or `fallback` if there is none, followed by `last`. Also says what prevents any of them. */
 export function explainRecoveries(loss: Loss, fallback: readonly string[], last: string): string {
   // Offer no restore if replicas on several nodes have their own copies. A restore replaces every copy, so it would also roll back the
   // healthy replicas.
@@ -88,7 +94,15 @@ export function explainRecoveries(loss: Loss, fallback: readonly string[], last:
   const blocked = standbys.find((standby) => standby.snapshot !== undefined && standby.obstacle !== '');
   const obstacle =
     promoteError || failoverError || (blocked && `a standby copy cannot be promoted yet: ${blocked.obstacle}`);
-  return [...(found.length > 0 ? found : fallback), last].join(', or ') + (obstacle ? `; ${obstacle}` : '');
+  const { source, runs, lostRepositoryHost } = loss;
+  const isBlocked = lostRepositoryHost !== undefined && backupTimesOf(source, runs).length > 0;
+  return [
+    [...(found.length > 0 ? found : fallback), last].join(', or '),
+    obstacle,
+    isBlocked && `no restore works while ${lostRepositoryHost}, which has the backups, is down`,
+  ]
+    .filter(Boolean)
+    .join('; ');
 }
 
 /** Describes what a user can do about lost data, other than bringing the node back. */
@@ -127,11 +141,6 @@ export function explainUnmounted({ source, runs, volume }: Loss, last: string): 
   if (times.length === 0 || new Set(volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1)
     return `mount its file system, or ${last}`;
   return `mount its file system; if that is lost, mount an empty one and then restore its newest backup, or ${last}`;
-}
-
-/** Shortens a message about a node that is down to the fact, without the choices that give the node up. */
-export function withoutChoices(message: string): string {
-  return message.replace(/; bring it back, (or|because) .*/, '');
 }
 
 function spanOf(durationMs: number): string {

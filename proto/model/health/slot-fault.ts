@@ -9,6 +9,8 @@ export interface SlotFault {
   /** The kind of fault. `unready` means that the task runs, but is paused, fails its health check or does not listen on its domain's port. */
   readonly kind: 'node-down' | 'unplaced' | 'unready' | 'failed';
   readonly cause: string;
+  /** `cause` without the advice on giving up a node that is down, if it has such advice. */
+  readonly fact?: string;
   /** The task that `cause` describes. */
   readonly task: Task;
   /** True if an `unready` task listens on some ports, but not on its domain's port. */
@@ -40,12 +42,14 @@ export function slotFaults(tasks: readonly Task[], context: Context): SlotFault[
 
 function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs, isJob }: Context): SlotFault | undefined {
   if (task === undefined) return undefined;
-  const { state, error, blocked } = task.status;
+  const { state, error, blocked, fact } = task.status;
+  const waiting = { task, ...(fact !== undefined && { fact }) };
   const node = nodeOf(task.nodeId);
   // Skip global tasks (slot 0) here, because a global service has no slot on a node that is down.
   if (node?.status.state === 'DOWN' && task.slot !== 0 && state !== 'COMPLETE')
-    return { kind: 'node-down', cause: error || `node ${node.description.hostname} is down`, task };
-  if (isActive(task) && isUnplaced(task) && blocked === true) return { kind: 'unplaced', cause: reasonOf(task), task };
+    return { kind: 'node-down', cause: error || `node ${node.description.hostname} is down`, ...waiting };
+  if (isActive(task) && isUnplaced(task) && blocked === true)
+    return { kind: 'unplaced', cause: reasonOf(task), ...waiting };
   // An agent reports a task as not healthy, without an error, as soon as its process ends. The exit code follows later, and until then a
   // task that may complete has no fault.
   const isExiting = state === 'RUNNING' && error === '' && task.status.goodSinceMs !== 0;

@@ -7,6 +7,8 @@ import { notificationsService } from '../../../manager/api/health/notifications.
 import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
+import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { ingressOverview } from '../../../manager/routes/index.ts';
 import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
@@ -214,6 +216,50 @@ test('deleted data gets a restore, but an unmounted disk and backups on a dead h
     /which is down; bring it back, because it also has the backups; only if it is lost for good, /,
   );
   assert.doesNotMatch(entryOf('db').cause, /restore/);
+});
+
+for (const policy of ['replace', 'wait'])
+  test(`no view offers a restore while the host with the backups is down too (outage policy ${policy})`, async (t) => {
+    const data = await DataCluster.start(t);
+    await data.deploy('db', ['data'], { on: 2, labels: { [stackLabel]: 's', [outagePolicyLabel]: policy } });
+    await data.setDisk(2, 'data', 'STORAGE_USED');
+    const backups = await BackupCluster.attach(t, data);
+    assert.equal((await backups.tsctl('configure /mnt/backups')).code, 0);
+    await backups.run();
+    const { cluster, notified, type, entry } = await watch(t, data.sim);
+    const viewsAfter = async (node: number, power: 'on' | 'off'): Promise<string[]> => {
+      await data.power(node, power);
+      await cluster.clock.advance(40_000);
+      const { cause, command } = entry('tasks-failing');
+      const [row, tasks] = [await type('stack status s'), await type('service ps --no-trunc db')];
+      return [`${cause} ${command}`, row.out.replaceAll(/\s+/g, ' '), tasks.out];
+    };
+    const restore = /tsctl backup restore/;
+    for (const text of await viewsAfter(2, 'off')) assert.match(text, restore);
+    for (const text of await viewsAfter(1, 'off')) {
+      assert.doesNotMatch(text, restore);
+      assert.match(text, /once node1 is back, .*; no restore works while node1, which has the backups, is down/);
+    }
+    for (const text of await viewsAfter(1, 'on')) assert.match(text, restore);
+    notified.isHostAlive = () => true;
+    await cluster.clock.advance(11_000);
+    const { out } = await type('stack status s -o json');
+    assert.match(out, /"cause": ?"volume data is on node2, which is down",\s*"next": ?"tsctl machine ssh node2 /);
+    assert.doesNotMatch(out, /"fact"/);
+  });
+
+test("the agent reports a pause of a task's container, and its end", async (t) => {
+  const { cluster, notified, entry, tasksOf } = await start(t);
+  await cluster.create({ name: 'web', replicas: 1, task: { container: { image: 'v1' } } });
+  await notified.expectListed(20_000, []);
+  const [{ nodeId, status } = assert.fail()] = tasksOf('web');
+  const { containers } = cluster.agents.find((agent) => agent.nodeId === nodeId) ?? assert.fail();
+  containers.change(status.containerId, 'pause', { status: 'paused' });
+  await notified.expectListed(10_000, ['tasks-failing web']);
+  assert.equal(entry('tasks-failing').cause, 'its container is paused');
+  containers.change(status.containerId, 'unpause', { status: 'running' });
+  await cluster.clock.advance(2000);
+  assert.deepEqual(tasksOf('web').map(isServing), [true]);
 });
 
 test('a task that cannot pull its image stays listed between attempts, and is not referred to its log', async (t) => {

@@ -192,6 +192,12 @@ test('an automatic failover without enough managers is a risk, in the words of t
   assert.deepEqual(await listed(0), ['risk failover-unready db']);
   assert.deepEqual([entry('failover-unready').cause], listData(store.view(), [], 0)[0]?.problems);
   await type(entry('failover-unready').command);
+  assert.match(entry('failover-unready').title, /data cannot fail over as requested$/);
+  await store.update((tx) =>
+    tx.patch('REPLICATION', 'data', { lastFailover: { id: 'f', from: 'node3', to: 'node1' } }),
+  );
+  await listed(1);
+  assert.match(entry('failover-unready').title, /data cannot fail over again at present$/);
   await store.update((tx) => {
     for (const { id, spec } of tx.view.list('NODE')) tx.patch('NODE', id, { spec: { ...spec, role: 'MANAGER' } });
   });

@@ -1,5 +1,4 @@
 import type { DataStatus } from '../../../../proto/gen/tallship/v1/DataStatus.ts';
-import { withoutChoices } from '../../../../proto/model/data/recovery-advice.ts';
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { obstacleOf } from '../../../../proto/model/legacy/error-kinds.ts';
@@ -56,6 +55,8 @@ interface Verdict {
     | 'failed';
   /** What is wrong with the service. Like `next`, it is empty if nothing is or recently was wrong. */
   readonly cause: string;
+  /** See `SlotFault.fact`. `withProblems` removes it from the row. */
+  readonly fact?: string | undefined;
   /** The command to run next. */
   readonly next: string;
 }
@@ -121,7 +122,7 @@ export function mainProblem(problems: readonly OpenProblem[]): OpenProblem | und
  * Pure. Applies the leader's verdict to a service's row. A service with a listed problem is never `healthy` or `running`, and the advice
  * is that of the list. The row's own verdict stands only while the list has no entry, as in a fault's first seconds or with older managers.
  */
-export function withProblems(row: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
+export function withProblems({ fact, ...row }: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
   const problem = mainProblem(problems);
   if (problem === undefined) return { ...row, problems };
   const { kind, severity, title, command, wait } = problem;
@@ -131,7 +132,7 @@ export function withProblems(row: ServiceStatus, problems: readonly OpenProblem[
   const isDown = kind === 'domain-failing' && severity === 'critical';
   const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : row.health;
   // The list offers no way to give up a node whose host still answers, so the row must not either.
-  const described = withoutChoices(row.cause) === problem.cause ? problem.cause : row.cause;
+  const described = fact === problem.cause ? problem.cause : row.cause;
   const cause = isDescribed ? described : `${title}: ${problem.cause}`;
   return { ...row, problems, health, cause, next: command, ...(wait !== undefined && { wait }) };
 }
@@ -221,7 +222,12 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
     };
   const [fault] = slotFaults(tasks, { nodeOf: (id) => view.nodes.get(id), nowMs: view.nowMs, isJob: isJob(spec.mode) });
   if (fault !== undefined)
-    return { health: impaired(healthOf(fault)), cause: fault.cause, next: nextOf(fault, command) };
+    return {
+      health: impaired(healthOf(fault)),
+      cause: fault.cause,
+      fact: fault.fact,
+      next: nextOf(fault, command),
+    };
   const wait = tasks.find(({ waitsFor }) => waitsFor !== undefined)?.waitsFor;
   if (wait !== undefined) return { health: 'updating', cause: wait, next: command('ps', '') };
   const isRunning = tasks.some(isActive);

@@ -44,6 +44,10 @@ export interface TaskStatusInput {
    * The kind of obstacle that `message` or `error` describes, for the cases that have a remedy of their own.
    */
   'obstacle'?: (_tallship_v1_TaskObstacleInput);
+  /**
+   * If the task waits for a node that is down, `message` or `error` without the advice on the ways to give that node up.
+   */
+  'fact'?: (string);
   'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
@@ -83,5 +87,9 @@ export interface TaskStatus {
    * The kind of obstacle that `message` or `error` describes, for the cases that have a remedy of their own.
    */
   'obstacle'?: (_tallship_v1_TaskObstacle);
+  /**
+   * If the task waits for a node that is down, `message` or `error` without the advice on the ways to give that node up.
+   */
+  'fact'?: (string);
   'reload'?: (_tallship_v1_ReloadStatus);
 }
