@@ -264,6 +264,8 @@ export class DeploymentUpdate {
     const history = this.#writer.record(this.#tx, request, own.actor, {
       awaitsUnchanged,
       hasRouteDown: status !== 'failed' && this.#deployment.hasRouteDown,
+      // An automatic rollback begins long after its deployment.
+      ...((restored === 0 || own.error === undefined) && { startedAtMs: this.#deployment.createdAtMs }),
       amends: recorded === 'unverified' ? own.revision : 0,
       isEarly:
         own.changes.length > 0 &&

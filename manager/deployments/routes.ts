@@ -110,7 +110,7 @@ export function heldRoutes(view: View, { id, spec }: Service): string[] {
  */
 export function disprovedRevision(view: View, stack: string, proxies: LiveProxies, nowMs: number): string | undefined {
   const last = view.lookup('REVISION', 'stack', stack).at(-1);
-  if (last?.summary.status !== 'healthy' || nowMs - last.summary.createdAtMs > probationMs) return undefined;
+  if (last?.summary.status !== 'healthy' || nowMs - last.createdAtMs > probationMs) return undefined;
   const live = proxies();
   const routes = view.lookup('SERVICE', 'stack', stack).flatMap((service) => checkRoutes(view, service, live));
   const before = deploymentOf(view, last);

@@ -16,6 +16,8 @@ export interface RecordOptions {
    * one.
    */
   readonly isEarly?: boolean;
+  /** When the deploy or rollback began, which is the date of its revision. Default: now. */
+  readonly startedAtMs?: number;
   /** Whether the revision is unverified only because an unchanged service has not been seen to run; see `StackRevision.awaitsUnchanged`. */
   readonly awaitsUnchanged?: boolean;
   /**

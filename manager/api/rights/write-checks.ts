@@ -176,7 +176,7 @@ function chosen(stack: string, revisions: readonly StackRevision[], rollbackTo: 
  * revision's domain down.
  */
 function fallbacksOf(view: View, stack: string, revisions: readonly StackRevision[]): (StackRevision | undefined)[] {
-  const last = revisions.at(-1);
+  const last = view.lookup('REVISION', 'stack', stack).at(-1);
   const hasDomains = view.lookup('SERVICE', 'stack', stack).some(({ spec }) => domainOptionsOf(spec.labels));
   const mayBePassedOver = hasDomains && last !== undefined && Date.now() - last.createdAtMs <= probationMs;
   return [lastWorking(revisions), mayBePassedOver ? lastWorking(revisions.slice(0, -1)) : undefined];

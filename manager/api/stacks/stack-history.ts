@@ -78,7 +78,7 @@ export function recordCrashLoops(tx: Transaction, stack: string, replaced: reado
  */
 function disproof(
   view: View,
-  { summary, updatedAtMs }: Revision,
+  { summary, createdAtMs, updatedAtMs }: Revision,
   services: readonly Service[],
 ): Pick<Summary, 'status' | 'error'> | undefined {
   if (summary.status !== 'healthy') return undefined;
@@ -87,7 +87,7 @@ function disproof(
   const neverSettled = (task: Task): boolean =>
     isInCrashLoop(task) &&
     task.createdAtMs > updatedAtMs &&
-    task.createdAtMs - summary.createdAtMs <= (task.crashes ?? 0) * crashPeriodMsMax;
+    task.createdAtMs - createdAtMs <= (task.crashes ?? 0) * crashPeriodMsMax;
   const failing = services.find(
     ({ id, spec }) => !summary.optionalServices.includes(spec.name) && view.tasksOfService(id).some(neverSettled),
   );
@@ -102,13 +102,14 @@ export function recordRevision(
   tx: Transaction,
   request: RecordStackRevisionRequest,
   actor: string,
-  { amends = 0, isEarly = false, awaitsUnchanged = false, hasRouteDown = false }: RecordOptions = {},
+  { amends = 0, isEarly = false, awaitsUnchanged = false, hasRouteDown = false, startedAtMs }: RecordOptions = {},
 ): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
   const last = records.at(-1);
   const summary = {
     ...summaryOf(tx, request, actor, last),
+    ...(startedAtMs !== undefined && { createdAtMs: Math.max(startedAtMs, last?.summary.createdAtMs ?? 0) }),
     ...(awaitsUnchanged && { awaitsUnchanged }),
     ...(hasRouteDown && sinceVersion5(tx.view, { hasRouteDown })),
   };
