@@ -187,6 +187,28 @@ function failureOf({ status: { error, rollback } }: Deployment): string | undefi
 const servicesOf = (view: View, stack: string): Service[] =>
   view.list('SERVICE').filter((service) => !service.removing && stackOf(service.spec) === stack);
 
+/**
+ * The services that a failed deploy blames, if a user has updated or rolled back every one of them since. Their updates then say whether
+ * the stack works.
+ */
+function changedCulprits(view: View, last: Deployment): Service[] | undefined {
+  const { status, blamedServices, version, updatedAtMs } = last;
+  const names = new Set([...blamedServices, (status.rollback?.error ?? status.error)?.serviceName ?? '']);
+  const culprits = servicesOf(view, status.stack).filter(({ spec }) => names.has(spec.name));
+  const isChanged = ({ specVersion, update: { failure, startedAtMs, completedAtMs } }: Service): boolean =>
+    // An automatic rollback, which has a `failure`, may begin during the deploy and complete after it.
+    specVersion > version && Math.max(startedAtMs, failure === undefined ? completedAtMs : 0) > updatedAtMs;
+  const isUndone = status.rollback !== undefined && status.rollback.error === undefined;
+  return !isUndone && culprits.length > 0 && culprits.every(isChanged) ? culprits : undefined;
+}
+
+function isRepaired({ update }: Service): boolean {
+  const isRestored = update.state === 'ROLLBACK_COMPLETED' && update.failure === undefined;
+  return (
+    update.isRejected !== true && (isRestored || (update.state === 'UPDATE_COMPLETED' && update.succeeded === true))
+  );
+}
+
 /** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
 function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<Description, 'command' | 'logSource'> {
   const { taskId = '', serviceName = '', code } = { ...(status.rollback?.error ?? status.error) };
@@ -210,7 +232,7 @@ export const deployFailed: Check = {
     if (kind === 'TASK') return object.status.state === previous?.status.state ? [] : [stackOf(object) ?? []].flat();
     if (kind !== 'SERVICE') return [];
     const isChanged = object.removing || action === 'removed' || object.specVersion !== previous?.specVersion;
-    return isChanged ? [stackOf(object.spec) ?? []].flat() : [];
+    return isChanged || object.update.state !== previous?.update.state ? [stackOf(object.spec) ?? []].flat() : [];
   },
   judge(view, stack, { isOpen }) {
     const last = lastResult(view, stack);
@@ -219,6 +241,10 @@ export const deployFailed: Check = {
     if (servicesOf(view, stack).length === 0) return { state: 'removed', cause: 'the stack was removed' };
     if (last === undefined) return unknown;
     if (cause === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
+    const culprits = changedCulprits(view, last);
+    if (culprits?.every(isRepaired))
+      return { state: 'ok', cause: 'a later update or rollback of its services completed' };
+    if (culprits !== undefined && !isOpen) return unknown;
     const { rollback } = last.status;
     const isUndone = rollback !== undefined && rollback.error === undefined;
     const kind = last.status.error === undefined ? 'rollback' : 'deploy';
@@ -273,7 +299,7 @@ function isReportedByDeploy(view: View, service: Service): boolean {
   if (stack === undefined) return false;
   if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return true;
   const last = lastResult(view, stack);
-  if (last === undefined) return false;
+  if (last === undefined || changedCulprits(view, last)?.some(({ id }) => id === service.id)) return false;
   // The stack's last deploy has already reported on the update if that deploy failed, or if it waited for its services and succeeded after
   // the update began.
   return failureOf(last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);

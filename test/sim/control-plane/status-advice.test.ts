@@ -183,6 +183,25 @@ test('a failed deploy is repaired by a rollback, but a failed rollback is not fo
   assert.doesNotMatch(out, /stack rollback/);
 });
 
+for (const repair of ['service rollback web', 'service update --no-resolve-image --image v2 web'])
+  test(`a failed deploy is past once \`${repair}\` has repaired it`, async (t) => {
+    const { stack, cluster, notified, serviceOf, type } = await start(t);
+    await stack.mustDeploy(chain(service('web', 'v1')));
+    await stack.deploy(chain(service('web', 'bad')));
+    await cluster.clock.advance(1000);
+    assert.match((await type('stack status s')).err, /revision 2 failed/);
+    await type(`${repair} --detach`);
+    await stack.until(() => serviceOf('web').update.state.endsWith('_COMPLETED'));
+    await notified.expectListed(1000, []);
+    const { out, err } = await type('stack status s');
+    assert.doesNotMatch(out + err, /failed|rollback/);
+    await type('service update --no-resolve-image --image bad --detach web');
+    await stack.until(() => serviceOf('web').update.state === 'UPDATE_PAUSED');
+    await cluster.clock.advance(15_000);
+    const kinds = notified.problems().map(({ kind }) => kind);
+    assert.deepEqual([kinds.includes('update-failed'), kinds.includes('deploy-failed')], [true, false]);
+  });
+
 test('nothing suggests a rollback once a new image of a database has started', async (t) => {
   const { stack, cluster, type, entry } = await start(t);
   const release = (db: string, web: string) => chain(service('db', db, { volume: 'data' }), service('web', web));

@@ -127,7 +127,8 @@ export function statusCommand(context: Context): Command {
       const preview = previews.get(stack);
       if (preview) note(io, `preview of ${preview.settings.original}; expires ${describeExpiry(preview)}`);
       for (const text of notes) note(io, `note: ${text}`);
-      if (last?.status === 'failed')
+      // A failed revision is past once its specs have been replaced, unless the leader still lists its deploy as a problem.
+      if (last?.status === 'failed' && (last.current || problems.some(({ kind }) => kind === 'deploy-failed')))
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);
     },
   );
