@@ -1,3 +1,4 @@
+import type { LastBaseline } from '../../proto/gen/tallship/v1/LastBaseline.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 
@@ -52,7 +53,12 @@ export type Action =
   | { readonly type: 'adopt'; readonly taskId: string; readonly replacementIds: readonly string[] }
   | { readonly type: 'orphan'; readonly taskId: string }
   | { readonly type: 'forget'; readonly taskId: string }
-  | { readonly type: 'progress'; readonly update: UpdateStatus; readonly baseline?: ReleaseBaseline }
+  | {
+      readonly type: 'progress';
+      readonly update: UpdateStatus;
+      readonly baseline?: ReleaseBaseline;
+      readonly lastBaseline?: LastBaseline;
+    }
   /** Rolls the service back to its previous spec. */
   | { readonly type: 'rollBack'; readonly update: UpdateStatus }
   /** Drops the settings that the service retains from earlier specs, except those that are waiting for a deploy. */

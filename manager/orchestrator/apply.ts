@@ -87,7 +87,9 @@ export function applyAction(
       });
     case 'progress': {
       const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
-      tx.update('SERVICE', withProgress({ ...service, ...(baseline && { baseline }) }, action.update, nowMs));
+      const { lastBaseline } = action;
+      const measured = { ...service, ...(baseline && { baseline }), ...(lastBaseline && { lastBaseline }) };
+      tx.update('SERVICE', withProgress(measured, action.update, nowMs));
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
       return;
     }

@@ -1,48 +1,74 @@
-/** Chooses the requests that an update is compared with, and keeps them for an update that follows soon. */
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+/** Chooses the requests that an update is compared with, and keeps them for later updates. */
+import type { ReleaseRequests } from '../../proto/gen/tallship/v1/ReleaseRequests.ts';
+import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { isClearlyWorse, requestsMin } from '../../proto/model/health/request-health.ts';
+import { addCounts, requestsMin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { retentionMs, type RequestSample, type RequestTally } from './request-tally.ts';
+import { isEqual, type Service, type Task } from '../../proto/model/index.ts';
+import { isClearlyBetter, sampleRequests, type RequestSample, type RequestTally } from './request-tally.ts';
 
-/** Counts rejected requests as errors, so that both are compared as error rates are. */
-function unserved({ requests, errors, rejected = 0 }: RequestCounts): RequestCounts {
-  return { requests, errors: errors + rejected };
+/** How many releases a service keeps the counts of. */
+const releasesMax = 5;
+/** For this long after a rollback, worse responses of the restored release are put down to its start. */
+const warmUpMs = 120_000;
+
+function isSameRelease(a: TaskSpec, b: TaskSpec): boolean {
+  return isEqual({ ...a.container, registryAuth: '' }, { ...b.container, registryAuth: '' });
+}
+
+interface Tasks {
+  /** The running tasks that the update is about to replace. */
+  readonly old: readonly Task[];
+  /** All tasks of the service, including finished tasks. */
+  readonly all: readonly Task[];
 }
 
 /**
- * Returns the requests for a new baseline. `tasks` are those of the release that is about to be replaced. Soon after an update or a
- * rollback, that release has had few requests, so the last baseline applies again unless the release's own requests are a better standard.
+ * Returns the requests to the last accepted release, and the service's new `LastBaseline.releases`. That release is the one in
+ * `previousSpec`, which a spec that has failed never becomes. Stored counts make up for requests that this leader has not seen, as after a
+ * rollback or an election.
  */
 export function baselineRequests(
-  { id, lastBaseline }: Service,
-  tasks: readonly Task[],
+  { id, spec, previousSpec = spec, lastBaseline }: Service,
+  { old, all }: Tasks,
   tally: RequestTally,
   nowMs: number,
-): RequestSample {
+): { sample: RequestSample; releases: readonly ReleaseRequests[] } {
+  const { releases = [], switchedAtMs = 0 } = lastBaseline ?? {};
+  const isAccepted = (task: Task): boolean => isSameRelease(task.spec, previousSpec.task);
+  const acceptedIds = new Set(all.filter(isAccepted).map((task) => task.id));
+  const same = releases.find(({ taskId }) => acceptedIds.has(taskId));
+  const stored = same ?? releases[0];
   // The time may be in the future, because it can come from the clock of another leader.
-  if (lastBaseline === undefined || Math.abs(nowMs - lastBaseline.switchedAtMs) >= retentionMs)
-    return tally.recent(id, [], 0);
-  const { requests, periodMs, switchedAtMs } = lastBaseline;
-  const taskIds = tasks.map((task) => task.id);
-  const present = tally.recent(id, taskIds, switchedAtMs + reportPeriodMs);
-  const [own, last] = [unserved(present.requests), unserved(requests)];
-  const isBetter = own.requests >= requestsMin && isClearlyWorse(last, own);
-  const isLarger = own.requests >= last.requests && !isClearlyWorse(own, last);
-  return last.requests < requestsMin || isBetter || isLarger ? present : { requests, periodMs };
+  const sinceMs = switchedAtMs > nowMs ? 0 : switchedAtMs + reportPeriodMs;
+  const isAlone = stored === undefined || (old.length > 0 && old.every(isAccepted));
+  const own = tally.recent(
+    id,
+    old.filter(isAccepted).map((task) => task.id),
+    isAlone ? sinceMs : Infinity,
+  );
+  // The counts of another release give way sooner than the earlier counts of the same release.
+  const supplemented = stored === undefined ? own : supplement(own, stored, same ? sampleRequests : requestsMin);
+  const isWarmingUp = same !== undefined && nowMs < sinceMs + warmUpMs && isClearlyBetter(same.requests, own.requests);
+  const sample = isWarmingUp ? { requests: same.requests, periodMs: same.periodMs } : supplemented;
+  const [taskId = ''] = acceptedIds;
+  const others = releases.filter((one) => one !== same && all.some((task) => task.id === one.taskId));
+  return { sample, releases: [{ ...sample, taskId }, ...others].slice(0, releasesMax) };
 }
 
-/**
- * Returns the service with a new update status. A completed update or rollback turns the baseline into the last baseline. A rollback of an
- * accepted release finds no baseline, so the counts from before that release remain.
- */
+/** Adds `stored` to `own`, unless `own` has `enough` requests or shows that the stored ones are too low a standard. */
+function supplement(own: RequestSample, stored: RequestSample, enough: number): RequestSample {
+  if (own.requests.requests >= enough || isClearlyBetter(own.requests, stored.requests)) return own;
+  return { requests: addCounts(own.requests, stored.requests), periodMs: own.periodMs + stored.periodMs };
+}
+
+/** Returns the service with a new update status. A completed update or rollback removes the baseline. */
 export function withProgress(service: Service, update: UpdateStatus, nowMs: number): Service {
   const isOver = update.state === 'UPDATE_COMPLETED' || update.state === 'ROLLBACK_COMPLETED';
   const { baseline, ...rest } = service;
-  const last = baseline ?? service.lastBaseline;
   // An unfinished rollback counts as a switch too, because the next update need not wait for its end.
-  if (last === undefined || !(isOver || update.state === 'ROLLING_BACK')) return { ...service, update };
-  const { requests, periodMs = 0 } = last;
-  return { ...(isOver ? rest : service), update, lastBaseline: { requests, periodMs, switchedAtMs: nowMs } };
+  if ((baseline ?? service.lastBaseline) === undefined || !(isOver || update.state === 'ROLLING_BACK'))
+    return { ...service, update };
+  const releases = service.lastBaseline?.releases ?? [];
+  return { ...(isOver ? rest : service), update, lastBaseline: { releases, switchedAtMs: nowMs } };
 }

@@ -10,7 +10,7 @@ import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { canaryLabel, describeCanary } from '../../proto/model/services/canary.ts';
 import { isEqual, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
-import { isFailingCheck } from '../../proto/model/services/task-status.ts';
+import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import type { Plan, StartAction } from './action.ts';
 import { judgeCanary } from './canary-verdict.ts';
@@ -83,6 +83,7 @@ function assess(
   // The trial does not end while the proxies see a canary failing. That canary must first recover or be marked as failed.
   const isOver =
     !canaries.some(context.regression) &&
+    !canaries.some(isFrozen) &&
     plan.isDue(Math.max(startedAtMs + policy.durationMs, (requests?.startedAtMs ?? 0) + listenMsMin), nowMs);
   const counted = count({ ...stored, startedAtMs }, [...slots, ...context.spare], canaries, isOver, context);
   const { percent, durationMs } = policy;
@@ -120,14 +121,16 @@ function count(
 }
 
 function failureOf(task: Task, { nowMs, plan, regression }: CanaryContext): string | undefined {
-  const { state, error, message, checkFailure, goodSinceMs, atMs } = task.status;
+  const { state, error, message, checkFailure, goodSinceMs } = task.status;
   if (!isWanted(task) || state === 'ORPHANED') return undefined;
   if (task.storage?.stopFirst === true)
     return `the new version cannot run beside the previous one, because they would share data; remove the label ${canaryLabel}`;
   const found = regression(task);
   if (found?.isFinal) return `a task of the new version failed: ${found.cause}`;
-  const mayBeSlow = checkFailure === 'CHECK_FAILS' && goodSinceMs === 0;
-  const hasFailed = isFailingCheck(task) ? !mayBeSlow || plan.isDue(atMs + slowStartMs, nowMs) : isFinal(state);
+  const mayRecover = isFrozen(task) || (checkFailure === 'CHECK_FAILS' && goodSinceMs === 0);
+  const hasFailed = isFailingCheck(task)
+    ? !mayRecover || plan.isDue(failingSinceMs(task) + slowStartMs, nowMs)
+    : isFinal(state);
   return hasFailed ? `a task of the new version failed: ${error || message}` : undefined;
 }
 

@@ -65,15 +65,22 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
     outdated.length > 0 ? [outdated, service.spec] : [running, service.previousSpec ?? service.spec];
   const routes = domainOf(service)?.routes.map(formatRoute) ?? [];
   const known = optionsOf(earlier).domain?.routes.map(formatRoute) ?? [];
+  const all = slots.flatMap(({ tasks }) => tasks);
+  const { sample, releases } = baselineRequests(service, { old, all }, requests, nowMs);
   const baseline: ReleaseBaseline = {
     workingRoutes: routes.filter(
       (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
     ),
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    ...baselineRequests(service, old, requests, nowMs),
+    ...sample,
     specVersion: service.specVersion,
   };
-  plan.add({ type: 'progress', update, baseline });
+  plan.add({
+    type: 'progress',
+    update,
+    baseline,
+    lastBaseline: { switchedAtMs: 0, ...service.lastBaseline, releases },
+  });
   return true;
 }
 

@@ -1,13 +1,19 @@
 import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countResponses } from '../../proto/model/health/request-health.ts';
+import { addCounts, countResponses, isClearlyWorse, requestsMin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { statusClasses } from '../../proto/model/routes/request-stats.ts';
 
-/** How long request counts are kept in memory. That is ample, because the orchestrator adds them to the stored counts within seconds. */
-export const retentionMs = 120_000;
+/** A service's request counts are kept for this period before its newest request. */
+const retentionMs = 120_000;
+/** Older counts are kept too while the service has fewer requests than this, so that a quiet service has a baseline. */
+export const sampleRequests = 100;
+/** How long the counts of a service without requests are kept. That service may have been removed. */
+const idleMsMax = 7 * 24 * 3600_000;
 /** A service's request rate is averaged over at least this period, so that one page view does not count as heavy traffic. */
 const ratePeriodMsMin = 30_000;
+/** A request rate has risen if it is this many times as high as before. */
+const riseFactor = 1.5;
 
 export interface RequestSample {
   readonly requests: RequestCounts;
@@ -21,10 +27,30 @@ interface Entry {
   readonly tasks: Readonly<Record<string, RequestCounts>>;
 }
 
-/** The requests per millisecond from the first entry until `nowMs`, averaged over at least `periodMsMin`. */
-function rateOf(entries: readonly Entry[], nowMs: number, periodMsMin = 0): number {
-  const periodMs = nowMs - (entries[0]?.receivedAtMs ?? nowMs) + reportPeriodMs;
+/** Whether `sample` has clearly fewer responses with a 4xx or 5xx status than `reference`. */
+export function isClearlyBetter(sample: RequestCounts, reference: RequestCounts): boolean {
+  const unserved = ({ requests, errors, rejected = 0 }: RequestCounts): RequestCounts => ({
+    requests,
+    errors: errors + rejected,
+  });
+  return isClearlyWorse(unserved(reference), unserved(sample));
+}
+
+/** The requests per millisecond from the first entry until the last, averaged over at least `periodMsMin`. */
+function rateOf(entries: readonly Entry[], periodMsMin = 0): number {
+  const periodMs = (entries.at(-1)?.receivedAtMs ?? 0) - (entries[0]?.receivedAtMs ?? 0) + reportPeriodMs;
   return entries.reduce((sum, { total }) => sum + total.requests, 0) / Math.max(periodMs, periodMsMin);
+}
+
+/** Drops the oldest entries that are neither recent nor needed for `sampleRequests`. */
+function trim(entries: Entry[], nowMs: number): void {
+  let newer = 0;
+  const lastSurplus = entries.findLastIndex(({ receivedAtMs, total }) => {
+    const isSurplus = newer >= sampleRequests && receivedAtMs < nowMs - retentionMs;
+    newer += total.requests;
+    return isSurplus;
+  });
+  entries.splice(0, lastSurplus + 1);
 }
 
 /**
@@ -44,31 +70,42 @@ export class RequestTally {
   observe({ requests }: Pick<NodeReport, 'requests'>): void {
     const receivedAtMs = this.#clock.now();
     for (const { serviceId, responses, tasks } of requests) {
-      const entries = this.#entries.get(serviceId) ?? [];
       const rejected = responses[statusClasses.indexOf('4xx')] ?? 0;
-      entries.push({ receivedAtMs, total: { ...countResponses(responses), rejected }, tasks });
+      const total = { ...countResponses(responses), rejected };
+      if (total.requests === 0 && Object.values(tasks).every((counts) => counts.requests === 0)) continue;
+      const entries = this.#entries.get(serviceId) ?? [];
+      entries.push({ receivedAtMs, total, tasks });
+      trim(entries, receivedAtMs);
       this.#entries.set(serviceId, entries);
     }
-    for (const [serviceId, entries] of this.#entries) {
-      while ((entries[0]?.receivedAtMs ?? Infinity) < receivedAtMs - retentionMs) entries.shift();
-      if (entries.length === 0) this.#entries.delete(serviceId);
-    }
+    for (const [serviceId, entries] of this.#entries)
+      if ((entries.at(-1)?.receivedAtMs ?? 0) < receivedAtMs - idleMsMax) this.#entries.delete(serviceId);
   }
 
   /**
    * The recent requests to the release that has served alone since `sinceMs`. Earlier reports include the responses of other releases, so
-   * only their counts for the tasks `taskIds` are used.
+   * only their counts for the tasks `taskIds` are used. If the last part of the time had clearly more traffic or better responses, only
+   * that part is used, so that neither a quiet night nor a past outage lowers the standard.
    */
   recent(serviceId: string, taskIds: readonly string[], sinceMs: number): RequestSample {
     const ownOf = ({ receivedAtMs, total, tasks }: Entry): RequestCounts =>
       receivedAtMs >= sinceMs ? total : addCounts(...taskIds.flatMap((id) => tasks[id] ?? []));
     const all = (this.#entries.get(serviceId) ?? []).filter(({ total }) => total.requests > 0);
     const own = all.filter((entry) => ownOf(entry).requests > 0);
-    const requests = addCounts(...own.map(ownOf));
-    const nowMs = this.#clock.now();
-    // The rate comes from the totals, because a release gets only a part of the traffic while it replaces another.
-    const perMs = Math.min(rateOf(own, nowMs), rateOf(all, nowMs, ratePeriodMsMin));
-    return { requests, periodMs: perMs > 0 ? Math.round(requests.requests / perMs) : 0 };
+    const lastMs = own.at(-1)?.receivedAtMs ?? 0;
+    const sampleOf = (spanMs: number): RequestSample => {
+      const isInSpan = ({ receivedAtMs }: Entry): boolean => receivedAtMs > lastMs - spanMs;
+      const requests = own.filter(isInSpan).reduce((sum, entry) => addCounts(sum, ownOf(entry)), addCounts());
+      // The rate comes from the totals, because a release gets only a part of the traffic while it replaces another.
+      const perMs = Math.min(rateOf(own.filter(isInSpan)), rateOf(all.filter(isInSpan), ratePeriodMsMin));
+      return { requests, periodMs: perMs > 0 ? Math.round(requests.requests / perMs) : 0 };
+    };
+    return [Infinity, retentionMs, ratePeriodMsMin].map(sampleOf).reduce((long, short) => {
+      const hasRisen = short.requests.requests * long.periodMs >= riseFactor * long.requests.requests * short.periodMs;
+      return short.requests.requests >= requestsMin && (hasRisen || isClearlyBetter(short.requests, long.requests))
+        ? short
+        : long;
+    });
   }
 
   /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */

@@ -4,7 +4,7 @@ import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { isFailingCheck } from '../../proto/model/services/task-status.ts';
+import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import { restartTime } from './restart.ts';
@@ -81,13 +81,15 @@ export function assessRollout(
   const wasHealthy = slots.some(({ tasks }) => tasks.some((task) => task.status.goodSinceMs !== 0));
   const graceMs =
     isDeploying && policy.failureAction !== 'FAILURE_ROLLBACK' ? Math.max(slowStartMs, monitorOf(policy)) : 0;
+  // A pause says nothing about the new version, so the update waits for its end.
+  const graceMsOf = (task: Task): number => (isFrozen(task) ? Math.max(slowStartMs, graceMs) : graceMs);
   const failsUpdate = (task: Task): boolean =>
     failedEarly(task, policy) ||
     regression(task)?.isFinal === true ||
     (wasHealthy &&
       isFailingCheck(task) &&
       isWanted(task) &&
-      (task.status.checkFailure === 'CHECK_CANNOT_RUN' || plan.isDue(task.status.atMs + graceMs, nowMs)));
+      (task.status.checkFailure === 'CHECK_CANNOT_RUN' || plan.isDue(failingSinceMs(task) + graceMsOf(task), nowMs)));
   const upSince = (task: Task): number | undefined => {
     if (regression(task)?.isFinal === false) return undefined;
     if (isGood(task)) return task.status.goodSinceMs;

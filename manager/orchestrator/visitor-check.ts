@@ -3,9 +3,11 @@ import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts
 import {
   addCounts,
   errorShare,
+  failingShare,
   isClearlyWorse,
   isElevated,
   isWorse,
+  mayBeWorse,
   requestsMin,
 } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
@@ -29,14 +31,18 @@ interface Context {
 const windowMs = 60_000;
 /** The last part of the window. It shows whether errors have stopped, as they do when an app has finished starting. */
 const latestMs = 2 * reportPeriodMs;
-/** If the service has visitors, the update waits for this many requests to its new tasks, but for no longer than `msMax`. */
-const sample = { requests: 2 * requestsMin, msMax: 3 * reportPeriodMs };
-/** A release is clearly worse if it rejects this share of the requests that its predecessor would have served. */
-const lostShareMin = 0.4;
-/** Traffic varies, so a measurement confirms a share if it reaches this fraction of that share. */
-const tolerance = 0.75;
+/** The update waits for `requests` requests to its new tasks, but only for the time that `sampleMsOf` returns. */
+const sample = { requests: 2 * requestsMin, msMin: 3 * reportPeriodMs, quietRequests: 2 * failedRequestsMin };
+/** How long an update waits at most while its new tasks seem to reject their visitors, but the requests are too few for a verdict. */
+const doubtMsMax = 3 * windowMs;
 
-const countServed = ({ requests, errors, rejected = 0 }: RequestCounts): number => requests - errors - rejected;
+/** How long to wait for requests. A quiet service gets the time for `quietRequests`, unless even a whole window would bring too few. */
+function sampleMsOf(requestsPerMs: number): number {
+  if (requestsPerMs * windowMs < failedRequestsMin) return sample.msMin;
+  return Math.min(windowMs, Math.max(sample.msMin, sample.quietRequests / requestsPerMs));
+}
+
+const countAdmitted = ({ requests, rejected = 0 }: RequestCounts): number => requests - rejected;
 
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
 export function visitorCheck(
@@ -78,7 +84,8 @@ export function visitorCheck(
     const hasRecovered = isWorse(earlier, latest) && !isElevated(latest, reference);
     // If the old tasks fail about as often at the same time, the cause is elsewhere, such as in a database.
     const isShared = old.requests >= requestsMin && errorShare(old) >= errorShare(all) / 2 && isElevated(old, before);
-    return all.errors > 1 && isElevated(all, reference) && !hasRecovered && !isShared;
+    const isNotable = all.errors > 1 || (errorShare(all) >= failingShare && mayBeWorse(all, reference));
+    return isNotable && isElevated(all, reference) && !hasRecovered && !isShared;
   };
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   const started = fresh.filter(isStarted);
@@ -88,8 +95,8 @@ export function visitorCheck(
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
-  const isSampling =
-    count(fresh).requests < sample.requests && nowMs < Math.max(firstMs, countedSinceMs) + sample.msMax;
+  const sampleMs = sampleMsOf(periodMs > 0 ? before.requests / periodMs : 0);
+  const isSampling = count(fresh).requests < sample.requests && nowMs < Math.max(firstMs, countedSinceMs) + sampleMs;
   const isWindowFull = nowMs >= countedSinceMs + windowMs;
   const checkErrors: RegressionCheck = (task) => {
     if (!fresh.includes(task)) return undefined;
@@ -97,18 +104,19 @@ export function visitorCheck(
     return isSampling || (isInDoubt && !(isStarted(task) && isWindowFull)) ? { isFinal: false } : undefined;
   };
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
-  const servedPerMs = Math.max(periodMs > 0 ? countServed(before) / periodMs : 0, countServed(old) / windowMs);
+  const admittedPerMs = Math.max(periodMs > 0 ? countAdmitted(before) / periodMs : 0, countAdmitted(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
     0,
   );
-  const usual = (servedPerMs * Math.max(servingMs, 0)) / slots.length;
-  const oldRejected = previous.reduce((most, task) => Math.max(most, countOld([task]).rejected ?? 0), 0);
-  const rejection = isExpected ? undefined : findRejection({ updated, oldRejected, reference, usual, count, nowMs });
+  const usual = (admittedPerMs * Math.max(servingMs, 0)) / slots.length;
+  const olds = previous.map((task) => countOld([task]));
+  const rejection = isExpected ? undefined : findRejection({ updated, olds, reference, usual, count, nowMs });
   // A failed probe is reported instead, because it names the route and the status.
   if (rejection === undefined || updated.some(failsProbe)) return checkErrors;
   const updatedAtMs = Math.min(...updated.map(({ status }) => status.goodSinceMs));
-  const isWatched = nowMs >= Math.max(updatedAtMs, countedSinceMs) + windowMs;
+  const watchMs = rejection.isDisplacing && rejection.cause === undefined ? doubtMsMax : windowMs;
+  const isWatched = nowMs >= Math.max(updatedAtMs, countedSinceMs) + watchMs;
   return (task) => {
     const found = checkErrors(task);
     if (found?.isFinal) return found;
@@ -119,8 +127,8 @@ export function visitorCheck(
 
 interface Comparison {
   readonly updated: readonly Task[];
-  /** The highest number of requests that one task of the previous release has rejected in the window. */
-  readonly oldRejected: number;
+  /** The requests that each task of the previous release has had in the window. */
+  readonly olds: readonly RequestCounts[];
   /** The requests of the previous release. */
   readonly reference: RequestCounts;
   /** How many requests the updated tasks would have served in the window, at the previous release's rate. */
@@ -140,27 +148,33 @@ interface Rejection {
  * Finds new tasks that answer with a 4xx status many of the requests that the previous release served. Any client can cause such a status,
  * and the rates of a few seconds cannot tell a scanner from a broken release, so every finding holds the update for a whole window.
  */
-function findRejection({ updated, oldRejected, reference, usual, count, nowMs }: Comparison): Rejection | undefined {
-  const served = countServed(reference);
-  if (served < requestsMin || served < (2 / 3) * reference.requests) return undefined;
-  const acceptedShare = ({ requests, rejected = 0 }: RequestCounts): number =>
-    requests === 0 ? 1 : 1 - rejected / requests;
-  const lostShare = (counts: RequestCounts): number => 1 - acceptedShare(counts) / acceptedShare(reference);
+function findRejection({ updated, olds, reference, usual, count, nowMs }: Comparison): Rejection | undefined {
+  if (countAdmitted(reference) < failedRequestsMin) return undefined;
+  const admittedShare = (counts: RequestCounts): number =>
+    counts.requests === 0 ? 1 : countAdmitted(counts) / counts.requests;
+  const lostShare = (counts: RequestCounts): number => 1 - admittedShare(counts) / admittedShare(reference);
+  const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
   const all = count(updated);
   const { requests, rejected = 0 } = all;
-  if (rejected < failedRequestsMin || lostShare(all) < lostShareMin) return undefined;
-  // If an old task rejects about as many requests at the same time, the clients are the cause.
-  if (oldRejected >= rejected / updated.length / 2) return undefined;
-  if (requests - rejected > usual * (1 - tolerance * lostShare(all))) return { isDisplacing: false };
+  const lost = lostShare(all);
+  if (lost < failingShare || !mayBeWorse(asErrors(all), asErrors(reference))) return undefined;
+  // If an old task rejects about as many requests at the same time, and more than it did before, the clients are the cause.
+  if (olds.some((one) => (one.rejected ?? 0) >= rejected / updated.length / 2 && lostShare(one) >= lost / 2))
+    return undefined;
+  // A scanner leaves `usual` other responses, and a broken release `usual * (1 - lost)`. Their geometric mean divides the two cases.
+  if (countAdmitted(all) > usual * Math.sqrt(1 - lost)) return { isDisplacing: false };
+  // The number of requests in a window varies by about its square root.
+  const hasFallen = usual - countAdmitted(all) >= 2 * Math.sqrt(usual);
   const thirdMs = windowMs / 3;
   const isLasting = [1, 2, 3].every((nth) => {
     const part = count(updated, nowMs - nth * thirdMs, nth === 1 ? Infinity : nowMs - (nth - 1) * thirdMs);
-    return lostShare(part) >= tolerance * lostShareMin;
+    const isTooQuiet = rejected < requestsMin && part.requests < failedRequestsMin;
+    return isTooQuiet || lostShare(part) >= lost / 3;
   });
-  if (rejected < requestsMin || !isLasting) return { isDisplacing: true };
+  if (!hasFallen || !isLasting || !isWorse(asErrors(all), asErrors(reference))) return { isDisplacing: true };
   const counts = `${rejected} of ${requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
   return {
     isDisplacing: true,
-    cause: `${counts}; if that is intended, set the label ${label.expectStatus.key} to the status, such as 404`,
+    cause: `${counts}; if that is intended, set the label ${label.expectStatus.key} to the status, such as 404, or 401 if clients lose their sessions`,
   };
 }

@@ -291,6 +291,7 @@ import type * as RebalanceRequest_ from './tallship/v1/RebalanceRequest.ts';
 import type * as RecordStackRevisionRequest_ from './tallship/v1/RecordStackRevisionRequest.ts';
 import type * as RecoveryKey_ from './tallship/v1/RecoveryKey.ts';
 import type * as ReleaseBaseline_ from './tallship/v1/ReleaseBaseline.ts';
+import type * as ReleaseRequests_ from './tallship/v1/ReleaseRequests.ts';
 import type * as ReloadStatus_ from './tallship/v1/ReloadStatus.ts';
 import type * as RemoteVolume_ from './tallship/v1/RemoteVolume.ts';
 import type * as RemoteVolumes_ from './tallship/v1/RemoteVolumes.ts';
@@ -748,6 +749,7 @@ export interface MessageTypes {
   RecordStackRevisionRequest: { input: RecordStackRevisionRequest_.RecordStackRevisionRequestInput; output: RecordStackRevisionRequest_.RecordStackRevisionRequest };
   RecoveryKey: { input: RecoveryKey_.RecoveryKeyInput; output: RecoveryKey_.RecoveryKey };
   ReleaseBaseline: { input: ReleaseBaseline_.ReleaseBaselineInput; output: ReleaseBaseline_.ReleaseBaseline };
+  ReleaseRequests: { input: ReleaseRequests_.ReleaseRequestsInput; output: ReleaseRequests_.ReleaseRequests };
   ReloadStatus: { input: ReloadStatus_.ReloadStatusInput; output: ReloadStatus_.ReloadStatus };
   RemoteVolume: { input: RemoteVolume_.RemoteVolumeInput; output: RemoteVolume_.RemoteVolume };
   RemoteVolumes: { input: RemoteVolumes_.RemoteVolumesInput; output: RemoteVolumes_.RemoteVolumes };

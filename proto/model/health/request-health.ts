@@ -14,6 +14,8 @@ export const requestsMin = 20;
  * different in about 1 of 700 samples.
  */
 const gStatisticMin = 9;
+/** The G statistic that corresponds to two standard deviations. */
+const gStatisticHint = 4;
 /** An error rate that is higher than its reference by less than this harms too few visitors to act on. */
 const errorShareMargin = 0.02;
 
@@ -35,6 +37,11 @@ export function errorShare({ requests, errors }: RequestCounts): number {
 export function isWorse(sample: RequestCounts, reference: RequestCounts): boolean {
   const isHigher = sample.errors * reference.requests > reference.errors * sample.requests;
   return isHigher && sample.errors >= failedRequestsMin && gStatistic(sample, reference) >= gStatisticMin;
+}
+
+/** Whether `sample` hints at a higher error rate than `reference`, so that more requests are worth waiting for. */
+export function mayBeWorse(sample: RequestCounts, reference: RequestCounts): boolean {
+  return errorShare(sample) > errorShare(reference) && gStatistic(sample, reference) >= gStatisticHint;
 }
 
 /** Whether the error rate of `sample` is far enough above that of `reference` to matter. Chance may still be the cause. */

@@ -25,6 +25,16 @@ export function isFailingCheck({ status }: Task): boolean {
   return status.state === 'RUNNING' && status.checkFailure !== undefined;
 }
 
+/** Whether the task's container is paused, as it is during `tsctl commit`. Such a task also counts as failing its check. */
+export function isFrozen({ status }: Task): boolean {
+  return status.obstacle === 'OBSTACLE_PAUSED';
+}
+
+/** When a task began to fail its check. A pause does not change the state, so the task's last change stands for its start. */
+export function failingSinceMs(task: Task): number {
+  return isFrozen(task) ? task.updatedAtMs : task.status.atMs;
+}
+
 export function hasFailed({ status }: Task): boolean {
   return status.state === 'FAILED' || status.state === 'REJECTED';
 }

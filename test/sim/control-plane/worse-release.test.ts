@@ -33,7 +33,7 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
     Number(new RegExp(`^${kind}(\\d+)`).exec(spec.container.image)?.[1] ?? 0);
   let silentUntilMs = 0;
   /** The requests in each report. Those of the scanner get a 4xx status from every release. */
-  const traffic = { visitors: requestsPerReport, scanner: 0 };
+  const traffic = { visitors: requestsPerReport, scanner: 0, periodMs: 5000 };
   cluster.proxies = () => {
     const answers = tasks().map((task) => ({ taskId: task.id, route, status: numberOf(task, 's') || 200 }));
     const described = answers.map((one) => ({ ...one, reason: `the task responds with HTTP ${one.status}` }));
@@ -66,7 +66,7 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
     const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors - rejected), 0, rejected, errors];
     const requests = [{ serviceId: web().id, responses, tasks: backend?.canary ? Object.fromEntries(counts) : {} }];
     cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
-    clock.after(5000, report);
+    clock.after(traffic.periodMs, report);
   };
   const elect = async (): Promise<void> => {
     await cluster.abdicate();
@@ -230,7 +230,7 @@ async function rollBackStack({ stack }: Site): Promise<void> {
 }
 
 /** Deploys a release that rejects its visitors but is accepted, and lets it serve until the leader has no other counts. */
-async function acceptBad({ stack, clock }: Site): Promise<void> {
+async function acceptBad({ stack, clock }: Pick<Site, 'stack' | 'clock'>): Promise<void> {
   await stack.mustDeploy(site('r80', expects404));
   await clock.advance(130_000);
 }
@@ -257,6 +257,16 @@ const recoveries: Record<string, (at: Site) => Promise<void>> = {
     await acceptBad(at);
     await rollBackStack(at);
     await at.elect();
+  },
+  'the stack rollback past two accepted releases': async (at) => {
+    await acceptBad(at);
+    await at.stack.mustDeploy(site('r80c', expects404));
+    await rollBackStack(at);
+    await at.elect();
+  },
+  'the rollback of two failed releases': async (at) => {
+    for (const image of ['r80', 'r80c']) assert.ok((await at.stack.deploy(site(image))).error);
+    await rollBackService(at);
   },
   'the deploy of a fix': async (at) => {
     await acceptBad(at);
@@ -317,16 +327,97 @@ test('the responses of a failed release do not excuse the next one if the old ta
   assert.match((await stack.deploy(site('r100b'))).error?.message ?? '', rejects);
 });
 
-test('a release may reject some visitors, and all of them if the previous one rejected most', async (t) => {
-  const { stack } = await start(t, site('v1'), 25);
-  for (const image of ['r30', 'r55', 'r100']) {
-    await stack.mustDeploy(site(image));
-    await stack.cluster.clock.advance(120_000);
-  }
-  assert.deepEqual(new Set(stack.history()), new Set(['deploy healthy']));
+test('a release may reject a few more visitors than the previous one, but not clearly more', async (t) => {
+  const { stack, clock } = await start(t, site('r1'), 100);
+  await stack.mustDeploy(site('r8'));
+  await clock.advance(120_000);
+  assert.match((await stack.deploy(site('r25'))).error?.message ?? '', /300 of 1200 requests got a 4xx status/);
 });
 
+test('a release that rejects a quarter of 200 requests a minute fails', async (t) => {
+  const { stack } = await start(t, site('v1'), 16);
+  assert.match((await stack.deploy(site('r25'))).error?.message ?? '', /48 of 192 requests got a 4xx status/);
+});
+
+test('a release that rejects the rest fails although the previous one rejected most', async (t) => {
+  const { stack } = await start(t, site('r80'), 25);
+  assert.match((await stack.deploy(site('r100'))).error?.message ?? '', /300 of 300 requests got a 4xx status/);
+});
+
+for (const [image, verdict] of [
+  ['r100', rejects],
+  ['e100', /failed on the new version/],
+] as const)
+  test(`the release ${image} fails on a site with six requests a minute`, async (t) => {
+    const { stack, clock, traffic } = await start(t, site('v1'), 1);
+    traffic.periodMs = 10_000;
+    await clock.advance(180_000);
+    await stack.mustDeploy(site('v2'));
+    assert.match((await stack.deploy(site(image))).error?.message ?? '', verdict);
+  });
+
+test('the baseline outlasts a quiet period and a change of leader', async (t) => {
+  const { stack, clock, traffic, elect, update } = await start(t, site('v1'), 25);
+  traffic.visitors = 0;
+  await clock.advance(300_000);
+  await stack.mustDeploy(site('v2'));
+  await clock.advance(300_000);
+  await elect();
+  const resume = (): Promise<void> => clock.advance(10_000).then(() => void (traffic.visitors = 25));
+  assert.match(await update('r80', {}, resume), verdicts.r80);
+});
+
+test('a release that its deploy failed after its update completed is not the next baseline', async (t) => {
+  const { stack, clock, web } = await start(t, site('v1'), 25);
+  await acceptBad({ stack, clock });
+  const { id, update } = web();
+  await stack.cluster.store.update((tx) => tx.patch('SERVICE', id, { update: { ...update, isRejected: true } }));
+  assert.match((await stack.deploy(site('r80b'))).error?.message ?? '', verdicts.r80);
+});
+
+test('a revision is dated by the start of its deploy', async (t) => {
+  const { stack, clock } = await start(t, site('v1'), 25);
+  const startedAtMs = clock.now();
+  await stack.deploy(site('r80'), { rollbackOnFailure: true });
+  const [, failed, restored] = stack.cluster.store.view().lookup('REVISION', 'stack', 's');
+  assert.ok(Number(failed?.summary.createdAtMs) - startedAtMs < 1000);
+  assert.ok(Number(restored?.summary.createdAtMs) - startedAtMs > 60_000);
+});
+
+test('a scan that has ended does not excuse the next release', async (t) => {
+  const { stack, clock, traffic } = await start(t, site('v1'), 25);
+  traffic.scanner = 900;
+  await clock.advance(20_000);
+  traffic.scanner = 0;
+  await clock.advance(35_000);
+  assert.match((await stack.deploy(site('r80'))).error?.message ?? '', verdicts.r80);
+});
+
+for (const [pauseMs, outcome] of [
+  [20_000, /^completed$/],
+  [70_000, /^update paused: .*its container is paused/],
+] as const)
+  test(`an update waits for a paused container, but only for a minute: ${pauseMs} ms`, async (t) => {
+    const { stack, clock, web, update, images } = await start(t, site('v1'), 5);
+    const pause = async (): Promise<void> => {
+      await stack.until(() => images().includes('v2'));
+      const { id, status } = stack.cluster.tasks(web().id).find(isServing) ?? assert.fail();
+      const paused = {
+        obstacle: 'OBSTACLE_PAUSED',
+        checkFailure: 'CHECK_FAILS',
+        error: 'its container is paused',
+      } as const;
+      await stack.cluster.store.update((tx) =>
+        tx.patch('TASK', id, { status: { ...status, ...paused, healthy: false } }),
+      );
+      await clock.advance(pauseMs);
+      await stack.cluster.store.update((tx) => tx.patch('TASK', id, { status }));
+    };
+    assert.match(await update('v2', {}, pause), outcome);
+  });
+
 for (const [name, visitors, scanner] of [
+  ['that sends a quarter as many requests as the visitors', 12, 3],
   ['that sends as many requests as the visitors', 12, 12],
   ['that arrives while half of the visitors leave', 6, 900],
 ] as const)

@@ -1,15 +1,17 @@
 // @ts-nocheck
 // Original file: canary.proto
 
-import type { RequestCountsInput as _tallship_v1_RequestCountsInput, RequestCounts as _tallship_v1_RequestCounts } from '../../tallship/v1/RequestCounts.ts';
+import type { ReleaseRequestsInput as _tallship_v1_ReleaseRequestsInput, ReleaseRequests as _tallship_v1_ReleaseRequests } from '../../tallship/v1/ReleaseRequests.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * The request counts of a `ReleaseBaseline` whose update is over.
+ * What earlier updates have measured of a service's accepted releases.
  */
 export interface LastBaselineInput {
-  'requests'?: (_tallship_v1_RequestCountsInput);
-  'periodMs'?: (number | string | Long);
+  /**
+   * The releases, starting with the one that was measured last.
+   */
+  'releases'?: (_tallship_v1_ReleaseRequestsInput)[];
   /**
    * When an update last completed, or the status of a rollback last changed. Until then, several releases may have served visitors.
    */
@@ -17,11 +19,13 @@ export interface LastBaselineInput {
 }
 
 /**
- * The request counts of a `ReleaseBaseline` whose update is over.
+ * What earlier updates have measured of a service's accepted releases.
  */
 export interface LastBaseline {
-  'requests': (_tallship_v1_RequestCounts);
-  'periodMs': (number);
+  /**
+   * The releases, starting with the one that was measured last.
+   */
+  'releases': (_tallship_v1_ReleaseRequests)[];
   /**
    * When an update last completed, or the status of a rollback last changed. Until then, several releases may have served visitors.
    */

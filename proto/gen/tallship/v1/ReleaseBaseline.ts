@@ -17,7 +17,7 @@ export interface ReleaseBaselineInput {
    */
   'answeredRoutes'?: (string)[];
   /**
-   * The visitors' requests to the release before the update, or those of `Service.last_baseline`.
+   * The visitors' requests to the last accepted release. They may include those in `Service.last_baseline`.
    */
   'requests'?: (_tallship_v1_RequestCountsInput);
   /**
@@ -43,7 +43,7 @@ export interface ReleaseBaseline {
    */
   'answeredRoutes': (string)[];
   /**
-   * The visitors' requests to the release before the update, or those of `Service.last_baseline`.
+   * The visitors' requests to the last accepted release. They may include those in `Service.last_baseline`.
    */
   'requests': (_tallship_v1_RequestCounts);
   /**

@@ -67,7 +67,7 @@ export interface ServiceInput {
    */
   'baseline'?: (_tallship_v1_ReleaseBaselineInput);
   /**
-   * What the last update was compared with. It serves the next update too, if that starts before the running release has enough requests.
+   * What earlier updates were compared with. It serves an update that starts before the leader has seen enough requests to the running release.
    */
   'lastBaseline'?: (_tallship_v1_LastBaselineInput);
   /**
@@ -151,7 +151,7 @@ export interface Service {
    */
   'baseline'?: (_tallship_v1_ReleaseBaseline);
   /**
-   * What the last update was compared with. It serves the next update too, if that starts before the running release has enough requests.
+   * What earlier updates were compared with. It serves an update that starts before the leader has seen enough requests to the running release.
    */
   'lastBaseline'?: (_tallship_v1_LastBaseline);
   /**
