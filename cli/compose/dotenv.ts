@@ -49,6 +49,7 @@ export function readEnvFiles(files: readonly EnvFile[], outer: Lookup, context: 
       names?.add(name);
       const scalar = textScalar(source, at);
       found.set(name, isLiteral || value === undefined ? scalar : interpolate(scalar, lookup, context));
+      context.variables.noteAssignment(name, at);
     }
   }
   return found;

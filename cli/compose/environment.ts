@@ -60,6 +60,8 @@ export function resolveEnvironment(
     if (/\s$/.test(name)) context.warning(at, `the name of the environment variable '${name}' ends with a space`);
   }
   const resolved = fold(inherited, 'env_file', 'environment', (name) => lookup(name) ?? textOf(childOf(own, name)));
+  for (const [name, { value }] of entriesOf(childOf(resolved, 'environment')))
+    context.variables.noteEnvironment(name, value.at);
   return fold(resolved, 'label_file', 'labels', () => undefined);
 }
 

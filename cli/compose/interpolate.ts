@@ -61,6 +61,7 @@ class Expander {
 
   #valueOf(name: string, operator: string | undefined, argument: () => string, at: SourcePosition): string {
     const { variables } = this.#context;
+    variables.noteReference(this.#scalar.at, name);
     const value = variables.resolve(name, this.#lookup(name));
     const text = this.#apply(name, value, operator, argument, at);
     if (value === undefined && !operator?.endsWith('?')) variables.noteUnset(name, text, at);

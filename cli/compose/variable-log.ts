@@ -1,4 +1,5 @@
-import type { Scalar, SourcePosition } from './tree.ts';
+import type { EnvironmentSource } from '../../proto/gen/tallship/v1/EnvironmentSource.ts';
+import { formatPosition, type Scalar, type SourcePosition } from './tree.ts';
 
 type Values = Readonly<Record<string, string>>;
 
@@ -57,6 +58,11 @@ export class VariableLog {
   /** Whether the project has a `.env` file, or the user has named another env file or disabled env files. */
   hasEnvFile = false;
   readonly #fallbacks: ReadonlyMap<string, string>;
+  /** The variables that each scalar refers to, by the scalar's position. */
+  readonly #references = new Map<string, Set<string>>();
+  /** The variables that the values of each name refer to, in any env file or service. */
+  readonly #sources = new Map<string, Set<string>>();
+  readonly #environmentNames = new Set<string>();
 
   constructor(fallbacks: Values = {}, options: LogOptions = {}) {
     this.options = options;
@@ -90,6 +96,33 @@ export class VariableLog {
     this.serviceFiles.set(path, file);
     file.services.add(service);
     return file;
+  }
+
+  /** Records that the scalar at `at` refers to a variable. */
+  noteReference(at: SourcePosition, name: string): void {
+    const key = formatPosition(at);
+    this.#references.set(key, (this.#references.get(key) ?? new Set<string>()).add(name));
+  }
+
+  /** Records that an env file assigns the scalar at `at` to a name. */
+  noteAssignment(name: string, at: SourcePosition): void {
+    for (const source of this.#references.get(formatPosition(at)) ?? [])
+      this.#sources.set(name, (this.#sources.get(name) ?? new Set<string>()).add(source));
+  }
+
+  /** Records that a service's environment has the scalar at `at` under a name. */
+  noteEnvironment(name: string, at: SourcePosition): void {
+    this.#environmentNames.add(name);
+    this.noteAssignment(name, at);
+  }
+
+  /** For each name in the services' environments, the variables that its values depend on, directly or not. */
+  environmentSources(): EnvironmentSource[] {
+    return [...this.#environmentNames].toSorted().map((name) => {
+      const reached = new Set(this.#sources.get(name));
+      for (const one of reached) for (const source of this.#sources.get(one) ?? []) reached.add(source);
+      return { name, variables: [...reached].toSorted() };
+    });
   }
 
   /** Records that an unset variable was replaced by `text`. */

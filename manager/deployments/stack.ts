@@ -1,9 +1,11 @@
 /** Creates, updates and removes a stack's `Stack` record. */
+import type { DeployInputs } from '../../proto/gen/tallship/v1/DeployInputs.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { EnvironmentSource } from '../../proto/gen/tallship/v1/EnvironmentSource.ts';
 import type { Stack } from '../../proto/gen/tallship/v1/Stack.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
-import { mergeDeployedFiles } from '../../proto/model/stacks/stored-variables.ts';
+import { mergeDeployedFiles, noInputs } from '../../proto/model/stacks/stored-variables.ts';
 import { clusterVersion, type Transaction } from '../store/index.ts';
 
 type Content = Pick<Stack, 'variables' | 'envFiles' | 'lockedVariables' | 'externalVolumes' | 'unfinishedClones'> & {
@@ -54,24 +56,39 @@ export function recordInputs(tx: Transaction, stack: string, desired: DesiredSta
   const own = services
     .flatMap(({ task }) => task.container.mounts)
     .flatMap(({ source, volumeLabels: labels }) => (stackOf({ labels }) === stack ? source : []));
-  updateStack(
-    tx,
-    stack,
-    ({
-      externalVolumes,
-      inputs: before = { variables: {}, envFiles: [], blanks: [], fromFiles: [], serviceFiles: [] },
-    }) => ({
-      externalVolumes: externalVolumes.filter((name) => !own.includes(name)),
-      inputs:
-        inputs && isPartial
-          ? {
-              variables: { ...before.variables, ...inputs.variables },
-              envFiles: [...new Set([...before.envFiles, ...inputs.envFiles])],
-              fromFiles: [...new Set([...before.fromFiles, ...inputs.fromFiles])],
-              serviceFiles: mergeDeployedFiles(before.serviceFiles, inputs.serviceFiles),
-              blanks: before.blanks.filter((name) => !Object.hasOwn(inputs.variables, name)),
-            }
-          : inputs,
-    }),
-  );
+  updateStack(tx, stack, ({ externalVolumes, lockedVariables, inputs: before = noInputs }) => ({
+    externalVolumes: externalVolumes.filter((name) => !own.includes(name)),
+    inputs: inputs && {
+      ...(isPartial ? mergedInputs(before, inputs) : inputs),
+      // Keep a locked source, so that a deploy that writes the locked value as a literal does not free the next deploy to change it.
+      environment: mergeSources(
+        isPartial ? before.environment : withSourcesAmong(before.environment, lockedVariables),
+        inputs.environment,
+      ),
+    },
+  }));
+}
+
+/** Adds the inputs of a deploy that left some services out to those of earlier deploys. */
+function mergedInputs(before: DeployInputs, inputs: DeployInputs): Omit<DeployInputs, 'environment'> {
+  return {
+    variables: { ...before.variables, ...inputs.variables },
+    envFiles: [...new Set([...before.envFiles, ...inputs.envFiles])],
+    fromFiles: [...new Set([...before.fromFiles, ...inputs.fromFiles])],
+    serviceFiles: mergeDeployedFiles(before.serviceFiles, inputs.serviceFiles),
+    blanks: before.blanks.filter((name) => !Object.hasOwn(inputs.variables, name)),
+  };
+}
+
+function withSourcesAmong(sources: readonly EnvironmentSource[], names: readonly string[]): EnvironmentSource[] {
+  return sources
+    .map(({ name, variables }) => ({ name, variables: variables.filter((one) => names.includes(one)) }))
+    .filter(({ variables }) => variables.length > 0);
+}
+
+function mergeSources(before: readonly EnvironmentSource[], added: readonly EnvironmentSource[]): EnvironmentSource[] {
+  return [...Map.groupBy([...added, ...before], ({ name }) => name)].map(([name, all]) => ({
+    name,
+    variables: [...new Set(all.flatMap(({ variables }) => variables))],
+  }));
 }

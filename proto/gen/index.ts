@@ -104,6 +104,7 @@ import type * as DumpCommand_ from './tallship/v1/DumpCommand.ts';
 import type * as DumpMount_ from './tallship/v1/DumpMount.ts';
 import type * as Endpoint_ from './tallship/v1/Endpoint.ts';
 import type * as EndpointRequest_ from './tallship/v1/EndpointRequest.ts';
+import type * as EnvironmentSource_ from './tallship/v1/EnvironmentSource.ts';
 import type * as ExtendedBridges_ from './tallship/v1/ExtendedBridges.ts';
 import type * as Failover_ from './tallship/v1/Failover.ts';
 import type * as FeedDigests_ from './tallship/v1/FeedDigests.ts';
@@ -562,6 +563,7 @@ export interface MessageTypes {
   DumpMount: { input: DumpMount_.DumpMountInput; output: DumpMount_.DumpMount };
   Endpoint: { input: Endpoint_.EndpointInput; output: Endpoint_.Endpoint };
   EndpointRequest: { input: EndpointRequest_.EndpointRequestInput; output: EndpointRequest_.EndpointRequest };
+  EnvironmentSource: { input: EnvironmentSource_.EnvironmentSourceInput; output: EnvironmentSource_.EnvironmentSource };
   ExtendedBridges: { input: ExtendedBridges_.ExtendedBridgesInput; output: ExtendedBridges_.ExtendedBridges };
   Failover: { input: Failover_.FailoverInput; output: Failover_.Failover };
   FeedDigests: { input: FeedDigests_.FeedDigestsInput; output: FeedDigests_.FeedDigests };

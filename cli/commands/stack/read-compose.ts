@@ -4,7 +4,7 @@ import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariabl
 import { isEqual } from '../../../proto/model/index.ts';
 import { previewStackOf } from '../../../proto/model/stacks/preview-names.ts';
 import { placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
-import { overlaidByPreview } from '../../../proto/model/stacks/stored-variables.ts';
+import { noInputs, overlaidByPreview } from '../../../proto/model/stacks/stored-variables.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { interruptible } from '../../base/interruptible.ts';
 import { note } from '../../base/io.ts';
@@ -80,8 +80,6 @@ interface ReadOptions {
   readonly hasPlan?: boolean;
 }
 
-const noInputs: DeployInputs = { variables: {}, envFiles: [], blanks: [], fromFiles: [], serviceFiles: [] };
-
 interface Attempt {
   readonly log: VariableLog;
   readonly result: ComposeResult;
@@ -156,7 +154,13 @@ export async function readCompose(
   const blanks = [...log.blanked.keys()];
   const read = {
     ...loaded,
-    inputs: { variables: Object.fromEntries(log.used), ...sources.deployedFiles(log), blanks, fromFiles },
+    inputs: {
+      variables: Object.fromEntries(log.used),
+      ...sources.deployedFiles(log),
+      blanks,
+      fromFiles,
+      environment: log.environmentSources(),
+    },
     stored,
     unrecordedFiles: sources.unrecordedFiles(log),
     placeholders: hidden.map(([, value]) => value),

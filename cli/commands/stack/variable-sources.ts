@@ -187,9 +187,11 @@ export class VariableSources {
     return [...new Map([...interpolated, ...fromFiles].map((one) => [JSON.stringify(one), one])).values()];
   }
 
-  /** Throws if a local value overrides a locked variable. */
+  /** Throws if a local value overrides a locked variable, or if the credential cannot tell whether it does. */
   refuseLocked(stack: string, sources: readonly VariableSource[]): void {
-    const refused = sources.filter((one) => isOverride(one) && this.#stored.lockedVariables.includes(one.name));
+    const refused = sources
+      .filter((one) => isOverride(one) || one.status === 'unverified')
+      .filter(({ name }) => this.#stored.lockedVariables.includes(name));
     if (refused.length === 0) return;
     const names = [...new Set(refused.map(({ name }) => name))];
     throw new LockedError(

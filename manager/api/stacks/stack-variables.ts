@@ -51,10 +51,17 @@ export function redactedVariables(view: View, stack: string): StackVariables {
   const secrets = view.lookup('SECRET', 'stack', stack);
   const contents = secrets.map(({ spec }) => Buffer.from(spec.data).toString().trim());
   const environment = new Set(view.lookup('SERVICE', 'stack', stack).flatMap(({ spec }) => spec.task.container.env));
+  const isInEnvironment = (name: string, value: string): boolean =>
+    (inputs?.environment ?? [])
+      .filter((one) => one.variables.includes(name))
+      .some(({ name: key }) =>
+        environment.values().some((entry) => entry.startsWith(`${key}=`) && entry.includes(value, key.length + 1)),
+      );
   const isShown = (name: string, value: string): boolean => {
     if (environment.has(`${name}=${value}`)) return true;
     const deployed = inputs?.variables[name] ?? '';
     if (value === '') return true;
+    if (value === deployed && isInEnvironment(name, value)) return true;
     const escaped = JSON.stringify(value).slice(1, -1);
     const isInSpecs = value === deployed && readable.includes(escaped);
     // The specs may contain a secret such as `postgres` by coincidence, and showing the value would then reveal that it is the secret.

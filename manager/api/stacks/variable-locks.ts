@@ -8,6 +8,7 @@ import type { Service } from '../../../proto/model/index.ts';
 import { hasRole } from '../../../proto/model/rights/rights.ts';
 import {
   describeReplacedValues,
+  knownValuesOf,
   replacedValues,
   storedValuesOf,
   type LockedVariables,
@@ -37,7 +38,7 @@ export function refuseLockedOverrides(view: View, stack: string, desired: Desire
 
 /**
  * Throws `failedPrecondition` if the planned deploy would take a locked value from a deployed service. The plan of a read-only credential
- * is checked without hidden values and secrets, because the answer would let that credential test its guesses of them.
+ * is compared with placeholders instead of hidden values, so that the answer is the same for a right and a wrong guess of such a value.
  */
 export function refuseLockedPlan(
   view: View,
@@ -51,11 +52,45 @@ export function refuseLockedPlan(
   if (credential === undefined || hasRole(credential, 'deployer'))
     return refuseReplaced(stack, replacedBy(view, stored, desired, secretsIn(view, desired)));
   const shown = redactedVariables(view, stack);
-  const lockedVariables = shown.lockedVariables.filter(
-    (name) => !storedValuesOf(shown, name).includes(placeholderOf(name)),
+  const replaced = stored.lockedVariables.flatMap((name) => replacedAsShown(view, { stored, shown }, desired, name));
+  if (replaced.length === 0) return;
+  const hidden = new Set(replaced.map(({ name }) => name).filter((name) => isHidden(shown, name)));
+  const notes = [...hidden].map(
+    (name) => `this credential cannot read ${name}, so any local value counts as another one`,
   );
-  const noSecrets: SecretReader = () => undefined;
-  refuseReplaced(stack, replacedBy(view, { ...shown, lockedVariables }, desired, noSecrets));
+  throw new AppError('failedPrecondition', [describeReplacedValues(stack, replaced), ...notes].join('\n'));
+}
+
+function isHidden(shown: LockedVariables, name: string): boolean {
+  return knownValuesOf(shown, name).includes(placeholderOf(name));
+}
+
+/** Checks one lock for a read-only credential, after putting the variable's placeholder where a stored secret has its hidden value. */
+function replacedAsShown(
+  view: View,
+  { stored, shown }: { readonly stored: LockedVariables; readonly shown: LockedVariables },
+  desired: DesiredStack,
+  name: string,
+): ReplacedValue[] {
+  const visible = ['', ...knownValuesOf(shown, name)];
+  const hidden = knownValuesOf(stored, name)
+    .filter((value) => !visible.includes(value))
+    .toSorted((a, b) => b.length - a.length);
+  const mask = (text: string): string => maskValues(text, hidden, placeholderOf(name));
+  const readSecret: SecretReader = (source) => {
+    const data = secretsIn(view)(source);
+    return data === undefined ? secretsIn(view, desired)(source) : Buffer.from(mask(Buffer.from(data).toString()));
+  };
+  return replacedBy(view, { ...shown, lockedVariables: [name] }, desired, readSecret);
+}
+
+/** Replaces each of the values in a text, in the given order. */
+function maskValues(text: string, [value, ...rest]: readonly string[], placeholder: string): string {
+  if (value === undefined) return text;
+  return text
+    .split(value)
+    .map((part) => maskValues(part, rest, placeholder))
+    .join(placeholder);
 }
 
 /** Throws `failedPrecondition` if an update that `tx` has made outside a deploy takes a locked value from the service. */

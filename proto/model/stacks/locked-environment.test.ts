@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import { replacedValues } from './locked-environment.ts';
+import { noInputs } from './stored-variables.ts';
 
 /** A spec with one variable. A secret's name is its content in hexadecimal, and `{TEXT}` stands for a secret with that content. */
 function specOf(entry: string): ServiceSpec {
@@ -16,7 +17,7 @@ function specOf(entry: string): ServiceSpec {
 type Case = readonly [stored: string, before: string, after: string, substituted?: string];
 
 function isRefused([value, before, after, substituted = value]: Case): boolean {
-  const inputs = { variables: { PASS: substituted }, envFiles: [], blanks: [], fromFiles: [], serviceFiles: [] };
+  const inputs = { ...noInputs, variables: { PASS: substituted } };
   const stored = { variables: { PASS: value }, envFiles: [], lockedVariables: ['PASS'], inputs };
   const change = { before: specOf(before), after: specOf(after) };
   return replacedValues(stored, change, (source) => Buffer.from(source, 'hex')).length > 0;
@@ -28,6 +29,7 @@ test('a variable that has a locked value cannot lose it', () => {
     ['word', 'A=word', 'B=word'],
     ['word', 'A=word', 'A=word,dev'],
     ['5', 'A=5', 'A=6'],
+    ['5', 'A={5}', 'A=6'],
     ['', 'PASS=', 'PASS=dev'],
     ['word', 'A=db://u:word@db', 'A=db://u:word-dev@db'],
     ['word', 'A=https://api/?key=word', 'A=https://api/?key=dev'],
@@ -51,6 +53,7 @@ test('a change that keeps the locked value, or brings the stored one, is allowed
     ['word', 'PASS=own', 'PASS=dev'],
     ['word', 'A=password', 'A=dev'],
     ['1', 'A=1.4.1', 'A=2.0.0'],
+    ['1', 'A={token-1}', 'A={token-2}'],
     ['', 'A=', 'A=dev'],
     ['new', 'A=word', 'A=new', 'word'],
     ['new', 'A=postgres://u:postgres@db', 'A=postgres://u:new@db', 'postgres'],

@@ -19,13 +19,33 @@ export interface ReplacedValue {
   readonly key: string;
 }
 
+/** What a process reads from a variable or a secret's file. */
+interface Text {
+  /** Null if the text depends on an unknown secret. */
+  readonly text: string | null;
+  readonly hasSecret: boolean;
+}
+
+/** The length from which a value is not expected to occur in an unrelated variable. */
+const distinctiveLengthMin = 12;
+
 export function storedValuesOf(stored: StoredVariables, name: string): string[] {
   return [stored, ...stored.envFiles].flatMap(({ variables }) => valueIn(variables, name) ?? []);
 }
 
+/** The stored values of a variable, and the value that the last deploy substituted, which a service still has after `stack env set`. */
+export function knownValuesOf(stored: LockedVariables, name: string): string[] {
+  return formsOf([...storedValuesOf(stored, name), valueIn(stored.inputs?.variables, name) ?? []].flat());
+}
+
+/** Whether the last deploy took the container variable `key` from the variable `name`. Undefined if it has no record of `key`. */
+function isFedBy({ inputs }: LockedVariables, key: string, name: string): boolean | undefined {
+  return key === name || inputs?.environment.find((one) => one.name === key)?.variables.includes(name);
+}
+
 /**
- * Returns the container variables and secret files that have a locked value in `before`, and lose it in `after`. A spec does not record
- * where its values came from, so a locked value is recognized by its text. Whatever depends on an unknown secret is left out.
+ * Returns the container variables and secret files that have a locked value in `before`, and lose it in `after`. A locked value is
+ * recognized by its text, unless the text is there by coincidence. Whatever depends on an unknown secret is left out.
  */
 export function replacedValues(
   stored: LockedVariables,
@@ -34,24 +54,30 @@ export function replacedValues(
 ): ReplacedValue[] {
   if (stored.lockedVariables.length === 0) return [];
   const wanted = textsOf(after.task.container, readSecret);
-  const changes = [...textsOf(before.task.container, readSecret)].flatMap(([key, text]) => {
-    const next = wanted.get(key);
-    return text === null || next === null || next === text ? [] : { key, text, next };
+  const changes = [...textsOf(before.task.container, readSecret)].flatMap(([key, { text, hasSecret }]) => {
+    const next = wanted.get(key)?.text;
+    return text === null || next === null || next === text ? [] : { key, text, hasSecret, next };
   });
   return stored.lockedVariables.flatMap((name) => {
     const values = formsOf(storedValuesOf(stored, name));
-    // After `stack env set`, a service has the value that the last deploy substituted.
-    const known = formsOf([...storedValuesOf(stored, name), valueIn(stored.inputs?.variables, name) ?? []].flat());
+    const known = knownValuesOf(stored, name);
     return changes
-      .filter(({ key, text, next }) => {
+      .filter(({ key, text, hasSecret, next }) => {
         if (next !== undefined && values.includes(next)) return false;
         // Every text contains an empty value, so only the variable of the same name counts as having it.
-        const held = known.filter((one) => (one === '' ? key === name && text === '' : text.includes(one)));
+        const found = known.filter((one) => (one === '' ? key === name && text === '' : text.includes(one)));
+        const held = found.filter((one) => !isCoincidence(one, { text, hasSecret }, isFedBy(stored, key, name)));
         const kept = next === undefined ? new Map<string, number>() : countPlaces(next, [...values, ...held]);
         return [...countPlaces(text, held)].some(([place, count]) => (kept.get(place) ?? 0) < count);
       })
       .map(({ key }) => ({ name, service: after.name, key }));
   });
+}
+
+/** Whether a text contains a locked value although it does not come from the locked variable. A deploy records no sources of secrets. */
+function isCoincidence(value: string, { text, hasSecret }: Text, isFed: boolean | undefined): boolean {
+  if (isFed === true || value.length >= distinctiveLengthMin) return false;
+  return hasSecret ? text !== value && /^(\d{1,5}|true|false)$/i.test(value) : isFed === false;
 }
 
 /** The message with which a change is refused. It shows no value. */
@@ -64,21 +90,26 @@ export function describeReplacedValues(stack: string, replaced: readonly Replace
   ].join('\n');
 }
 
-/** What a process reads from each of its variables and secret files. The text is null if it depends on an unknown secret. */
-function textsOf({ env, secrets }: ContainerSpec, readSecret: SecretReader): Map<string, string | null> {
-  const texts = new Map<string, string | null>();
+/** The texts of a container's variables by name, and of its secret files by path. */
+function textsOf({ env, secrets }: ContainerSpec, readSecret: SecretReader): Map<string, Text> {
+  const texts = new Map<string, Text>();
   const contents = new Map<string, Uint8Array>();
   const unknown = new Set<string>();
   for (const { source, target, inEnv } of secrets) {
     const data = readSecret(source);
     const path = target.startsWith('/') ? target : `/run/secrets/${target || source}`;
-    if (!inEnv) texts.set(path, data === undefined ? null : withoutFinalNewlines(new TextDecoder().decode(data)));
+    const text = data === undefined ? null : withoutFinalNewlines(new TextDecoder().decode(data));
+    if (!inEnv) texts.set(path, { text, hasSecret: true });
     else if (data === undefined) unknown.add(target);
     else contents.set(target, data);
   }
   for (const entry of env) {
     const [key = '', text = ''] = withSecretValues(entry, contents).split(/=(.*)/s);
-    texts.set(key, placeholdersIn(entry).some((one) => unknown.has(one)) ? null : withoutFinalNewlines(text));
+    const used = placeholdersIn(entry);
+    texts.set(key, {
+      text: used.some((one) => unknown.has(one)) ? null : withoutFinalNewlines(text),
+      hasSecret: used.some((one) => contents.has(one)),
+    });
   }
   return texts;
 }

@@ -1,11 +1,21 @@
 /** The rules by which a stack's stored variables change. */
 import type { DeployedEnvFile } from '../../gen/tallship/v1/DeployedEnvFile.ts';
+import type { DeployInputs } from '../../gen/tallship/v1/DeployInputs.ts';
 import type { Stack } from '../../gen/tallship/v1/Stack.ts';
 import type { StoredEnvFile } from '../../gen/tallship/v1/StoredEnvFile.ts';
 
 type Values = Readonly<Record<string, string>>;
 
 export type StoredVariables = Pick<Stack, 'variables' | 'envFiles' | 'lockedVariables'>;
+
+export const noInputs: DeployInputs = {
+  variables: {},
+  envFiles: [],
+  blanks: [],
+  fromFiles: [],
+  serviceFiles: [],
+  environment: [],
+};
 
 export function valueIn(values: Values | undefined, name: string): string | undefined {
   return values !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;

@@ -95,6 +95,52 @@ async function checkSeed(random: Random, cluster: SimulatedCluster, attach: Atta
   return 'refused';
 }
 
+/** Ways for a service to get a stored variable, each with an edit that takes the variable's value away. */
+const lockable: readonly { readonly name: string; readonly fed: object; readonly edited: object }[] = [
+  { name: 'MODE', fed: { environment: { A: '${MODE}' } }, edited: { environment: { A: 'dev' } } },
+  { name: 'PW', fed: { environment: { A: 'secret://password' } }, edited: { environment: { A: 'dev' } } },
+  { name: 'PW', fed: { secrets: ['password'] }, edited: {} },
+  {
+    name: 'PW',
+    fed: { secrets: ['password'], environment: { A: '${PW}' } },
+    edited: { secrets: ['password'], environment: { A: 'dev' } },
+  },
+  { name: 'KEY', fed: { secrets: ['dsn'] }, edited: { secrets: [{ source: 'password', target: 'dsn' }] } },
+];
+
+/** Deploys a service for each entry of `lockable`, locks some variables, and edits some services. Returns the deploy's exit code. */
+async function checkLocks(random: Random, attach: Attach): Promise<number> {
+  const [root, reader] = [attach(), attach({ role: 'read-only' })];
+  const deployer = attach({ role: 'deployer', scope: { stacks: ['shop'] } });
+  const fileWith = (edits: typeof lockable): object => ({
+    services: Object.fromEntries(
+      lockable.map((one, index) => [`s${index}`, { image: 'web', ...(edits.includes(one) ? one.edited : one.fed) }]),
+    ),
+    secrets: { password: { environment: 'PW' }, dsn: { environment: 'DSN' } },
+  });
+  const deploy = 'stack deploy --detach --no-resolve-image -c - shop';
+  const locked = ['MODE', 'PW', 'KEY'].filter((_, index) => index === 0 || random() < 0.8);
+  for (const line of [deploy, `stack env lock -p shop ${locked.join(' ')}`]) {
+    const { code, err } = await root.tsctl(line, fileWith([]));
+    assert.equal(code, 0, err);
+  }
+  const unchanged = await reader.tsctl('stack diff --exit-code --no-resolve-image -c - shop', fileWith([]));
+  assert.equal(unchanged.code, 0, unchanged.out + unchanged.err);
+  const edits = someOf(random, lockable, random() < 0.5 ? 0.9 : 0.1);
+  const losses = edits.filter(({ name }) => locked.includes(name)).map((one) => `s${lockable.indexOf(one)}`);
+  const expected = losses.length > 0 ? 1 : 0;
+  for (const [cli, flag] of [
+    [reader, ' --dry-run'],
+    [deployer, ' --dry-run'],
+    [deployer, ''],
+  ] as const) {
+    const { code, err } = await cli.tsctl(deploy + flag, fileWith(edits));
+    const named = new Set(err.match(/(?<=shop_)s\d(?= would lose)/g));
+    assert.deepEqual([code, named], [expected, new Set(losses)], `${JSON.stringify({ locked, edits })}\n${err}`);
+  }
+  return expected;
+}
+
 type Attach = (credential?: Parameters<typeof attachCli>[4]) => Pick<CliCluster, 'tsctl'>;
 
 async function withCluster<T>(work: (cluster: SimulatedCluster, attach: Attach) => Promise<T>): Promise<T> {
@@ -132,6 +178,13 @@ test('an unchanged project shows no change, and a dry run refuses exactly what t
   for (let seed = 1; seed <= seedsMax; seed += 1)
     outcomes.add(await withCluster((cluster, attach) => checkSeed(createRandom(seed), cluster, attach)));
   assert.deepEqual([...outcomes].toSorted(), ['accepted', 'refused']);
+});
+
+test("every credential's dry run refuses the same losses of locked values as the deploy", async () => {
+  const codes = new Set<number>();
+  for (let seed = 1; seed <= Math.max(seedsMax / 2, 3); seed += 1)
+    codes.add(await withCluster((_, attach) => checkLocks(createRandom(seed), attach)));
+  assert.deepEqual(codes, new Set([0, 1]));
 });
 
 test("an object that an admin attached shows its name only, and is not the deployer's to use", () =>

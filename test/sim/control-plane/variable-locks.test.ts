@@ -121,10 +121,13 @@ test('a service keeps a locked value that it has under another name or through a
   await compose({ F_LEVEL: 'debug' });
   await refuses(`${deploy} --dry-run`, 'F_LEVEL', readOnly);
   // The answer to a read-only credential is the same for a right and a wrong guess of a hidden value.
+  const answers = new Set<string>();
   for (const guess of ['hush-1', 'dev']) {
     await compose({ F_TOKEN: guess });
-    await readOnly.run(`${deploy} --dry-run`);
+    answers.add(await refuses(`${deploy} --dry-run`, 'F_TOKEN', readOnly));
   }
+  assert.equal(answers.size, 1);
+  assert.match([...answers].join(''), /this credential cannot read TOKEN, so any local value counts as another one/);
   for (const line of [`${deploy} --dry-run`, deploy]) await refuses(line, 'F_TOKEN');
   await shop.write('dev.txt', 'dev');
   await compose({}, { file: './dev.txt' });
@@ -138,4 +141,47 @@ test('a service keeps a locked value that it has under another name or through a
   await shop.run(suggestion(await refuses(deploy, 'F_TOKEN'), 'stack env unlock'));
   await shop.run(deploy);
   assert.ok(shop.container.env.includes('F_TOKEN=dev'));
+});
+
+test('a lock on a common value protects the variables that it has fed, and no others', async (t) => {
+  const fed = ['DIRECT=${DEBUG}', 'INSIDE=debug:${DEBUG:-false}', 'CHAINED=${ALIAS}'];
+  const app = (direct: readonly string[]): object => ({
+    environment: [...direct, ...fed.slice(1), 'LITERAL=true', 'OTHER=${CACHE}'],
+    env_file: 'app.env',
+  });
+  const shop = await Checkout.start(t, app(fed.slice(0, 1)));
+  await shop.write('.env', 'DEBUG=true\nALIAS=${DEBUG}\nCACHE=true');
+  await shop.write('app.env', 'FILED=${DEBUG}\nOWN=true');
+  for (const line of ['stack env set DEBUG=true', deploy, 'stack env lock DEBUG']) await shop.run(line);
+  // A deploy that writes the same value as a literal does not end the protection.
+  await shop.compose(app(['DIRECT=true']));
+  await shop.run(deploy);
+  for (const key of ['DIRECT', 'INSIDE', 'CHAINED', 'FILED'])
+    assert.match(await shop.run(`service update -d --env-add ${key}=false shop_app`, 1), /would lose .* of DEBUG/);
+  for (const key of ['LITERAL', 'OTHER', 'OWN']) await shop.run(`service update -d --env-add ${key}=false shop_app`);
+});
+
+test('a read-only dry run refuses a local value that it cannot compare with a locked one', async (t) => {
+  const shop = await Checkout.start(t, { environment: { LEVEL: '${LEVEL:-warn}' } });
+  for (const line of [deploy, 'stack env set LEVEL=info', 'stack env lock LEVEL']) await shop.run(line);
+  const readOnly = new Checkout(await attachCli(shop.cli.cluster, {}, undefined, {}, { role: 'read-only' }));
+  t.after(() => readOnly.cli.stop());
+  await readOnly.compose({ environment: { LEVEL: '${LEVEL:-warn}' } });
+  await readOnly.run(`${deploy} --dry-run`);
+  for (const guess of ['info', 'debug']) {
+    await readOnly.write('.env', `LEVEL=${guess}`);
+    assert.match(await readOnly.run(`${deploy} --dry-run`, 1), /overridden: LEVEL\n.*this credential cannot read/);
+  }
+});
+
+test("a read-only dry run does not reveal that a variable's text is also a locked secret", async (t) => {
+  const app = (user: string): object => ({ environment: { USER: user }, secrets: ['key'] });
+  const shop = await Checkout.start(t, app('postgres'), secrets);
+  for (const line of ['stack env set KEY=postgres', deploy, 'stack env lock KEY']) await shop.run(line);
+  const readOnly = new Checkout(await attachCli(shop.cli.cluster, {}, undefined, {}, { role: 'read-only' }));
+  t.after(() => readOnly.cli.stop());
+  for (const one of [readOnly, shop]) {
+    await one.compose(app('app'), secrets);
+    await one.run(`${deploy} --dry-run`);
+  }
 });

@@ -145,7 +145,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     ...(flags.dataFrom !== undefined && { dataFrom: flags.dataFrom }),
   };
   const specs = await previewAdapted(context.io, control, request, current, omitted);
-  const inputs = version < 5 ? { ...loaded.inputs, serviceFiles: [] } : loaded.inputs;
+  const inputs = version < 5 ? { ...loaded.inputs, serviceFiles: [], environment: [] } : loaded.inputs;
   const overrides = { names: [...new Set(loaded.sources.filter(isOverride).map(({ name }) => name))] };
   // Send the networks as this client has adapted them. New networks must keep the fixed addresses of omitted services free, and the leader
   // does not know those addresses.

@@ -2,6 +2,7 @@
 // Original file: stacks.proto
 
 import type { DeployedEnvFileInput as _tallship_v1_DeployedEnvFileInput, DeployedEnvFile as _tallship_v1_DeployedEnvFile } from '../../tallship/v1/DeployedEnvFile.ts';
+import type { EnvironmentSourceInput as _tallship_v1_EnvironmentSourceInput, EnvironmentSource as _tallship_v1_EnvironmentSource } from '../../tallship/v1/EnvironmentSource.ts';
 
 /**
  * What a deploy read besides the Compose files. It is stored because another checkout of the project may lack these inputs.
@@ -25,6 +26,10 @@ export interface DeployInputsInput {
    */
   'fromFiles'?: (string)[];
   'serviceFiles'?: (_tallship_v1_DeployedEnvFileInput)[];
+  /**
+   * One entry for each name in the environment of any service.
+   */
+  'environment'?: (_tallship_v1_EnvironmentSourceInput)[];
 }
 
 /**
@@ -49,4 +54,8 @@ export interface DeployInputs {
    */
   'fromFiles': (string)[];
   'serviceFiles': (_tallship_v1_DeployedEnvFile)[];
+  /**
+   * One entry for each name in the environment of any service.
+   */
+  'environment': (_tallship_v1_EnvironmentSource)[];
 }
