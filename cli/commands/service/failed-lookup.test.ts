@@ -87,12 +87,32 @@ test('every command that ships an image fails, and works with the flag that it n
 
 test('a tag that the registry lacks is not answered with advice to try again', () => {
   const messageFor = (error: string, isAbsent: boolean): string =>
-    new LookupError([{ service: 'web', image, keptImage: null, error }], isAbsent).message;
+    new LookupError([{ service: 'web', image, keptImage: null, error }], { isAbsent, isNowhere: false }).message;
   assert.match(
     messageFor(`${image} not found: manifest unknown`, true),
     /; correct the tag or push the image, or use /,
   );
   assert.match(messageFor('registry registry:5000 returned HTTP 503: busy', false), /; try again, or use /);
+});
+
+test('a mistyped tag is not answered with a flag that cannot help, and a mistyped repository is named as missing', async (t) => {
+  const site = await openSite(t, { web: { image } });
+  site.status = 404;
+  const { err } = await site.succeeds('stack deploy --dry-run');
+  assert.match(err, /the registry does not have this image, and no node has it, so its tasks cannot start/);
+  site.status = 200;
+  await site.succeeds('stack deploy -d');
+  site.status = 404;
+  const mistyped = await site.tsctl('service update -d --image registry:5000/web:2 shop_web');
+  assert.equal(mistyped.code, 1);
+  assert.match(mistyped.err, /; correct the tag or push the image\n/);
+});
+
+test('a node that does not answer is not said to lack an image', async (t) => {
+  const failing: Answer = (_request, response) => response.writeHead(500).end('{}');
+  const site = await openSite(t, { web: { image } }, { [`GET /images/${image}/json`]: failing });
+  site.status = 404;
+  assert.match((await site.succeeds('stack deploy --dry-run')).err, /no node that answered has it/);
 });
 
 test('a service that was deployed without a digest is not called unchanged', async (t) => {
@@ -117,7 +137,7 @@ test('an image that was never in a registry deploys with a warning, also in plac
   await site.succeeds(`service create -d --name other ${image}`);
   site.status = 404;
   for (const line of ['stack deploy -d', 'stack deploy -d', 'service update -d --image registry:5000/web:2 other'])
-    assert.match((await site.succeeds(line)).err, /warning: the registry says 404/);
+    assert.match((await site.succeeds(line)).err, /warning: the registry says 404; .* nodes that have their own copy/);
   assert.deepEqual(site.images(), ['registry:5000/web:2', 'registry:5000/web:2']);
 });
 

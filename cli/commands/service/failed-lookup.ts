@@ -4,7 +4,7 @@ import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec
 import { familiarName, registryOf } from '../../../proto/model/images/registry.ts';
 import { repositoryOf } from '../../../proto/model/rights/image-rights.ts';
 import { imageLabel } from '../../../proto/model/stacks/stack.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { withoutDigest, withTag } from '../image/names.ts';
 
@@ -22,15 +22,23 @@ export class LookupError extends AppError {
   readonly images: readonly UnresolvedImage[];
   /** Whether the registry has answered that it has none of the tags. */
   readonly isAbsent: boolean;
+  /** Whether an image is neither in its registry nor known to be in the cluster, so that going on without a lookup cannot help. */
+  readonly isNowhere: boolean;
 
-  constructor(images: readonly UnresolvedImage[], isAbsent: boolean, noLookupFlag = '--no-resolve-image') {
+  constructor(
+    images: readonly UnresolvedImage[],
+    { isAbsent, isNowhere }: Pick<LookupError, 'isAbsent' | 'isNowhere'>,
+    noLookupFlag = '--no-resolve-image',
+  ) {
     const reasons = new Set(images.map(({ error }) => error));
     const kept = images.flatMap(({ service, keptImage }) => (keptImage === null ? [] : service));
     const effect = kept.length === 0 ? 'the image was not deployed' : `the old image stays in ${kept.join(', ')}`;
-    const advice = `${isAbsent ? 'correct the tag or push the image' : 'try again'}, or use ${noLookupFlag} to go on without a lookup`;
+    const remedy = isAbsent || isNowhere ? 'correct the tag or push the image' : 'try again';
+    const advice = isNowhere ? remedy : `${remedy}, or use ${noLookupFlag} to go on without a lookup`;
     super('failedPrecondition', [...reasons, effect, advice].join('; '));
     this.images = images;
     this.isAbsent = isAbsent;
+    this.isNowhere = isNowhere;
   }
 }
 
@@ -44,7 +52,8 @@ export async function allLookups<T>(promises: readonly Promise<T>[], noLookupFla
   });
   const images = errors.flatMap((error) => error.images);
   const isAbsent = errors.every((error) => error.isAbsent);
-  if (images.length > 0) throw new LookupError(images, isAbsent, noLookupFlag);
+  const isNowhere = errors.some((error) => error.isNowhere);
+  if (images.length > 0) throw new LookupError(images, { isAbsent, isNowhere }, noLookupFlag);
   return Promise.all(promises);
 }
 
@@ -52,6 +61,11 @@ const nodesAtOnce = 16;
 const answerMsMax = 5000;
 
 const tagOf = (image: string): string => withTag(familiarName(withoutDigest(image)));
+
+/** Whether a container has the tag of `image`, with or without a digest. */
+export function hasTagOf(container: ContainerSpec | undefined, image: string): boolean {
+  return container !== undefined && tagOf(container.image) === tagOf(image);
+}
 
 export function isSameRepository(a: string, b: string): boolean {
   return repositoryOf(familiarName(a)) === repositoryOf(familiarName(b));
@@ -71,20 +85,37 @@ export async function cameFromRegistry(
   context: Context,
   image: string,
   deployed: ContainerSpec | undefined,
+  findCopies: () => Promise<NodeCopies>,
 ): Promise<boolean> {
-  const hasTag = (container: ContainerSpec): boolean => tagOf(container.image) === tagOf(image);
-  const isPinned = (container: ContainerSpec): boolean => hasTag(container) && container.image.includes('@');
+  const isPinned = (container: ContainerSpec): boolean => hasTagOf(container, image) && container.image.includes('@');
   if (deployed !== undefined && isPinned(deployed)) return true;
-  const copies = await repoDigestsOnNodes(context, image);
+  const { copies } = await findCopies();
   if (copies.length > 0) return copies.flat().some((name) => isSameRepository(name, image));
   if (isPinnedToRepository(deployed, image)) return true;
   // No node shows a copy of its own, so the registry in the name is the only possible source of a deployed image that was not built.
-  if (deployed !== undefined && hasTag(deployed) && registryOf(image) !== '') return !(imageLabel in deployed.labels);
+  if (deployed !== undefined && hasTagOf(deployed, image) && registryOf(image) !== '')
+    return !(imageLabel in deployed.labels);
   return (await (await context.control()).list('SERVICE')).some(({ spec }) => isPinned(spec.task.container));
 }
 
-/** The `RepoDigests` of `image` on each node that has it and answers in time. */
-async function repoDigestsOnNodes(context: Context, image: string): Promise<string[][]> {
+export interface NodeCopies {
+  /** The image's `RepoDigests` on each node that has the image and answers in time. */
+  readonly copies: readonly string[][];
+  /** Whether every node has answered. */
+  readonly isComplete: boolean;
+}
+
+/** Says which nodes have an image that its registry lacks, and what follows for the tasks. */
+export function describeAbsent({ copies, isComplete }: NodeCopies): string {
+  const lacks = 'the registry does not have this image';
+  if (copies.length > 0) return `${lacks}, so only the nodes that have their own copy can run it`;
+  const outlook = isComplete
+    ? 'no node has it, so its tasks cannot start'
+    : 'no node that answered has it, so its tasks may not start';
+  return `${lacks}, and ${outlook}; correct the name, or push or load the image`;
+}
+
+export async function copiesOnNodes(context: Context, image: string): Promise<NodeCopies> {
   const nodes = await (await context.control()).list('NODE');
   const signal = AbortSignal.timeout(answerMsMax);
   const ask = async (nodeId: string | undefined): Promise<string[][]> => {
@@ -97,7 +128,12 @@ async function repoDigestsOnNodes(context: Context, image: string): Promise<stri
   };
   // The only node of a cluster is the connected one, which needs no tunnel.
   const others = nodes.length === 1 ? [] : nodes.filter(({ status }) => status.state === 'READY').map(({ id }) => id);
-  const answers = await mapLimited([context.node, ...others], nodesAtOnce, (id) => ask(id).catch(() => []));
+  let isComplete = nodes.length === 1 || others.length === nodes.length;
+  const noCopy = (error: unknown): string[][] => {
+    isComplete &&= toAppError(error).code === 'notFound';
+    return [];
+  };
+  const answers = await mapLimited([context.node, ...others], nodesAtOnce, (id) => ask(id).catch(noCopy));
   context.io.signal.throwIfAborted();
-  return answers.flat();
+  return { copies: answers.flat(), isComplete };
 }

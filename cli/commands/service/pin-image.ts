@@ -7,7 +7,15 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
 import { authHeader } from '../image/credentials.ts';
-import { cameFromRegistry, isPinnedToRepository, LookupError } from './failed-lookup.ts';
+import {
+  cameFromRegistry,
+  copiesOnNodes,
+  describeAbsent,
+  hasTagOf,
+  isPinnedToRepository,
+  LookupError,
+  type NodeCopies,
+} from './failed-lookup.ts';
 
 export interface PinFlags {
   readonly resolveImage: boolean;
@@ -22,6 +30,8 @@ export interface LookupSubject {
   readonly deployed?: ContainerSpec | undefined;
   /** Whether a failed lookup fails the command. By default it does if the image came from a registry. */
   readonly isRequired?: boolean | undefined;
+  /** Whether the deploy builds the image, so that no registry or node needs to have it yet. */
+  readonly isBuilt?: boolean;
 }
 
 export function withPinFlag(command: Command): Command {
@@ -84,7 +94,7 @@ async function queryRegistry(
   context: Context,
   image: string,
   { noLookupFlag }: PinFlags,
-  { service, deployed, isRequired }: LookupSubject,
+  { service, deployed, isRequired, isBuilt = false }: LookupSubject,
 ): Promise<ResolvedImage> {
   const isPinned = image.includes('@');
   // Have the agent wait out an outage only for a registry that is known to serve the image, so that a loaded image deploys without delay.
@@ -100,9 +110,16 @@ async function queryRegistry(
     if (isPinned) return { image, platforms: [] };
     const { code, message } = toAppError(error);
     const unresolved = { service, image, keptImage: deployed?.image ?? null, error: message };
-    if (isRequired ?? (await cameFromRegistry(context, image, deployed)))
-      throw new LookupError([unresolved], code === 'notFound', noLookupFlag);
-    note(context.io, `warning: ${message}; each node resolves the tag itself`);
+    const isAbsent = code === 'notFound';
+    let asked: Promise<NodeCopies> | undefined;
+    const findCopies = (): Promise<NodeCopies> => (asked ??= copiesOnNodes(context, image));
+    if (isRequired ?? (await cameFromRegistry(context, image, deployed, findCopies))) {
+      // Without a lookup, a service whose tag is unchanged keeps its deployed image.
+      const isNowhere = isAbsent && !hasTagOf(deployed, image) && (await findCopies()).copies.length === 0;
+      throw new LookupError([unresolved], { isAbsent, isNowhere }, noLookupFlag);
+    }
+    const effect = isAbsent && !isBuilt ? describeAbsent(await findCopies()) : 'each node resolves the tag itself';
+    note(context.io, `warning: ${message}; ${effect}`);
     return { image, platforms: [] };
   }
 }

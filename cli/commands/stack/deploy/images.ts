@@ -145,6 +145,7 @@ async function pinToRegistry(
     service: spec.name,
     deployed: (await deployed).find((one) => one.spec.name === spec.name)?.spec.task.container,
     isRequired: wasPushed || (isOptional ? false : undefined),
+    isBuilt,
   });
 }
 
