@@ -78,6 +78,10 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
     stack: project.name,
     desired,
     options: { ...deploymentOptionsOf({ ...flags, message }), rerunsExited: flags.rerunsExited === true },
+  }).catch(async (error: unknown) => {
+    // Let the inspection finish before throwing, because it would otherwise add a note about the closed connection.
+    await early;
+    throw error;
   });
   await reportPreview(context, prepared.desired, status, flags, report);
   try {

@@ -6,6 +6,7 @@ import { redactedVariables } from '../../../manager/api/stacks/stack-variables.t
 import { createRandom, type Random } from '../../../proto/base/index.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
+import type { Implementations } from '../../../proto/rpc/index.ts';
 import { attachCli, type CliCluster } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
 
@@ -186,6 +187,27 @@ test("every credential's dry run refuses the same losses of locked values as the
     codes.add(await withCluster((_, attach) => checkLocks(createRandom(seed), attach)));
   assert.deepEqual(codes, new Set([0, 1]));
 });
+
+test('a refused deploy does not close its connection under a call, which would add a second error', () =>
+  withCluster(async (cluster, attach) => {
+    const deploy = 'stack deploy --no-resolve-image -c - shop';
+    const file = { services: { web: { image: 'web', deploy: { update_config: { monitor: '1s' } } } } };
+    assert.equal((await attach().tsctl(deploy, file)).code, 0);
+    let isAnswered = false;
+    const ListProblems = async (): Promise<object> => {
+      await new Promise<void>((resolve) => void cluster.clock.after(15_000, resolve));
+      isAnswered = true;
+      return {};
+    };
+    const more = { Notifications: { ListProblems } } as unknown as Implementations;
+    const reader = await attachCli(cluster, more, undefined, {}, { role: 'read-only' });
+    try {
+      assert.match((await reader.tsctl(deploy, file)).err, /^tsctl: permission denied: .*\n$/);
+      assert.ok(isAnswered);
+    } finally {
+      await reader.stop();
+    }
+  }));
 
 test("an object that an admin attached shows its name only, and is not the deployer's to use", () =>
   withCluster(async (_, attach) => {
