@@ -5,7 +5,7 @@ import { passwordSecretsOf } from '../routes/domain-labels.ts';
 import { formatRoute } from '../routes/domain-name.ts';
 import { hideValues } from './hidden-values.ts';
 import type { Service } from '../objects.ts';
-import { withoutVolumeSettings } from '../data/replication-options.ts';
+import { withoutSettings, withoutVolumeSettings } from '../data/replication-options.ts';
 import { describeWeakened, withInheritedProtection, type Inheriting } from '../routes/route-protections.ts';
 import { describeRoute, portOfSpec } from '../routes/routes.ts';
 import { optionsOf } from '../services/service-options.ts';
@@ -74,12 +74,25 @@ export function describeUpdate(
     // Add the differences that do not come from any key of the Compose file.
     ...differences.filter((line) => /^(files at |origin of |state: |update: |task\.forceUpdate: )/.test(line)),
   ].filter((line) => !line.startsWith(`labels.${buildInputsLabel}:`));
-  return (lines.length > 0 ? lines : differences.map(hideValues)).map((line) =>
+  const settings = 'task' in before && 'task' in after ? describeVolumeSettings(before, after) : [];
+  return [...(lines.length > 0 ? lines : differences.map(hideValues)), ...settings].map((line) =>
     line
       .replace(/^task\.forceUpdate: .*/, 'tasks: replaced, even if nothing else changes')
       .replace(`labels.${imageLabel}:`, 'built image:')
       .replace(/sha256:([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1'),
   );
+}
+
+/** Names the settings that change in a service's mounts. The plan's lines for volumes show the values that are in effect. */
+function describeVolumeSettings(before: ServiceSpec, after: ServiceSpec): string[] {
+  return after.task.container.mounts.flatMap(({ source, target, volumeLabels }) => {
+    const old = before.task.container.mounts.find((one) => one.source === source && one.target === target);
+    if (old === undefined) return [];
+    const all = { ...old.volumeLabels, ...volumeLabels };
+    const others = withoutSettings(all);
+    const keys = Object.keys(all).filter((key) => !(key in others) && old.volumeLabels[key] !== volumeLabels[key]);
+    return keys.length === 0 ? [] : `volumes: the settings of ${source || target} change (${keys.join(', ')})`;
+  });
 }
 
 type PlannedRoute = Inheriting & { readonly spec: ServiceSpec };

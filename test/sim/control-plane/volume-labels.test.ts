@@ -51,7 +51,10 @@ describe('volume labels', { concurrency: true }, () => {
     assert.doesNotMatch(output, /mounts/);
     assert.deepEqual(shop.labels(), two);
     assert.doesNotMatch(await shop.deploy({ labels: two }), /tallship.copies:/);
-    assert.match(await shop.deploy({}), /tallship.copies: 2 -> unset/);
+    assert.match(
+      await shop.deploy({}),
+      /: update\n +volumes: the settings of shop_data change \(tallship.copies\)\n[^]*tallship.copies: 2 -> unset/,
+    );
     assert.deepEqual(shop.labels(), {});
   });
 
