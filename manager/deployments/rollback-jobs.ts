@@ -1,5 +1,6 @@
 /** Decides which jobs a rollback runs again, and what each of them waits for. */
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceDependency } from '../../proto/gen/tallship/v1/ServiceDependency.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import { isJob, optionsOf, type Deployment } from '../../proto/model/index.ts';
@@ -34,28 +35,39 @@ export function retriedServices(view: View, { steps }: Deployment): string[] {
 }
 
 /**
+ * The dependencies of a revision's services, by service name. A revision does not store them, so they are read from the deploy that
+ * recorded the revision.
+ *
+ * That deploy may be gone, because a stack keeps only its last deployments. Each service then gets its dependencies from the newest stored
+ * deployment that lists any for it. The last deployment alone is not enough, because it does not list a job that was removed earlier and
+ * that the rollback creates again.
+ */
+function dependenciesOf(view: View, { stack, summary }: Revision): Map<string, ServiceDependency[]> {
+  const oldestFirst = view.lookup('DEPLOYMENT', 'stack', stack);
+  // If a rollback recorded the revision, look for the deploy of the revision that it restored.
+  const deployed = summary.restored || summary.revision;
+  const own = oldestFirst.findLast(
+    ({ status, targetRevision }) => targetRevision === 0 && status.revision === deployed,
+  );
+  const byService = new Map<string, ServiceDependency[]>();
+  for (const { dependencies } of own === undefined ? oldestFirst : [own])
+    for (const [name, list] of Map.groupBy(dependencies, ({ service }) => service)) byService.set(name, list);
+  return byService;
+}
+
+/**
  * Orders the `judged` jobs that depend, directly or not, on another `judged` service. Empty below format version 5, because an earlier
  * manager cannot leave a service out of a restore step.
  */
 export function jobBatches(
   view: View,
-  { stack, summary }: Revision,
+  revision: Revision,
   jobs: readonly string[],
   judged: ReadonlySet<string>,
   optionalServices: readonly string[],
 ): JobBatch[] {
   if (clusterVersion(view) < 5) return [];
-  // A revision stores no dependencies. Take them from the deploy that recorded it. If that deploy is not stored, take each service's from
-  // the newest deployment that has any, because the rollback may create a job that the last deploy has removed.
-  const stored = view.lookup('DEPLOYMENT', 'stack', stack);
-  const own = stored.findLast(
-    ({ status, targetRevision }) => targetRevision === 0 && status.revision === (summary.restored || summary.revision),
-  );
-  const edges = new Map(
-    (own === undefined ? stored : [own]).flatMap(({ dependencies }) => [
-      ...Map.groupBy(dependencies, ({ service }) => service),
-    ]),
-  );
+  const edges = dependenciesOf(view, revision);
   const conditionsOf = (job: string): WaitCondition[] => {
     const reached = new Set([job]);
     const conditions: WaitCondition[] = [];

@@ -70,6 +70,18 @@ describe('a rollback', { concurrency: 4 }, () => {
       assert.deepEqual(revisions[2]?.services, revisions[0]?.services);
     });
 
+  it("orders its jobs by later deployments if the revision's own is gone, even jobs that the last one lacks", async (t) => {
+    const shop = await start(t);
+    await shop.deploy(release(2));
+    for (const version of [3, 4]) await shop.deploy({ db: { image: `db:${version}` } });
+    const { store } = shop.cluster;
+    await store.update((tx) => void tx.remove('DEPLOYMENT', 'shop/1'));
+    assert.deepEqual(store.view().get('DEPLOYMENT', 'shop/4')?.dependencies, []);
+    await shop.run('stack rollback shop 1');
+    assert.deepEqual(shop.reruns(), ['job:migrate1', 'job:seed1']);
+    assert.deepEqual(shop.images().toSorted(), ['db:1', 'web:1']);
+  });
+
   it('runs no job if the database does not come back', async (t) => {
     const shop = await start(t);
     await shop.deploy(release(2));
