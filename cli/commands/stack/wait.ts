@@ -9,6 +9,7 @@ import { awaitStackProxies, describeDown, isBroken, warnOfDomains } from '../sha
 import { followDeployment, getDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { addRoutes, reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
+import { listRevisions } from './revisions.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function waitCommand(context: Context): Command {
@@ -44,10 +45,10 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
       'the deploy or rollback before the latest stop, start or restart failed; deploy again to repair it',
     );
     addRoutes(report, await warnOfDomains(context, stack));
-    return followDeployment(context, failed, flags, report);
+    return followDeployment(context, await withoutStaleAdvice(context, failed), flags, report);
   }
   try {
-    await followDeployment(context, latest, flags, report);
+    await followDeployment(context, await withoutStaleAdvice(context, latest), flags, report);
   } catch (error) {
     if (report.outcome === 'rolled-back') await awaitStackProxies(context, stack);
     throw error;
@@ -60,6 +61,15 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     return;
   report.outcome = 'failed';
   throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
+}
+
+/** Drops a failed deploy's advice to roll back if the stack has been changed since, because the rollback would undo that change too. */
+async function withoutStaleAdvice(context: Context, status: DeploymentStatus): Promise<DeploymentStatus> {
+  if (status.state !== 'DEPLOYMENT_FAILED' || status.workingRevision === 0) return status;
+  const revision = (await listRevisions(context, status.stack))?.find((one) => one.revision === status.revision);
+  if (revision?.current !== false) return status;
+  note(context.io, `stack ${status.stack} has been changed since this deploy failed`);
+  return { ...status, workingRevision: 0 };
 }
 
 /** Warns if the stack has been removed, because the record of its last deployment outlives it. */

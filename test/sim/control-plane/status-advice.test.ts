@@ -190,11 +190,13 @@ for (const repair of ['service rollback web', 'service update --no-resolve-image
     await stack.deploy(chain(service('web', 'bad')));
     await cluster.clock.advance(1000);
     assert.match((await type('stack status s')).err, /revision 2 failed/);
+    assert.match((await type('stack wait s', 1)).err, /stack rollback/);
     await type(`${repair} --detach`);
     await stack.until(() => serviceOf('web').update.state.endsWith('_COMPLETED'));
     await notified.expectListed(1000, []);
     const { out, err } = await type('stack status s');
     assert.doesNotMatch(out + err, /failed|rollback/);
+    assert.doesNotMatch((await type('stack wait s', 1)).err, /stack rollback/);
     await type('service update --no-resolve-image --image bad --detach web');
     await stack.until(() => serviceOf('web').update.state === 'UPDATE_PAUSED');
     await cluster.clock.advance(15_000);
