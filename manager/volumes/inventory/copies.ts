@@ -1,3 +1,4 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import {
   describeSource,
@@ -260,6 +261,19 @@ function noCopy(source: string, node: string): AppError {
     'notFound',
     `${describeSource(source)} has no copy on ${node}; see \`tsctl volume ls --cluster\``,
   );
+}
+
+/** Advice on reducing separate copies to one. `volume forget` refuses a copy that is in use, so it is offered only where it can work. */
+export function keepOneAdvice(
+  source: string,
+  copies: readonly Pick<Copy, 'nodeId' | 'hostname'>[],
+  view: View,
+): string {
+  const unused = copies.filter(({ nodeId }) => !isReady(nodeId, view) || tasksUsing(source, nodeId, view).length === 0);
+  const needsStop = copies.length - unused.length > 1;
+  const commands = (needsStop ? copies : unused).map(({ hostname }) => command('volume', 'forget', source, hostname));
+  const stop = needsStop ? 'scale its services to 0, ' : '';
+  return `${stop}keep one copy, and give up each other with ${commands.toSorted().join(' or ')}`;
 }
 
 function refuseInUse(source: string, { nodeId, hostname }: Copy, view: View, reports: LatestReports): void {

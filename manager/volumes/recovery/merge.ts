@@ -7,7 +7,7 @@ import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { adoptCopy, copiesOf } from '../inventory/copies.ts';
+import { adoptCopy, copiesOf, keepOneAdvice } from '../inventory/copies.ts';
 import { explainBlocked, requireNoHold } from '../hold.ts';
 import { entryOn } from '../inventory/node-inventory.ts';
 import { isEligible } from '../placement/pin.ts';
@@ -37,10 +37,7 @@ export function mergeCopies(tx: Transaction, source: string, reference: string):
   if (blocked !== undefined) throw refuse(`${blocked}; try again shortly`);
   const nodes = copies.map(({ nodeId }) => find(view, 'NODE', nodeId));
   if (volumes.get(source).database !== undefined || nodes.some((one) => entryOn(view, one, source)?.database)) {
-    const forget = copies.map(({ hostname }) => command('volume', 'forget', source, hostname)).join(' or ');
-    throw refuse(
-      `mixing the files of a database would corrupt it; keep one copy, and give up each other with ${forget}`,
-    );
+    throw refuse(`mixing the files of a database would corrupt it; ${keepOneAdvice(source, copies, view)}`);
   }
   const node = find(view, 'NODE', reference || volumes.get(source).ownerNodeId || (copies[0]?.nodeId ?? ''));
   const target = copies.find(({ nodeId }) => nodeId === node.id);

@@ -13,6 +13,7 @@ import {
 } from '../../../proto/model/data/replication-options.ts';
 import { outagePolicyLabel } from '../../../proto/model/services/service-options.ts';
 import type { View } from '../../store/index.ts';
+import { keepOneAdvice } from '../inventory/copies.ts';
 import { currentNodes, pinsNothing, stateOn } from '../inventory/node-inventory.ts';
 import { asksForOneCopy } from '../placement/sharing.ts';
 import { isSingle, slotsOf, Users } from '../inventory/users.ts';
@@ -67,8 +68,7 @@ function obstacleOnNodes(name: string, view: View): string | undefined {
   const current = view.get('VOLUME', name)?.copies.filter(({ state }) => state !== 'COPY_STALE') ?? [];
   if (current.length <= 1) return undefined;
   const hostnames = current.map(({ hostname }) => hostname).toSorted();
-  const forget = hostnames.map((hostname) => command('volume', 'forget', name, hostname)).join(' or ');
-  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with ${command('volume', 'merge', name)}, or keep one and give up the others with ${forget}`;
+  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with ${command('volume', 'merge', name)}, or ${keepOneAdvice(name, current, view)}`;
 }
 
 function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[], view: View): string | undefined {

@@ -287,8 +287,8 @@ test('a merge is refused for a global service, an excluded node, a database, and
   await assert.rejects(merge('uploads'), /the placement of service web does not allow/);
   await store.update((tx) => tx.patch('VOLUME', 'uploads', { database: 'DATABASE_EMBEDDED' }));
   const hosts = await Hosts.attach(t, cluster);
-  const [forget = ''] = await hosts.refused('volume merge uploads', /database would corrupt it/);
-  for (const hostname of ['node1', 'node3']) await hosts.run(forget.replace('NODE', hostname));
+  const [first = '', , third = ''] = await hosts.refused('volume merge uploads', /database would corrupt it/);
+  for (const forget of [first, third]) await hosts.run(forget);
   await hosts.refused('volume merge uploads', /it has no separate copies/);
 });
 

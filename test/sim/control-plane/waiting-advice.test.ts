@@ -154,13 +154,9 @@ describe('the command in a message about data helps', { concurrency: true }, () 
 
     await t.test('copies of a volume that is split', async () => {
       await cluster.deploy('web', ['uploads'], { replicas: 2 });
-      const [, other] = cluster.nodesOf('web');
       await cluster.deploy('web', ['uploads']);
       const update = 'volume update -d --label-add tallship.copies=2 uploads';
-      await follow(
-        cluster,
-        suggestion(await refusalOf(cluster, update), 'volume forget').replace('NODE', `node${other}`),
-      );
+      await follow(cluster, suggestion(await refusalOf(cluster, update), 'volume forget'));
       await runOn(cluster.sim, update);
     });
 
