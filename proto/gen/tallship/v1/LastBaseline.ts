@@ -9,13 +9,13 @@ import type { Long } from '@grpc/proto-loader';
  */
 export interface LastBaselineInput {
   /**
-   * The releases, starting with the one that was measured last.
-   */
-  'releases'?: (_tallship_v1_ReleaseRequestsInput)[];
-  /**
    * When an update last completed, or the status of a rollback last changed. Until then, several releases may have served visitors.
    */
   'switchedAtMs'?: (number | string | Long);
+  /**
+   * The releases, starting with the one that was measured last.
+   */
+  'releases'?: (_tallship_v1_ReleaseRequestsInput)[];
 }
 
 /**
@@ -23,11 +23,11 @@ export interface LastBaselineInput {
  */
 export interface LastBaseline {
   /**
-   * The releases, starting with the one that was measured last.
-   */
-  'releases': (_tallship_v1_ReleaseRequests)[];
-  /**
    * When an update last completed, or the status of a rollback last changed. Until then, several releases may have served visitors.
    */
   'switchedAtMs': (number);
+  /**
+   * The releases, starting with the one that was measured last.
+   */
+  'releases': (_tallship_v1_ReleaseRequests)[];
 }
