@@ -157,6 +157,21 @@ export function withRejection(row: ServiceStatus, service: Service, problems: re
 }
 
 /**
+ * Pure. Adds to a `degraded` row that the version which an update or rollback should replace still serves, because the word alone suggests
+ * that visitors are affected. If a problem of its requests or domains is listed, the row says only that the version runs.
+ */
+export function withPreviousVersion(row: ServiceStatus, service: Service, tasks: readonly Task[]): ServiceStatus {
+  const slots = new Set(tasks.filter((task) => isServing(task) && !isUpToDate(task, service)).map(slotOf));
+  if (row.health !== 'degraded' || slots.size === 0 || isJob(service.spec.mode)) return row;
+  const isHarmed = row.problems?.some(({ kind }) => domainKinds.includes(kind) || kind.startsWith('requests-'));
+  const version = service.update.state.startsWith('ROLL')
+    ? 'the version from before the rollback'
+    : 'the previous version';
+  const replicas = `${slots.size} ${slots.size === 1 ? 'replica' : 'replicas'}`;
+  return { ...row, cause: `${row.cause}; ${version} still ${isHarmed === true ? 'runs' : 'serves'}, with ${replicas}` };
+}
+
+/**
  * Pure. The entries to print below the table. An entry that a row already shows is left out, unless it is the cause or the consequence of
  * another one.
  */

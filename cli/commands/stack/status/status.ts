@@ -24,6 +24,7 @@ import {
   missingServices,
   statusOf,
   withDeployAdvice,
+  withPreviousVersion,
   withProblems,
   withRejection,
   type ServiceStatus,
@@ -96,8 +97,10 @@ export function statusCommand(context: Context): Command {
       const ports = await findPortProblems(context, services, tasks, true);
       const rows = services.map((service) => {
         const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
-        const own = withDeployAdvice(statusOf(service, byService.get(service.id) ?? [], view), problems);
-        const row = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
+        const ownTasks = byService.get(service.id) ?? [];
+        const own = withDeployAdvice(statusOf(service, ownTasks, view), problems);
+        const listed = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
+        const row = withPreviousVersion(listed, service, ownTasks);
         const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
         const cause = [row.cause, isPortListed ? '' : ports.get(service.id)?.text].filter(Boolean).join('; ');
         return {
