@@ -32,6 +32,8 @@ export interface Description extends Text {
   readonly nodeIds?: readonly string[];
   /** Whether the entry of a node concerns only the stacks whose tasks on that node have a bind mount. */
   readonly isOfBinds?: boolean;
+  /** Whether the host of a node that is down still answers. */
+  readonly isHostUp?: boolean;
   /**
    * The failing parts that the title names, such as routes. It is set if the subject has parts that can start to fail at different times.
    */
@@ -81,6 +83,11 @@ export interface Check {
   readonly listDelayMs?: number;
   /** Whether the fault is found within a minute of its start, so that it cannot explain an entry that is older than that. */
   readonly isPrompt?: boolean;
+  /**
+   * Set if the check needs less evidence to keep a problem than to start one. `isOpen` is then false once the entry has left the list, even
+   * if the targets have not been told of the end yet, so that only a new fault brings the entry back.
+   */
+  readonly hasHysteresis?: boolean;
   /** Lists all subjects of this check. It is called once per leader term. */
   readonly subjects: (view: View) => readonly string[];
   /** The subjects whose verdict a change can affect. */

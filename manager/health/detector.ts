@@ -6,13 +6,21 @@ import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts'
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { servedRoutes } from '../routes/index.ts';
-import type { Batch, Store, Transaction, View } from '../store/index.ts';
+import { clusterVersion, type Batch, type Store, type Transaction, type View } from '../store/index.ts';
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
 import { ProxyReports } from './checks/domains.ts';
 import { createChecks } from './checks/index.ts';
 import { HostProbes } from './host-probes.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
-import { acknowledge, isNews, problemsMax, recordFindings, type Finding } from './record-findings.ts';
+import {
+  acknowledge,
+  isNews,
+  problemsMax,
+  recordFindings,
+  recordListings,
+  type Finding,
+  type Listing,
+} from './record-findings.ts';
 import { RepositoryProbe } from './repository-probe.ts';
 import type { PastReports } from './request-history.ts';
 import { audienceOf } from './message-queue.ts';
@@ -176,6 +184,7 @@ export class Detector {
     const { store, clock } = this.#options;
     const view = store.view();
     const due = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
+    const listings = this.#listingsOf(view, clock.now());
     this.#dirty.clear();
     this.#list.endPass();
     let room = problemsMax - view.count('PROBLEM');
@@ -184,12 +193,21 @@ export class Detector {
       if (!fits) this.#wakeAt(id, clock.now() + roomRetryMs);
       return fits;
     });
-    if (findings.length === 0) return;
+    if (findings.length + listings.length === 0) return;
     // Mark the findings to be judged again, whether or not the write succeeds.
-    for (const { id } of findings) this.#dirty.add(id);
-    await store.update((tx) => recordFindings(tx, findings));
+    for (const { id } of [...findings, ...listings]) this.#dirty.add(id);
+    await store.update((tx) => {
+      recordListings(tx, listings);
+      recordFindings(tx, findings);
+    });
     for (const { id } of findings) this.#pending.delete(id);
     this.#reconciler.markDirty();
+  }
+
+  #listingsOf(view: View, nowMs: number): Listing[] {
+    if (clusterVersion(view) < 5) return [];
+    const stored = [...this.#dirty].flatMap((id) => view.get('PROBLEM', id) ?? []);
+    return stored.flatMap((problem) => this.#list.listingOf(problem, nowMs) ?? []);
   }
 
   #judge(view: View, id: string, nowMs: number): Finding | undefined {
@@ -197,15 +215,20 @@ export class Detector {
     // Skip a problem of an unknown kind, which a leader of a later version may have stored.
     if (check === undefined) return undefined;
     const stored = view.get('PROBLEM', id);
-    const isOpen = stored !== undefined || this.#list.has(id, nowMs);
+    const hasLeft = (): boolean => stored !== undefined && this.#list.hasLeft(stored, nowMs);
+    const wasListed = this.#list.has(id, nowMs);
+    const isOpen = wasListed || (stored !== undefined && !(check.hasHysteresis === true && hasLeft()));
+    if (wasListed && this.#pending.get(id)?.state === 'ok') this.#pending.delete(id);
     const verdict = this.#verdictOf(check, view, id, { nowMs, isOpen });
     this.#list.record(view, { id, check, verdict }, nowMs);
     const { state, expiresAtMs = Infinity } = verdict;
     const isWanted =
       stored !== undefined || (verdict.state === 'failing' && audienceOf(view, verdict.description).length > 0);
     if (!isWanted || !isNews(stored, verdict)) {
-      this.#pending.delete(id);
-      this.#wakeAt(id, expiresAtMs);
+      // A relapse that is too short to be listed must not restart the delay of the end, because only the targets would see it.
+      const isRelapse = state === 'failing' && hasLeft();
+      if (!isRelapse || this.#pending.get(id)?.state !== 'ok') this.#pending.delete(id);
+      this.#wakeAt(id, Math.min(expiresAtMs, isRelapse ? this.#list.dueAtMs(id, nowMs) : Infinity));
       return undefined;
     }
     const pending = this.#pending.get(id);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, encode } from '../../proto/rpc/index.ts';
+import { ingressOverview } from '../routes/index.ts';
 import { setNode, startWithNodes } from '../notifications/testing/nodes.ts';
 
 const gibibyte = 1024 ** 3;
@@ -50,6 +51,14 @@ test('the entry of an ingress node that is down says what happens to the domains
   await notified.store.update((tx) => void tx.create('SERVICE', { id: 'web', spec: { name: 'web', labels } }));
   assert.match(await causeAfter(''), /every domain is degraded/);
   assert.match(await causeAfter('bc'), /every domain is down/);
+  const errorOf = (): string | undefined =>
+    ingressOverview(notified.store.view(), [], notified.clock.now(), notified.problems()).nodes[0]?.error;
+  assert.equal(errorOf(), 'the node is down');
+  notified.isHostAlive = () => true;
+  const cause = await causeAfter('');
+  assert.match(cause, /its proxy may still serve the domains, .* says why$/);
+  assert.doesNotMatch(cause, /every domain/);
+  assert.equal(errorOf(), 'the node is down, but its proxy may still serve');
 });
 
 test('the disk of a bind mount is a risk while it fills up, and a problem once it is full', async (t) => {

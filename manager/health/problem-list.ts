@@ -1,9 +1,10 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { isFinal } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
 import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
-import { isAcknowledged, type FailingFinding } from './record-findings.ts';
+import { isAcknowledged, type FailingFinding, type Listing } from './record-findings.ts';
 
 /**
  * How long a fault must last before it is listed. It is long enough for a task to be replaced or a proxy to start, and short enough to
@@ -42,8 +43,11 @@ export class ProblemList {
    * cluster healthy while it finds out.
    */
   #isFirstPass = true;
-  /** The stored problems whose entries have left this leader's list. If such an entry returns, its age counts from its return. */
-  readonly #left = new WeakSet<object>();
+  /**
+   * The stored problems whose entries have left this leader's list, by ID, and whether the fault was seen to end. If such an entry returns,
+   * its age counts from its return.
+   */
+  readonly #left = new Map<string, 'ended' | 'covered'>();
 
   ids(): string[] {
     return [...this.#entries.keys(), ...this.#unchecked.keys()];
@@ -53,13 +57,33 @@ export class ProblemList {
     return (this.#entries.get(id)?.listedAtMs ?? Infinity) <= nowMs;
   }
 
+  /** When an entry that waits out its delay is going to be listed, or else `Infinity`. */
+  dueAtMs(id: string, nowMs: number): number {
+    return this.has(id, nowMs) ? Infinity : (this.#entries.get(id)?.listedAtMs ?? Infinity);
+  }
+
+  /** Whether a stored problem is off the list because this leader or an earlier one saw its fault end. */
+  hasLeft({ id, hasLeft }: Problem, nowMs: number): boolean {
+    return !this.has(id, nowMs) && (hasLeft === true || this.#left.get(id) === 'ended');
+  }
+
+  /** What must be stored for the next leader to know that a problem's entry has left the list, or has returned. */
+  listingOf(stored: Problem, nowMs: number): Listing | undefined {
+    const { id } = stored;
+    const hasLeft = this.hasLeft(stored, nowMs);
+    if (hasLeft === (stored.hasLeft === true)) return undefined;
+    return hasLeft ? { id, hasLeft } : { id, hasLeft, returnedAtMs: this.#entries.get(id)?.sinceMs ?? nowMs };
+  }
+
   record(view: View, { id, check, verdict }: { id: string; check: Check; verdict: Verdict }, nowMs: number): void {
     if (verdict.state === 'unknown' && verdict.unchecked !== undefined) this.#unchecked.set(id, verdict.unchecked);
     else this.#unchecked.delete(id);
+    const isStored = view.get('PROBLEM', id) !== undefined;
+    if (!isStored || this.has(id, nowMs)) this.#left.delete(id);
     if (verdict.state === 'unknown' && verdict.isCovered !== true && this.has(id, nowMs)) return;
     if (verdict.state !== 'failing' || verdict.occurrence?.end !== undefined) {
-      const stored = this.has(id, nowMs) ? view.get('PROBLEM', id) : undefined;
-      if (stored !== undefined) this.#left.add(stored.start);
+      if (isStored && this.has(id, nowMs)) this.#left.set(id, 'covered');
+      if (verdict.state === 'ok' && this.#left.has(id)) this.#left.set(id, 'ended');
       return void this.#entries.delete(id);
     }
     const seenAtMs = Math.min(this.#entries.get(id)?.seenAtMs ?? nowMs, nowMs);
@@ -78,12 +102,14 @@ export class ProblemList {
    */
   #startsOf(view: View, id: string, { parts }: Description, nowMs: number): Map<string, number> {
     const known = this.#entries.get(id)?.starts;
-    const stored = known === undefined ? view.get('PROBLEM', id)?.start : undefined;
+    const stored = known === undefined ? view.get('PROBLEM', id) : undefined;
     const isSame =
       stored !== undefined &&
-      !this.#left.has(stored) &&
-      (parts?.some((part) => stored.title.split(' ').includes(part)) ?? true);
-    return new Map((parts ?? ['']).map((part) => [part, known?.get(part) ?? (isSame ? stored.startedAtMs : nowMs)]));
+      stored.hasLeft !== true &&
+      !this.#left.has(id) &&
+      (parts?.some((part) => stored.start.title.split(' ').includes(part)) ?? true);
+    const startMs = isSame ? (stored.returnedAtMs ?? stored.start.startedAtMs) : nowMs;
+    return new Map((parts ?? ['']).map((part) => [part, known?.get(part) ?? startMs]));
   }
 
   /** Whether a problem has been found, but has not held for long enough to be listed. */
@@ -174,9 +200,18 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
   const cause = description.cause + laterText(starts, sinceMs);
   const severity = severityOf(description);
-  const { logSource } = description;
+  const { logSource, isHostUp } = description;
   const text = asText({ ...description, cause });
-  return { id, kind: check.kind, severity, ...text, ...scope, sinceMs, ...(logSource !== undefined && { logSource }) };
+  return {
+    id,
+    kind: check.kind,
+    severity,
+    ...text,
+    ...scope,
+    sinceMs,
+    ...(logSource !== undefined && { logSource }),
+    ...(isHostUp === true && { isHostUp }),
+  };
 }
 
 /**

@@ -17,6 +17,13 @@ export interface Finding {
   readonly sinceMs: number;
 }
 
+/** The news that the entry of a stored problem has left the list, or has returned to it. */
+export interface Listing {
+  readonly id: string;
+  readonly hasLeft: boolean;
+  readonly returnedAtMs?: number;
+}
+
 export type FailingFinding = Finding & { readonly verdict: { readonly state: 'failing' } };
 
 type Failing = FailingFinding['verdict'];
@@ -52,22 +59,28 @@ export function recordFindings(tx: Transaction, findings: readonly Finding[]): v
   }
 }
 
+/** Stores which entries have left the list or returned. That sends no message. */
+export function recordListings(tx: Transaction, listings: readonly Listing[]): void {
+  for (const { id, ...fields } of listings) if (tx.get('PROBLEM', id) !== undefined) tx.patch('PROBLEM', id, fields);
+}
+
 /** Stores or withdraws the acknowledgement of a listed entry. It is stored with the problem, so that it ends when the problem does. */
 export function acknowledge(tx: Transaction, finding: FailingFinding, { undo }: { undo: boolean }): void {
   if (clusterVersion(tx.view) < 5)
     throw new AppError('unsupported', 'the managers are too old to store an acknowledgement; upgrade all of them');
   const { id, verdict, sinceMs } = finding;
   const stored = tx.get('PROBLEM', id);
+  const age = stored?.returnedAtMs !== undefined && { returnedAtMs: stored.returnedAtMs };
   if (undo) {
     if (stored?.acknowledgedWeight === undefined) return;
     // Forget a problem whose start was never announced, so that the targets are told of it.
     if (stored.hasEnded) tx.remove('PROBLEM', id);
-    else tx.put('PROBLEM', { id, start: stored.start, occurrence: stored.occurrence, hasEnded: false });
+    else tx.put('PROBLEM', { id, start: stored.start, occurrence: stored.occurrence, hasEnded: false, ...age });
     return;
   }
   const start = stored?.start ?? startOf(tx, finding, verdict.description, sinceMs);
   const [occurrence, hasEnded] = [verdict.occurrence?.id ?? '', stored?.hasEnded ?? true];
-  tx.put('PROBLEM', { id, start, occurrence, hasEnded, acknowledgedWeight: weightOf(verdict.description) });
+  tx.put('PROBLEM', { id, start, occurrence, hasEnded, acknowledgedWeight: weightOf(verdict.description), ...age });
 }
 
 function startOf(tx: Transaction, { id, kind }: Finding, description: Description, startedAtMs: number): Notification {

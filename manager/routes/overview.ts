@@ -45,7 +45,7 @@ export function ingressOverview(
   const nodes = view
     .list('NODE')
     .filter((node) => isIngressNode(node, settings))
-    .map((node) => nodeStatus(node, byNode.get(node.id), served.size > 0))
+    .map((node) => withHostUp(nodeStatus(node, byNode.get(node.id), served.size > 0), problems))
     .toSorted((a, b) => a.hostname.localeCompare(b.hostname));
   const ofNodes = withBlockedProxies(judgeNodes(nodes), problems);
   const routes = services.flatMap((service): RouteStatus[] => {
@@ -120,6 +120,12 @@ function nodeStatus(node: Node, proxy: IngressNodeState | undefined, hasRoutes: 
   if (!hasRoutes) return status('idle');
   if (proxy?.status.error) return status('failed', proxy.status.error);
   return status(proxy?.current && proxy.status.serving ? 'serving' : 'updating');
+}
+
+/** Adds that the host of a node that is down still answers, which only the health list knows. The proxy outlives its agent. */
+function withHostUp(node: IngressNodeStatus, problems: readonly OpenProblem[]): IngressNodeStatus {
+  const isHostUp = problems.some((problem) => problem.isHostUp === true && problem.nodeIds.includes(node.id));
+  return node.state === 'down' && isHostUp ? { ...node, error: `${node.error}, but its proxy may still serve` } : node;
 }
 
 function judgeNodes(nodes: readonly IngressNodeStatus[]): RouteFault | undefined {

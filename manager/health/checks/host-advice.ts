@@ -1,6 +1,8 @@
 /** The next step for a node that is down, and for whatever waits for that node. */
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
+import type { View } from '../../store/index.ts';
 import { nameOf, tsctl, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes, type SignOfLife } from '../host-probes.ts';
 
@@ -43,6 +45,20 @@ export function hostAdviceOf(node: Node, sign: SignOfLife): HostAdvice {
 }
 
 /**
+ * Says what a node that is down means for the domains. The proxy outlives the agent, so that depends on whether the host answers. The text
+ * names no domain, because credentials that are limited to a stack see the entry too.
+ */
+function domainsText(view: View, node: Node, isHostUp: boolean): string | undefined {
+  const settings = ingressSettingsOf(view);
+  if (view.routedServices().length === 0 || !isIngressNode(node, settings)) return undefined;
+  if (isHostUp) return 'its proxy may still serve the domains, but gets no changes';
+  const hasOther = view.list('NODE').some((one) => one.status.state !== 'DOWN' && isIngressNode(one, settings));
+  return hasOther
+    ? 'it is an ingress node, so every domain is degraded, and fails for the visitors who are sent to this node'
+    : 'it is an ingress node, and no other one is up, so every domain is down';
+}
+
+/**
  * Gives the entry of a node that is down, and the entries that it causes, the step that brings the node back. That step replaces a promotion
  * or a restore, because it loses no writes, and because the containers of a host that answers may still be writing.
  */
@@ -68,11 +84,12 @@ export function withHostAdvice(check: Check, probes: HostProbes): Check {
       const sign = probes.signOf(node);
       const { finding, step } = hostAdviceOf(node, sign);
       const fact = step === undefined ? description.cause : (description.fact ?? description.cause);
-      const cause = isOfNodes && finding !== undefined ? `${fact}; ${finding}` : fact;
+      const isHostUp = isOfNodes && (sign === 'agent' || sign === 'host');
+      const cause = isOfNodes ? [fact, domainsText(view, node, isHostUp), finding].filter(Boolean).join('; ') : fact;
       const againAtMs = context.nowMs + (sign === 'unknown' ? firstResultMs : probePeriodMs);
       return {
         ...verdict,
-        description: { ...description, cause, ...(description.wait === undefined && step) },
+        description: { ...description, cause, isHostUp, ...(description.wait === undefined && step) },
         expiresAtMs: Math.min(verdict.expiresAtMs ?? Infinity, againAtMs),
       };
     },

@@ -1,6 +1,5 @@
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import type { Node } from '../../../proto/model/index.ts';
-import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
 import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
@@ -20,17 +19,6 @@ const ofNodes: Pick<Check, 'subjects' | 'affected'> = {
   affected: ({ kind, object }) => (kind === 'NODE' ? [object.id] : []),
 };
 
-/**
- * Says what a node that is down means for the domains, in the words of `ingress ls`. It names no domain, because credentials that are
- * limited to a stack see the entry too.
- */
-function domainsText(view: View, node: Node): string {
-  const settings = ingressSettingsOf(view);
-  if (view.routedServices().length === 0 || !isIngressNode(node, settings)) return '';
-  const hasOther = view.list('NODE').some((one) => one.status.state !== 'DOWN' && isIngressNode(one, settings));
-  return `; it is an ingress node, so every domain is ${hasOther ? 'degraded' : 'down'}`;
-}
-
 export const nodeDown: Check = {
   ...ofNodes,
   kind: 'node-down',
@@ -43,7 +31,7 @@ export const nodeDown: Check = {
     if (node.status.state === 'READY') return { state: 'ok', cause: 'the node is ready again' };
     if (node.status.state !== 'DOWN') return unknown;
     const object = nameOf(node);
-    const cause = (node.status.message || 'it sends no heartbeats') + domainsText(view, node);
+    const cause = node.status.message || 'it sends no heartbeats';
     const command = tsctl('node', 'ps', object);
     const title = `node ${object} is down`;
     const description = { object, title, cause, command, nodeIds: [nodeId] };

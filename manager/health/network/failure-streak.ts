@@ -1,8 +1,10 @@
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+
 /** How long failures must go on to count. A restart of the destination is usually over sooner. */
 export const lastingMs = 60_000;
 /** A streak ends this long after its last failure, or after `recoveryMs` if attempts succeed again. */
 export const silenceMs = 90_000;
-const recoveryMs = 30_000;
+export const recoveryMs = 30_000;
 const recoverySuccessesMin = 3;
 /** The number of reports with failures that a streak needs, so that two or three unrelated failures are not one. */
 const reportsMin = 4;
@@ -44,7 +46,18 @@ export class FailureStreak {
   }
 
   get endsAtMs(): number {
-    return this.#lastFailureMs + (this.#successes >= recoverySuccessesMin ? recoveryMs : silenceMs);
+    return this.#lastFailureMs + (this.hasRecovered ? recoveryMs : silenceMs);
+  }
+
+  /** Whether attempts have succeeded since the last failure. */
+  get hasRecovered(): boolean {
+    return this.#successes >= recoverySuccessesMin;
+  }
+
+  /** From when the failures count as old. The pause must be clearly longer than the usual one, which is long for a client with few attempts. */
+  get calmAtMs(): number {
+    const pauseMs = (this.#lastFailureMs - this.sinceMs) / Math.max(1, this.#reports - 1);
+    return this.#lastFailureMs + Math.max(2 * pauseMs, this.hasRecovered ? 2 * reportPeriodMs : recoveryMs);
   }
 
   get lastFailureMs(): number {

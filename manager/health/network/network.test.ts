@@ -80,6 +80,81 @@ test('connections that worked and keep failing are a problem, which survives an 
   await notified.expect(30_000, ['started connections-failing shop_web', 'ended connections-failing shop_web']);
 });
 
+/** A cluster of the current format, whose target was told that `web` cannot connect to `db`. */
+async function startFailing(t: TestContext) {
+  const all = await start(t);
+  await all.notified.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+  await all.report(30, { flows: [good] });
+  await all.report(100, { flows: [refused] });
+  await all.notified.expect(0, ['started connections-failing shop_web']);
+  return all;
+}
+
+test('a stray failure neither brings back an entry that has ended, nor holds back its end', async (t) => {
+  const { notified, report } = await startFailing(t);
+  await report(45, { flows: [good] });
+  assert.deepEqual(await report(5, { flows: [refused] }), []);
+  assert.deepEqual(await report(10, { flows: [good] }), []);
+  await notified.expect(0, ['ended connections-failing shop_web']);
+});
+
+test('connections that fail again under a new leader are a new problem', async (t) => {
+  const { notified, report } = await startFailing(t);
+  await report(40, { flows: [good] });
+  await notified.elect();
+  const electedAtMs = notified.clock.now();
+  await report(5, { flows: [good] });
+  assert.deepEqual(await report(40, { flows: [refused] }), []);
+  await notified.expect(0, ['ended connections-failing shop_web']);
+  await report(60, { flows: [refused] });
+  assert.ok((notified.problems()[0]?.sinceMs ?? 0) > electedAtMs);
+  await notified.expect(0, ['started connections-failing shop_web']);
+});
+
+test("a new leader that sees connections work ends its predecessor's problem within a minute", async (t) => {
+  const { notified, report } = await startFailing(t);
+  await notified.elect();
+  assert.deepEqual(await report(65, { flows: [good] }), []);
+  await notified.expect(0, ['ended connections-failing shop_web']);
+});
+
+test('an entry ends as soon as connections work after a pause', async (t) => {
+  const { report, lines } = await startFailing(t);
+  await report(40, {});
+  assert.equal(lines().length, 1);
+  assert.deepEqual(await report(5, { flows: [good] }), []);
+});
+
+test('an entry whose failures are old says that waiting is enough, unless its destination is down', async (t) => {
+  const { notified, report } = await startFailing(t);
+  const waitAfter = async (seconds: number, flows: FlowInput[]): Promise<string | undefined> => {
+    await report(seconds, { flows });
+    return (notified.problems()[0] ?? assert.fail()).wait;
+  };
+  assert.equal(await waitAfter(20, [refused, good]), undefined);
+  assert.match((await waitAfter(10, [good])) ?? '', /^the latest connections were answered;/);
+  assert.equal(notified.problems()[0]?.command, 'tsctl network flows --filter status=failed --filter source=shop_web');
+  assert.equal(await waitAfter(5, [refused]), undefined);
+  assert.match((await waitAfter(30, [])) ?? '', /^no recent attempt has failed;/);
+  await report(5, { flows: [refused] });
+  await notified.store.update((tx) => tx.remove('TASK', 'db1'));
+  await report(40, {});
+  const { cause, wait } = notified.problems().find(({ kind }) => kind === 'connections-failing') ?? assert.fail();
+  assert.match(cause, /shop_db has no task that is ready/);
+  assert.equal(wait, undefined);
+});
+
+test('a client that seldom connects is not told to wait between its failures', async (t) => {
+  const { notified, report } = await start(t);
+  await report(10, { flows: [good] });
+  for (let round = 0; round < 8; round += 1) {
+    await report(5, { flows: [refused] });
+    await report(15, { flows: [good] });
+    assert.equal(notified.problems()[0]?.wait, undefined);
+  }
+  await notified.expectListed(0, ['connections-failing shop_web']);
+});
+
 test('failures that ended when their destination became ready start no problem afterwards', async (t) => {
   const { notified, report } = await start(t);
   const setDb = (state: 'STARTING' | 'RUNNING'): Promise<unknown> =>

@@ -1,13 +1,14 @@
 /** Detects services whose connections or DNS lookups keep failing. */
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
-import { flapMs, tsctl, type Check, type Description, type Verdict } from '../check.ts';
+import { covered, flapMs, tsctl, type Check, type Description, type Verdict } from '../check.ts';
 import { startCommand } from '../checks/causes.ts';
 import { logsCommand, serviceOf, serviceRemoved } from '../checks/services.ts';
-import { lastingMs, silenceMs, type FailureStreak } from './failure-streak.ts';
+import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
 import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';
 
 type Context = Parameters<Check['judge']>[2];
@@ -32,7 +33,8 @@ export function connectionsFailing(traffic: Traffic): Check {
     if (target !== undefined && isReleasing(view, target) && !connection.streak.isFailing(context, releaseMs))
       return undefined;
     if (!context.isOpen && target !== undefined && hasRecovered(view, target, connection.streak)) return undefined;
-    return failing(connection.streak, describeConnection(view, source, target, connection));
+    const description = describeConnection(view, source, target, connection);
+    return failing(view, { source, target, streak: connection.streak }, description, context);
   };
   return {
     ...trafficCheck(traffic, 'connections', judge),
@@ -50,7 +52,12 @@ export function lookupsFailing(traffic: Traffic): Check {
     if (!context.isOpen && !isExpectedToResolve(view, { source, target, client, lookup })) return undefined;
     const isEarly = !lookup.streak.isFailing(context, releaseMs);
     if (isEarly && (isDeploying(view, source) || (target !== undefined && isReleasing(view, target)))) return undefined;
-    return failing(lookup.streak, describeLookup(view, source, target, lookup));
+    return failing(
+      view,
+      { source, target, streak: lookup.streak },
+      describeLookup(view, source, target, lookup),
+      context,
+    );
   };
   return {
     ...trafficCheck(traffic, 'lookups', judge),
@@ -68,15 +75,17 @@ function trafficCheck(traffic: Traffic, what: 'connections' | 'lookups', judge: 
     if (source.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
     const verdict = judge(view, source, subject, context);
     if (verdict !== undefined) return verdict;
-    // A new leader must watch for a while before it can end its predecessor's problem.
-    const expiresAtMs = startedAtMs + silenceMs;
-    if (context.isOpen && context.nowMs < expiresAtMs) return { state: 'unknown', isCovered: true, expiresAtMs };
+    // A new leader must watch for a while before it can end its predecessor's problem. That takes less time if it sees connections work.
+    const isWorking = traffic.clientOf(subject)?.connections.get(subject)?.hasWorked === true;
+    if (context.isOpen && context.nowMs < startedAtMs + (isWorking ? recoveryMs : silenceMs))
+      return { ...covered, expiresAtMs: context.nowMs + reportPeriodMs };
     return { state: 'ok', cause: `its ${what} no longer fail` };
   };
   return {
     kind: `${what}-failing`,
     delayMs: () => flapMs,
     listDelayMs: 0,
+    hasHysteresis: true,
     subjects: () => [],
     affected({ kind, action, object }) {
       if (kind !== 'SERVICE') return [];
@@ -93,8 +102,24 @@ function trafficCheck(traffic: Traffic, what: 'connections' | 'lookups', judge: 
   };
 }
 
-function failing({ endsAtMs }: FailureStreak, description: Description): Verdict {
-  return { state: 'failing', description, expiresAtMs: endsAtMs };
+/** Says that waiting is enough once the failures are old. While the destination does not run, they have only paused. */
+function failing(
+  view: View,
+  { source, target, streak }: Omit<Ends, 'client'> & { streak: FailureStreak },
+  description: Description,
+  { nowMs }: Context,
+): Verdict {
+  const { calmAtMs, endsAtMs } = streak;
+  if (nowMs < calmAtMs) return { state: 'failing', description, expiresAtMs: Math.min(calmAtMs, endsAtMs) };
+  if (target !== undefined && !view.tasksOfService(target.id).some(isServing))
+    return { state: 'failing', description, expiresAtMs: endsAtMs };
+  const finding = streak.hasRecovered ? 'the latest connections were answered' : 'no recent attempt has failed';
+  const calm = { wait: `${finding}; the entry ends if that lasts`, command: failedFlowsCommand(source) };
+  return { state: 'failing', description: { ...description, ...calm }, expiresAtMs: endsAtMs };
+}
+
+function failedFlowsCommand({ spec }: Service): string {
+  return tsctl('network', 'flows', '--filter', 'status=failed', '--filter', `source=${spec.name}`);
 }
 
 /** Whether a container belongs to a version of its service that has stopped running, so that its failures say nothing about the present. */
@@ -250,6 +275,8 @@ function adviceOf(
   }
   // A trace starts in a container, so it needs a running task.
   const { name } = source.spec;
-  const flows = tsctl('network', 'flows', '--filter', 'status=failed', '--filter', `source=${name}`);
-  return { cause: symptom, command: runs(source) ? tsctl('network', 'trace', name, address) : flows };
+  return {
+    cause: symptom,
+    command: runs(source) ? tsctl('network', 'trace', name, address) : failedFlowsCommand(source),
+  };
 }

@@ -112,8 +112,9 @@ export class Traffic {
     connection.hasWorked ||= works;
     if (failures > 0) connection.failed = flow;
     if (denial !== undefined) connection.denial = { rule: denial.rule, atMs: nowMs };
+    const wasActive = connection.streak.isActive(nowMs);
     connection.streak.add({ attempts, failures, successes: works ? Math.max(1, attempts) : 0 }, nowMs);
-    return connection.streak.isActive(nowMs) ? [subject] : [];
+    return wasActive || connection.streak.isActive(nowMs) ? [subject] : [];
   }
 
   #addLookup(service: Service, { source, name: given, code, count }: DnsFailure, nowMs: number): string[] {

@@ -29,6 +29,7 @@ export function clockSkew(): Check {
   return {
     kind: 'clock-skew',
     ...riskDelays,
+    hasHysteresis: true,
     subjects: () => [],
     affected({ kind, action, object }) {
       if (kind !== 'NODE' || action !== 'removed') return [];

@@ -49,6 +49,7 @@ export function memoryLimit(): Check {
   return {
     kind: 'memory-limit',
     ...riskDelays,
+    hasHysteresis: true,
     subjects: () => [],
     affected({ kind, action, object }) {
       if (kind === 'NODE' && action === 'removed') byNode.delete(object.id);

@@ -46,6 +46,7 @@ export function nodeStatsCheck<Memo>({ kind, remember, judge }: NodeStatsOptions
   return {
     kind,
     ...riskDelays,
+    hasHysteresis: true,
     subjects: (view) => view.list('NODE').map(({ id }) => id),
     affected: ({ kind: changed, object }) => (changed === 'NODE' ? [object.id] : []),
     observeStats(_, report, nowMs) {

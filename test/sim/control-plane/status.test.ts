@@ -348,7 +348,7 @@ test('a problem is as old as the oldest route that still fails, and paths are no
   await ageAfter(1000, '');
   assert.equal(await ageAfter(2000, 'c.test'), 2);
   await notified.elect();
-  assert.equal(await ageAfter(1000, 'a.test'), 58);
+  assert.equal(await ageAfter(1000, 'a.test'), 3, 'the next leader knows of the return');
   await ageAfter(1000, 'a.test,b.test,c.test');
   assert.match(lines(), /a.test and 2 more domains are down/);
   await ageAfter(1000, domains);

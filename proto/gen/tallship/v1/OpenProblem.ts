@@ -52,6 +52,10 @@ export interface OpenProblemInput {
    * may contain secrets. A client reads them with its own rights.
    */
   'logSource'?: (string);
+  /**
+   * True for a node that is down although its host answers. Its containers and its proxy may then still be running.
+   */
+  'isHostUp'?: (boolean);
 }
 
 export interface OpenProblem {
@@ -103,4 +107,8 @@ export interface OpenProblem {
    * may contain secrets. A client reads them with its own rights.
    */
   'logSource'?: (string);
+  /**
+   * True for a node that is down although its host answers. Its containers and its proxy may then still be running.
+   */
+  'isHostUp'?: (boolean);
 }

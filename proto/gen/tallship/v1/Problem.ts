@@ -29,6 +29,14 @@ export interface ProblemInput {
    * Set if the user has acknowledged the problem. It says how bad the problem was then, because a worse one is listed again.
    */
   'acknowledgedWeight'?: (number);
+  /**
+   * True while the fault is over and its entry has left the list, but the targets have not been told of the end yet.
+   */
+  'hasLeft'?: (boolean);
+  /**
+   * When the entry last returned to the list after it had left. Any leader counts the entry's age from this time.
+   */
+  'returnedAtMs'?: (number | string | Long);
 }
 
 /**
@@ -56,4 +64,12 @@ export interface Problem {
    * Set if the user has acknowledged the problem. It says how bad the problem was then, because a worse one is listed again.
    */
   'acknowledgedWeight'?: (number);
+  /**
+   * True while the fault is over and its entry has left the list, but the targets have not been told of the end yet.
+   */
+  'hasLeft'?: (boolean);
+  /**
+   * When the entry last returned to the list after it had left. Any leader counts the entry's age from this time.
+   */
+  'returnedAtMs'?: (number);
 }
