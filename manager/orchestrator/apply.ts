@@ -135,7 +135,8 @@ function evictTask(tx: Transaction, task: Task, { reason, fact }: WaitReason, no
 }
 
 /** The task's status with another error, and without the `fact` of the previous one. */
-function withError({ status: { fact: _, ...status } }: Task, error: string): Task['status'] {
+function withError(task: Task, error: string): Task['status'] {
+  const { fact: _, ...status } = task.status;
   return { ...status, error };
 }
 

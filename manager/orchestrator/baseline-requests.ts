@@ -33,7 +33,7 @@ export function baselineRequests(
   { old, all }: Tasks,
   tally: RequestTally,
   nowMs: number,
-): { sample: RequestSample; releases: readonly ReleaseRequests[] } {
+): { sample: RequestSample; releases: ReleaseRequests[] } {
   const { releases = [], switchedAtMs = 0 } = lastBaseline ?? {};
   const isAccepted = (task: Task): boolean => isSameRelease(task.spec, previousSpec.task);
   const acceptedIds = new Set(all.filter(isAccepted).map((task) => task.id));

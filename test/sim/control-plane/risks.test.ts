@@ -194,7 +194,7 @@ test('an automatic failover without enough managers is a risk, in the words of t
   await type(entry('failover-unready').command);
   assert.match(entry('failover-unready').title, /data cannot fail over as requested$/);
   await store.update((tx) =>
-    tx.patch('REPLICATION', 'data', { lastFailover: { id: 'f', from: 'node3', to: 'node1' } }),
+    tx.patch('REPLICATION', 'data', { lastFailover: { id: 'f', from: 'node3', to: 'node1' } as never }),
   );
   await listed(1);
   assert.match(entry('failover-unready').title, /data cannot fail over again at present$/);

@@ -11,7 +11,12 @@ function fault(kind: FaultKind, delayMs: number, host: Host = 'h2'): Fault {
 async function transcriptOf(seed: number, ...plan: Fault[]): Promise<string> {
   const lines: string[] = [];
   const { violation } = await runTruth(
-    { seed, listener: ({ who, text }) => void (who === 'truth' && lines.push(text)) },
+    {
+      seed,
+      listener: ({ who, text }) => {
+        if (who === 'truth') lines.push(text);
+      },
+    },
     plan,
   );
   assert.ifError(violation);
