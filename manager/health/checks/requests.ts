@@ -124,7 +124,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       },
       judge(view, id, { nowMs, isOpen }) {
         startedAtMs ??= nowMs;
-        if (kind.symptom === errors) erring.delete(id);
+        const wasErring = kind.symptom === errors && erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
           for (const map of [incidents, endedAt, interruptedAt, idleSince, excusedUntil, timeouts]) map.delete(id);
@@ -152,6 +152,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         if (
           interruptedAt.has(id) &&
           !incidents.has(id) &&
+          !wasErring &&
           ofDomains.judge(view, id, { nowMs, isOpen: false }).state === 'failing'
         )
           return { ...covered, expiresAtMs };
