@@ -98,7 +98,9 @@ export function ingressOverview(
     });
   });
   routes.sort((a, b) => (formatRoute(a) < formatRoute(b) ? -1 : 1));
-  return { settings: { ...settings, acmeEabKey: '' }, routes, nodes };
+  // `judgeNodes` must not see these errors, because it would call every route down if all proxies were blocked.
+  const shown = nodes.map((node) => withBlockedPorts(node, problems));
+  return { settings: { ...settings, acmeEabKey: '' }, routes, nodes: shown };
 }
 
 /** All routes that a service's labels declare, including those that are not served. */
@@ -126,6 +128,12 @@ function nodeStatus(node: Node, proxy: IngressNodeState | undefined, hasRoutes: 
 function withHostUp(node: IngressNodeStatus, problems: readonly OpenProblem[]): IngressNodeStatus {
   const isHostUp = problems.some((problem) => problem.isHostUp === true && problem.nodeIds.includes(node.id));
   return node.state === 'down' && isHostUp ? { ...node, error: `${node.error}, but its proxy may still serve` } : node;
+}
+
+/** Adds that a proxy which is serving cannot be reached, which only the health list knows. */
+function withBlockedPorts(node: IngressNodeStatus, problems: readonly OpenProblem[]): IngressNodeStatus {
+  const isBlocked = problems.some(({ kind, nodeIds }) => kind === 'proxy-blocked' && nodeIds.includes(node.id));
+  return node.state === 'serving' && isBlocked ? { ...node, error: 'the proxy cannot be reached' } : node;
 }
 
 function judgeNodes(nodes: readonly IngressNodeStatus[]): RouteFault | undefined {

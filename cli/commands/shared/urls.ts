@@ -111,7 +111,7 @@ async function settledRoutes(
   for (;;) {
     const { routes: all, nodes }: IngressOverview = await getIngress(control);
     const routes = all.filter(({ service, retained }) => names.includes(service) && !retained);
-    const hasProxy = nodes.some(({ error }) => error === '');
+    const hasProxy = nodes.some(({ state, error }) => state === 'serving' || error === '');
     const isPending =
       hasProxy && !skipsCertificates && routes.some(({ certificate }) => certificate?.state === 'pending');
     const isSettled =

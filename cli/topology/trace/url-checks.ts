@@ -121,7 +121,9 @@ export function checkProxies(url: URL, probed: readonly Probed[], { nodes, setti
     'error' in outcome
       ? `${where}: ${errors[outcome.error] ?? outcome.error}`
       : `another server answers on ${where} (HTTP ${outcome.status})`;
-  if (expectsProxyProtocol(outcome, settings) && !node?.error)
+  // The error of a proxy that is serving only says that it cannot be reached, which the trace has found too.
+  const fault = node === undefined || node.state === 'serving' ? '' : node.error;
+  if (expectsProxyProtocol(outcome, settings) && fault === '')
     return {
       step,
       detail: `${detail}; the PROXY protocol is expected from ${settings.trustedProxies.join(', ')}`,
@@ -136,7 +138,7 @@ export function checkProxies(url: URL, probed: readonly Probed[], { nodes, setti
       detail: `${detail}; the node is down`,
       advice: `start ${node.hostname}, or remove its address from DNS`,
     };
-  if (node.error !== '') return { step, detail: `${detail}; ${node.error}`, advice: `fix that on ${node.hostname}` };
+  if (fault !== '') return { step, detail: `${detail}; ${fault}`, advice: `fix that on ${node.hostname}` };
   return { step, detail, advice: `open port ${port} in the firewalls between this machine and ${node.hostname}` };
 }
 

@@ -310,6 +310,14 @@ test('ingress nodes prints the entry of a proxy whose port is blocked', async (t
   const listed = [entry('proxy-blocked')];
   const { out } = await type('ingress ls', 0, { Ingress: createIngress({ ...options, problems: () => listed }) });
   assert.match(out, /degraded[^]*node\d: the proxy cannot be reached/);
+  const status = decode('ProxyStatus', encode('ProxyStatus', { serving: true }));
+  const proxies = cluster.agents.map((agent) => ({ nodeId: agent.nodeId, connected: true, current: true, status }));
+  const Ingress = createIngress({ ...options, proxies: () => proxies, problems: () => listed });
+  const rows = (await type('ingress nodes', 0, { Ingress })).out.split('\n').filter((row) => row.includes('reached'));
+  assert.match(rows.join('\n'), /^node2 .*serving +the proxy cannot be reached *$/);
+  const everywhere = proxies.map((proxy) => ({ ...entry('proxy-blocked'), nodeIds: [proxy.nodeId] }));
+  const { routes } = ingressOverview(cluster.store.view(), proxies, cluster.clock.now(), everywhere);
+  assert.equal(routes[0]?.health, 'degraded');
 });
 
 test('a job in a crash loop is called a job, and keeps that entry until it has no attempt left', async (t) => {
