@@ -2,14 +2,32 @@ import {
   backupConfigId,
   backupProblem,
   isFinished,
+  isWhole,
+  newestFirst,
   type BackupConfig,
   type BackupRun,
 } from '../../../proto/model/backups/backups.ts';
+import type { Node } from '../../../proto/model/index.ts';
+import type { View } from '../../store/index.ts';
 import { nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
-import { lostRepositoryHost } from './data-advice.ts';
+import { deletedDataAdvice, isDeleted, lostRepositoryHost } from './data-advice.ts';
 
 /** How often the backups are checked again, because a backup can become late without any change in the store. */
 const recheckMs = 60_000;
+
+/** Data that the last backup could not save, and that is still missing. Another backup would fail too, and could displace an older one. */
+function unsavedLossOf(view: View, runs: readonly BackupRun[]): { node: Node; source: string } | undefined {
+  const last = newestFirst(runs.filter(isWhole)).find(isFinished);
+  for (const { nodeId, error, sources } of last?.state === 'BACKUP_PARTIAL' || last?.state === 'BACKUP_FAILED'
+    ? last.items
+    : []) {
+    const node = view.get('NODE', nodeId);
+    if (node === undefined || error === '') continue;
+    const lost = sources.find(({ source }) => isDeleted(view, node, source));
+    if (lost !== undefined) return { node, source: lost.source };
+  }
+  return undefined;
+}
 
 /** Only another backup ends the problem of a failed one, and only another verification ends that of a failed verification. */
 function adviceOf(
@@ -32,7 +50,8 @@ export const backupFailed: Check = {
   subjects: () => [backupConfigId],
   affected: ({ kind, object, previous }) => {
     if (kind === 'NODE') return object.status.state === previous?.status.state ? [] : [backupConfigId];
-    return kind === 'BACKUP_CONFIG' || kind === 'BACKUP_RUN' ? [backupConfigId] : [];
+    // The advice to restore must end with the restore, because a second one would discard the writes since the first.
+    return ['BACKUP_CONFIG', 'BACKUP_RUN', 'RESTORE', 'NODE_STORAGE'].includes(kind) ? [backupConfigId] : [];
   },
   judge(view, id, { nowMs }) {
     const config = view.get('BACKUP_CONFIG', id);
@@ -42,11 +61,12 @@ export const backupFailed: Check = {
     const expiresAtMs = nowMs + recheckMs;
     if (cause === undefined)
       return { ...(runs.every(isFinished) ? { state: 'ok', cause: 'backups work again' } : unknown), expiresAtMs };
-    const causedBy = [`backup-unreachable/${id}`];
+    const loss = unsavedLossOf(view, runs);
+    const causedBy = [`backup-unreachable/${id}`, ...(loss === undefined ? [] : [`data-missing/${loss.source}`])];
     const host = lostRepositoryHost(view);
     const advice =
       host === undefined
-        ? adviceOf(config, runs, nowMs)
+        ? ((loss && deletedDataAdvice(view, loss.node, loss.source)) ?? adviceOf(config, runs, nowMs))
         : {
             command: tsctl('backup', 'ls'),
             wait: `no backup works until ${nameOf(host)}, which has the backup directory, is back`,

@@ -1,5 +1,5 @@
 /** Connects the problem of a service to what may have caused it: a service that it needs, or a failed release. */
-import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { dataMountsOf, writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isGlobal, isJob, type Node, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
@@ -23,7 +23,7 @@ export function withCauses(check: Check): Check {
       }
       failing.add(id);
       const description = withDependencies(view, service, verdict.description);
-      const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service)];
+      const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service), ...missingData(view, id)];
       const isInLog = description.command === logsCommand(service.spec.name);
       return { ...verdict, description: { ...(isInLog && { logSource: id }), ...description, causedBy } };
     },
@@ -50,6 +50,12 @@ export function withFailedDependency(check: Check): Check {
       return verdict;
     },
   };
+}
+
+/** The IDs of the problems that would report that a service's data was deleted. */
+function missingData(view: View, serviceId: string): string[] {
+  const mounts = view.tasksOfService(serviceId).flatMap((task) => dataMountsOf(task));
+  return [...new Set(mounts.map(({ source }) => `data-missing/${source}`))];
 }
 
 function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {

@@ -1,11 +1,12 @@
-/** The next step for data on a node that takes no tasks. No step here gives up a write. */
+/** The next step for data that was deleted, or is on a node that takes no tasks. No step here gives up a write. */
 import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { isUnderway, itemsAround } from '../../../proto/model/backups/restore.ts';
 import type { Node, Task } from '../../../proto/model/index.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
 import { entryOn, isMissing } from '../../volumes/index.ts';
-import { nameOf, tsctl } from '../check.ts';
+import { nameOf, tsctl, type Description } from '../check.ts';
 
 /**
  * The command for data whose node is lost and which has no standby copy. A restore drops the writes since the backup, and the host may yet
@@ -47,6 +48,26 @@ function isGone(view: View, node: Node, source: string): boolean {
   const copy = view.get('VOLUME', source)?.copies.find(({ nodeId }) => nodeId === node.id);
   // The data of a file system that is not mounted still exists.
   return isMissing(view, node, source, copy) && entryOn(view, node, source)?.state !== 'STORAGE_UNMOUNTED';
+}
+
+/** Whether a node that is up reports that its copy of the data is gone, although no command removed it. */
+export function isDeleted(view: View, node: Node, source: string): boolean {
+  return (
+    node.status.state === 'READY' &&
+    isGone(view, node, source) &&
+    entryOn(view, node, source)?.state !== 'STORAGE_REMOVED'
+  );
+}
+
+/** The next step for data that was deleted from `node`. */
+export function deletedDataAdvice(view: View, node: Node, source: string): Pick<Description, 'command' | 'wait'> {
+  const restore = view.list('RESTORE').find((one) => isUnderway(one) && itemsAround(one, source).length > 0);
+  if (restore !== undefined) return { command: tsctl('operation', 'wait', restore.id), wait: 'a restore is running' };
+  return {
+    command: isRestorableLoss(view, node, source)
+      ? tsctl('backup', 'restore', source)
+      : tsctl('volume', 'ls', '--cluster'),
+  };
 }
 
 function hasStandby(view: View, source: string): boolean {

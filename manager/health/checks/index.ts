@@ -16,6 +16,7 @@ import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
 import { managerNotVoting, networkUnencrypted, versionsMixed } from './membership.ts';
+import { dataMissing } from './missing-data.ts';
 import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
 import { requestChecks } from './requests.ts';
@@ -50,6 +51,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
     withHostAdvice(volumeUnavailable, hostProbes),
+    dataMissing,
     ...[crashLoop, restarting, withHostAdvice(tasksFailing, hostProbes), jobLate].map(withCauses),
     withCauses({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
