@@ -1,7 +1,8 @@
 import { Command } from 'commander';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { isUpToDate, isWanted, type Task } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { deniedToReadOnly, isWriteDeniedToReadOnly } from '../../../proto/rpc/rights/read-only.ts';
 import { note } from '../../base/io.ts';
 import type { Project } from '../../compose/project.ts';
 import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
@@ -61,7 +62,10 @@ export function deployCommand(context: Context): Command {
 }
 
 export async function deploy(context: Context, flags: DeployFlags, report: Report): Promise<void> {
-  const prepared = await prepareStack(context, flags, report);
+  const prepared = await prepareStack(context, flags, report).catch((error: unknown) => {
+    if (!isWriteDeniedToReadOnly(toAppError(error))) throw error;
+    throw deniedToReadOnly('deploy a stack; to see what a deploy would change, use `tsctl stack diff`');
+  });
   const { project, specs, desired } = prepared;
   // Add registry credentials only after planning. The API never returns them, so the plan would always show them as a change.
   for (const spec of desired.services) addRegistryAuth(context, spec, flags);
