@@ -1,7 +1,7 @@
 /** The next step after a failed deploy or update. A rollback is suggested only if it cannot meet changed data or undo later work. */
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isJob, optionsOf, ownerOfSlot, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
-import { comparesErrors, ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
+import { comparesErrors, pausedOnPull, ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import {
   describeRollbackHazard,
   hasRunOtherImage,
@@ -37,8 +37,14 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   const services = view.lookup('SERVICE', 'stack', stack);
   // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
   const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
-  if (rollback !== undefined || target === undefined || later?.id !== deployment.id || services.some(isChanged))
-    return { cause };
+  if (later?.id !== deployment.id || services.some(isChanged)) return { cause };
+  // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
+  if (rollback?.restored && pausedOnPull(rollback.error?.message ?? ''))
+    return {
+      cause: `${cause}; once the registry serves the image, repeat the rollback`,
+      command: tsctl('stack', 'rollback', stack, String(rollback.revision)),
+    };
+  if (rollback !== undefined || target === undefined) return { cause };
   const hazard = services.find((service) => {
     const { name, mode } = service.spec;
     const oldImage = target.services.find((spec) => spec.name === name)?.task.container.image;

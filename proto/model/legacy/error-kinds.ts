@@ -46,3 +46,8 @@ export function ranOutOfMemory({ error }: { readonly error: string }): boolean {
 export function comparesErrors(message: string): boolean {
   return message.includes('failed on the new version');
 }
+
+/** Whether an update or a rollback paused because a task's image could not be pulled. Agents report that only in the task's error. */
+export function pausedOnPull(message: string): boolean {
+  return /\bpaused: .*\bcannot pull "/.test(message);
+}

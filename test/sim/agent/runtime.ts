@@ -25,16 +25,21 @@ const image: Image = {
   lastTaggedMs: 0,
 };
 
+/** The images that no node has, and for which the registry answers 503. A test that adds one removes it when it ends. */
+export const unavailableImages = new Set<string>();
+
 /** An image store whose registry has every image except `unpullable`, and cannot be reached for `unreachable`. */
 export function fakeImages(process: SimProcess, stored: Set<string>): WorkerNodeOptions['images'] {
   return {
-    resolve: (reference) => (stored.has(reference) ? image : undefined),
+    resolve: (reference) => (stored.has(reference) && !unavailableImages.has(reference) ? image : undefined),
     inspect: () => image,
     remove: async (reference) => (stored.delete(reference) ? [{ untagged: reference }] : []),
     async pull(reference) {
       await process.perform(`pull ${reference}`, () => process.machine.world.between(0, stepMsMax));
       if (reference === 'unpullable') throw new AppError('notFound', `no such image: ${reference}`);
       if (reference === 'unreachable') throw new AppError('unavailable', 'cannot reach the registry');
+      if (unavailableImages.has(reference))
+        throw new AppError('unavailable', `cannot pull "${reference}": the registry returned HTTP 503`);
       stored.add(reference);
       return image;
     },

@@ -1,7 +1,7 @@
 import type { DataStatus } from '../../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
-import { obstacleOf } from '../../../../proto/model/legacy/error-kinds.ts';
+import { obstacleOf, pausedOnPull } from '../../../../proto/model/legacy/error-kinds.ts';
 import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
 import {
   isGlobal,
@@ -137,10 +137,13 @@ export function withProblems({ fact, ...row }: ServiceStatus, problems: readonly
   return { ...row, problems, health, cause, next: command, ...(wait !== undefined && { wait }) };
 }
 
-/** Pure. Gives a row that would suggest a rollback the advice of its stack's failed deploy, because the leader knows whether one can work. */
+/**
+ * Pure. Gives a row that would suggest a rollback the advice of its stack's failed deploy, because the leader knows whether one can work.
+ * A row whose image could not be pulled gets that advice too, because its task has no log.
+ */
 export function withDeployAdvice(row: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
   const { command, wait } = { ...problems.find(({ kind }) => kind === 'deploy-failed') };
-  if (command === undefined || !row.next.startsWith('tsctl stack rollback')) return row;
+  if (command === undefined || !(row.next.startsWith('tsctl stack rollback') || pausedOnPull(row.cause))) return row;
   return { ...row, next: command, ...(wait !== undefined && { wait }) };
 }
 
