@@ -3,7 +3,8 @@ import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Io } from '../base/io.ts';
-import { endingOf, printEnding, RolloutError, withEnding } from './rollout-error.ts';
+import type { Control } from '../client/control.ts';
+import { endingOf, fetchTaskLog, printEnding, RolloutError, withEnding } from './rollout-error.ts';
 
 test('a failed rollback ends with both logs, unwrapped and escaped, and then the next command', () => {
   const long = 'a long line '.repeat(10);
@@ -25,4 +26,20 @@ test('a failed rollback ends with both logs, unwrapped and escaped, and then the
     'run: tsctl status',
     '',
   ]);
+});
+
+test('a log that cannot be fetched is reported with the command that shows it, unless the user interrupted', async () => {
+  const logs = (): never => assert.fail(new AppError('unavailable', 'the log store is not ready'));
+  const printed = async (signal: AbortSignal, isRemoved = false): Promise<unknown> => {
+    const stderr = new PassThrough({ encoding: 'utf8' });
+    const io = { stderr, signal } as unknown as Io;
+    const log = await fetchTaskLog(io, { api: { logs } } as unknown as Control, { id: 't1', serviceName: 'web' });
+    printEnding(io, { log: { ...log, isRemoved } });
+    return stderr.read();
+  };
+  const { signal } = new AbortController();
+  const failure = 'could not fetch the log of web: the log store is not ready';
+  assert.equal(await printed(signal), `${failure}; to see it, run: tsctl service logs --tail 50 web\n`);
+  assert.equal(await printed(signal, true), `${failure}\n`);
+  assert.equal(await printed(AbortSignal.abort()), null);
 });

@@ -1,3 +1,4 @@
+import { tsctl } from '../../proto/base/text/command-line.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { AppError, toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
 import { note, noteUnwrapped, type Io } from '../base/io.ts';
@@ -7,6 +8,10 @@ import type { Control } from '../client/control.ts';
 export interface TaskLog {
   readonly serviceName: string;
   readonly lines: readonly string[];
+  /** Why the lines could not be fetched. */
+  readonly failure?: string;
+  /** Whether a rollback removes the service, after which no command shows its log. */
+  readonly isRemoved?: boolean;
 }
 
 /** What a command prints below the error message of a failed deploy or update. */
@@ -49,13 +54,17 @@ export function printEnding(io: Io, { log, deploy, next }: Ending): void {
 }
 
 function printLog(io: Io, log: TaskLog | undefined): void {
-  if (log === undefined || log.lines.length === 0) return;
-  note(io, `last log lines of ${log.serviceName}:`);
-  for (const line of log.lines) noteUnwrapped(io, `  ${line}`);
+  if (log === undefined) return;
+  const { serviceName, lines, failure, isRemoved } = log;
+  if (lines.length > 0) note(io, `last log lines of ${serviceName}:`);
+  for (const line of lines) noteUnwrapped(io, `  ${line}`);
+  if (failure === undefined) return;
+  const advice = isRemoved ? '' : `; to see it, run: ${tsctl('service', 'logs', '--tail', '50', serviceName)}`;
+  note(io, `could not fetch the log of ${serviceName}: ${failure}${advice}`);
 }
 
 const lastLinesMax = 10;
-const logsMsMax = 3000;
+const logsMsMax = 10_000;
 
 /** Fetches a task's last log lines. Call it as soon as the task has failed, because a rollback may remove the task. Never throws. */
 export async function fetchTaskLog(
@@ -68,8 +77,9 @@ export async function fetchTaskLog(
   try {
     for await (const { line } of control.api.logs({ taskIds: [id], tail: lastLinesMax }, { signal }))
       lines.push(line.toString());
-  } catch {
-    // Ignore errors in fetching the logs. The caller reports the task's failure either way.
+  } catch (error) {
+    const failure = signal.aborted ? `no answer within ${logsMsMax / 1000} seconds` : toAppError(error).message;
+    if (!io.signal.aborted) return { serviceName, lines, failure };
   }
   return { serviceName, lines };
 }

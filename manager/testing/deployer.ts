@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { noLogs } from './no-logs.ts';
 import { formatCapabilities, formatVersion } from '../../proto/model/cluster/format-version.ts';
 import { decode, encode, toAppError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { createControl } from '../api/index.ts';
@@ -46,7 +47,7 @@ export async function startLeader(): Promise<Leader> {
 export function leaderOf(store: Store): Leader {
   const unused = (): never => assert.fail('there are no logs or metrics');
   const raft = { status: () => ({ members: [] }) as unknown as RaftStatus, linearizableRead: async () => undefined };
-  const services = { Control: createControl({ store, raft, openTunnel, readLogs: unused, readMetrics: unused }) };
+  const services = { Control: createControl({ store, raft, openTunnel, readLogs: noLogs, readMetrics: unused }) };
   return {
     store,
     root: callerOf(guarded(services, store).Control),

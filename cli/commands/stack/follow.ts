@@ -141,6 +141,10 @@ function errorOf({ code, message }: DeploymentError, prefix: string, ending: End
   return new RolloutError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : 'internal', prefix + message, ending);
 }
 
+function addsService({ changes }: DeploymentStatus, service: string): boolean {
+  return changes.some(({ kind, action, name }) => kind === 'service' && action === 'create' && name === service);
+}
+
 /** Prints what is new in each status, and keeps the logs of failed tasks for the end. */
 class Display {
   readonly #context: Context;
@@ -171,6 +175,8 @@ class Display {
       if (rollback !== undefined) note(this.#io, `the deploy failed: ${error.message}`);
     }
     if (rollback?.restored && this.#isNew('restored')) {
+      if (this.deploy?.log !== undefined && addsService(status, this.deploy.log.serviceName))
+        this.deploy = { ...this.deploy, log: { ...this.deploy.log, isRemoved: true } };
       this.#logged.clear();
       printMessage(this.#io, `stack ${stack}: rolling back to revision ${rollback.revision}`);
       for (const line of rollback.plan) printMessage(this.#io, hideValues(line));

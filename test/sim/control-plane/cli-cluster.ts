@@ -11,6 +11,7 @@ import { jobsService } from '../../../manager/api/services/run-job.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { asHolder, guarded } from '../../../manager/testing/guarded.ts';
 import type { LatestReports } from '../../../manager/volumes/index.ts';
+import { noLogs } from '../../../manager/testing/no-logs.ts';
 import type { ClientCredentialInput } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import { serve, type Implementations } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -55,7 +56,7 @@ export async function attachCli(
     store: cluster.store,
     raft,
     openTunnel: unused,
-    readLogs: unused,
+    readLogs: noLogs,
     readMetrics: unused,
     latestReports,
   });

@@ -7,6 +7,7 @@ import { createControl } from '../../../manager/api/index.ts';
 import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import type { OpenTunnel } from '../../../manager/api/tunnel.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { noLogs } from '../../../manager/testing/no-logs.ts';
 import type { HostListenerInput } from '../../../proto/gen/tallship/v1/HostListener.ts';
 import { formatCapabilities } from '../../../proto/model/cluster/format-version.ts';
 import type { Service } from '../../../proto/model/index.ts';
@@ -68,7 +69,7 @@ export async function startDomainCluster(t: TestContext): Promise<DomainCluster>
   const engine = await FakeEngine.start(images);
   const socket = `${engine.directory}/manager.sock`;
   const services = {
-    Control: createControl({ store, raft, openTunnel, readLogs: unused, readMetrics: unused }),
+    Control: createControl({ store, raft, openTunnel, readLogs: noLogs, readMetrics: unused }),
     Ingress: createIngress({ store, openTunnel, proxies, dnsHook: { check: async () => [] } }),
   };
   const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });

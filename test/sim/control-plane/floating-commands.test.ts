@@ -9,6 +9,7 @@ import { floatingServices } from '../../../manager/api/routes/floating-ips.ts';
 import { createControl } from '../../../manager/api/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { asHolder } from '../../../manager/testing/guarded.ts';
+import { noLogs } from '../../../manager/testing/no-logs.ts';
 import { serve } from '../../../proto/rpc/index.ts';
 import { FloatingWorld } from './floating-world.ts';
 
@@ -40,7 +41,7 @@ async function start(t: TestContext, manager: 'current' | 'read-only' | 'old' = 
       }
     },
   };
-  const Control = createControl({ store, raft, openTunnel: unused, readLogs: unused, readMetrics: unused });
+  const Control = createControl({ store, raft, openTunnel: unused, readLogs: noLogs, readMetrics: unused });
   const socket = join(directory, 'manager.sock');
   // tsctl waits in real time, so the cluster's clock runs beside it.
   void (async () => {

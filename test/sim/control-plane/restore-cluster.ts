@@ -11,6 +11,7 @@ import { restoresService } from '../../../manager/api/backups/restores.ts';
 import { planData } from '../../../manager/backups/plan.ts';
 import { RestoreRequests, startRestorer } from '../../../manager/backups/restore/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { noLogs } from '../../../manager/testing/no-logs.ts';
 import { createLog, newId, sleep, type Running } from '../../../proto/base/index.ts';
 import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { deriveKey } from '../../../proto/rpc/backups/backup-keys.ts';
@@ -159,7 +160,7 @@ export class RestoreCluster {
     const directory = await mkdtemp(join(tmpdir(), 'tallship-restores-'));
     const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs, metrics or other managers');
     const services = {
-      Control: createControl({ store, raft, openTunnel: unused, readLogs: unused, readMetrics: unused }),
+      Control: createControl({ store, raft, openTunnel: unused, readLogs: noLogs, readMetrics: unused }),
       Restores: restoresService({
         restores: () => this.requests,
       }),
