@@ -293,7 +293,8 @@ if (inOwnMounts(import.meta.filename))
       }
     });
 
-    it('names the rights that a read-only directory lacks', async (t) => {
+    it('says that the file system of a directory is read-only', async (t) => {
+      const readOnly = /cannot write to \S+, because its file system is read-only; mount it read-write$/;
       const path = directory('read-only');
       const target = { directory: { path, nodeId: '' } };
       await open(target, (restic) => restic.init());
@@ -301,10 +302,10 @@ if (inOwnMounts(import.meta.filename))
       t.after(() => runOrThrow('umount', [path]));
       await assert.rejects(
         open(target, (restic) => restic.run(['key', 'list'])),
-        neededRights,
+        readOnly,
       );
       const probe = { action: 'probe', path, token: 'a', mode: 'write' } as const;
-      await assert.rejects(probeDirectory(probe, directoryDriver, root), neededRights);
+      await assert.rejects(probeDirectory(probe, directoryDriver, root), readOnly);
     });
 
     it('restores the holes of a file with its attributes, and needs no room for them if restic can', async (t) => {

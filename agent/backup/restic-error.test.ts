@@ -21,3 +21,10 @@ test('only a missing file or bucket means that there is no repository', () => {
   }
   assert.ok(opening('dial tcp 127.0.0.1:9: connect: connection refused') instanceof TransientError);
 });
+
+test('a read-only file system is told apart from missing rights', () => {
+  const saving = (cause: string): string => resticError(1, `Save(<lock/d9cb1fa5c6>): ${cause}\n`, '/mnt/b').message;
+  for (const cause of ['unexpected HTTP response (500): 500 EROFS', 'open /mnt/b/locks/d9: read-only file system'])
+    assert.equal(saving(cause), 'cannot write to /mnt/b, because its file system is read-only; mount it read-write');
+  assert.match(saving('unexpected HTTP response (500): 500 EACCES'), /was denied .*the rights to list/);
+});

@@ -15,6 +15,12 @@ export const refusedRequest =
   /^Remove\(.*retrying after \S+ file does not exist\n|^(?:(?:Save|Load|Stat|List|Remove)\(|error while unlocking|(?:Fatal: )?(?:unable to (?:open|create lock)|create (?:key in )?repo)).*(?:(?:access|permission) denied|forbidden|not (?:authorized|permitted|entitled)|read-only file system|\b(?:EACCES|EPERM|EROFS)\b).*\n/im;
 
 export function accessError(target: string, detail: string): AppError {
+  // Leave out the detail, because restic reports this error as a response of the agent's own HTTP server.
+  if (!target.startsWith('s3:') && /read-only file system|\bEROFS\b/i.test(detail))
+    return new AppError(
+      'failedPrecondition',
+      `cannot write to ${target}, because its file system is read-only; mount it read-write`,
+    );
   const advice = target.startsWith('s3:')
     ? 'check the access key and its secret; backups need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject'
     : 'backups need the rights to list, read, write and delete files';
