@@ -43,6 +43,26 @@ test('a service has the severity of the worst problem that names it', () => {
   );
 });
 
+test('a failed deploy colours the services of its stack whose update is paused', () => {
+  const snapshot = sampleCluster(small);
+  const base = snapshot.services[0] ?? assert.fail();
+  const progress = (state: string) => ({ state, message: '', startedAtMs: 0, wanted: 1, versions: [] });
+  const services = [
+    { ...base, id: 'a', stack: 'shop', progress: progress('update paused') },
+    { ...base, id: 'b', stack: 'shop', progress: progress('rollback paused') },
+    { ...base, id: 'c', stack: 'shop', progress: progress('updating') },
+    { ...base, id: 'd', stack: 'shop', progress: undefined },
+    { ...base, id: 'e', stack: 'blog', progress: progress('update paused') },
+  ];
+  const common = { id: '', title: '', cause: '', command: '', serviceIds: [], nodeIds: [], sinceMs: 0 };
+  const faultsOf = (kind: string): string[] =>
+    modelOf({ ...snapshot, services }, [{ ...common, kind, object: 'shop', health: 'degraded' }])
+      .services.filter(isFaulty)
+      .map(({ id }) => id);
+  assert.deepEqual(faultsOf('deploy-failed'), ['a', 'b']);
+  assert.deepEqual(faultsOf('disk-low'), []);
+});
+
 test("only the leader's list makes a link or a connection faulty", () => {
   const demo = demoCluster({ services: 25, cuts: ['h1 h2'] });
   const snapshot = { ...demo, flows: demo.flows.map((flow) => ({ ...flow, refused: flow.connections + 1 })) };

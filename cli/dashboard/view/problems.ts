@@ -1,6 +1,6 @@
 /** Filters of the leader's list of problems and risks. None of them judges anything. */
 import { quorumLostKind } from '../../../proto/model/health/quorum.ts';
-import type { Flow, Health, Named, Problem, ProblemList } from '../api.ts';
+import type { Flow, Health, Named, Problem, ProblemList, Service } from '../api.ts';
 import type { Selection } from './graph.ts';
 import { isFaulty, worstHealth } from './health.ts';
 import { counted } from './text.ts';
@@ -18,6 +18,13 @@ export function selectionOf({ kind, serviceIds, nodeIds }: Problem): Selection |
 
 export function ofService(entries: readonly Problem[], id: string): Problem[] {
   return entries.filter(({ serviceIds }) => serviceIds.includes(id));
+}
+
+/** The entries of a service, and the failed deploy of its stack if the service's update is paused. That entry names only the stack. */
+export function ofServiceOrDeploy(entries: readonly Problem[], { id, stack, progress }: Service): Problem[] {
+  const isPaused = progress?.state.endsWith('paused') === true;
+  const deploys = entries.filter(({ kind, object }) => isPaused && kind === 'deploy-failed' && object === stack);
+  return [...ofService(entries, id), ...deploys];
 }
 
 /** The entries about a host itself. An entry about a link or a service also names nodes, but says nothing against them. */
