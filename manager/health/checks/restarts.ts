@@ -19,12 +19,13 @@ interface Series {
 }
 
 /**
- * Detects replicas that keep restarting although each task runs for too long to be a crash loop. It reads only the stored tasks, so a new
- * leader comes to the same verdict.
+ * Detects replicas that keep restarting without being in a crash loop, because each task runs for too long or exits with code 0. It reads
+ * only the stored tasks, so a new leader comes to the same verdict.
  */
 export const restarting: Check = {
   ...ofServiceTasks,
   kind: 'restarting',
+  hasHysteresis: true,
   delayMs: (_, state) => (state === 'ok' ? flapMs : 0),
   judge(view, id, { nowMs, isOpen }) {
     const service = serviceOf(view, id);
@@ -63,12 +64,20 @@ function seriesOf(service: Service, tasks: readonly Task[], isOpen: boolean): Se
   const ended = tasks.filter((task) => !isActive(task));
   const longestMs = Math.max(...ended.map(lifetimeOf));
   // The history is short, so the long-lived task is soon gone from it. An open problem therefore needs no such evidence.
-  const isUnusual = (task: Task): boolean =>
-    task.status.state === 'COMPLETE' &&
-    (longestMs >= shorteningMin * lifetimeOf(task) || (isOpen && !ended.some(hasFailed)));
-  const restarts = ended
-    .filter((task) => isWanted(task) && task.status.exitCode !== undefined && lifetimeOf(task) >= stableRunMs)
-    .filter((task) => (hasFailed(task) || isUnusual(task)) && isUpToDate(task, service))
+  const isKnown = isOpen && !ended.some(hasFailed);
+  const exited = ended.filter(
+    (task) => isWanted(task) && task.status.exitCode !== undefined && isUpToDate(task, service),
+  );
+  const restarts = exited
+    .filter((task, at) => {
+      const [lifetimeMs, isComplete] = [lifetimeOf(task), task.status.state === 'COMPLETE'];
+      if (lifetimeMs >= stableRunMs)
+        return hasFailed(task) || (isComplete && (isKnown || longestMs >= shorteningMin * lifetimeMs));
+      // An early failure belongs to a crash loop. An early exit with code 0 is compared only with stable tasks that exited by themselves,
+      // because short lifetimes vary widely, and a task that was lost with its node only seems to have run for long.
+      const longMs = Math.max(stableRunMs, shorteningMin * lifetimeMs);
+      return isComplete && (isKnown || exited.slice(0, at).some((earlier) => lifetimeOf(earlier) >= longMs));
+    })
     .slice(-restartsMin);
   const times = restarts.map(({ status }) => status.atMs);
   const [last, spanMs] = [restarts.at(-1), Math.max(...times) - Math.min(...times)];

@@ -139,6 +139,33 @@ test('exits with code 0 count only if they are new, and the problem ends after a
   await notified.expect(320_000, ['ended restarting web']);
 });
 
+test('a worker that starts to exit with code 0 at once is listed until it runs again or is changed', async (t) => {
+  const { cluster, notified, type, entry, exit } = await start(t);
+  const exits = async (name: string, lifetimesMs: number[]): Promise<void> => {
+    for (const lifetimeMs of lifetimesMs) await exit(name, lifetimeMs, 0);
+  };
+  await cluster.create({ name: 'poller', replicas: 1, task: { container: { image: 'v1' } } });
+  await exits('poller', [20_000, 0, 0, 0]);
+  await notified.expectListed(0, []);
+  await cluster.create({ name: 'worker', replicas: 1, task: { container: { image: 'v1' } } });
+  await exits('worker', [50_000, 0, 0, 0]);
+  await notified.expect(1000, ['started restarting worker']);
+  assert.match(entry('restarting').cause, /it exited with code 0$/);
+  // The long-lived task leaves the history.
+  await exits('worker', [0, 0, 0, 0, 0, 0]);
+  await notified.elect();
+  await notified.expectListed(10_000, ['restarting worker']);
+  await notified.expect(320_000, ['ended restarting worker']);
+  await exits('worker', [0, 0]);
+  await notified.expectListed(0, []);
+  await exits('worker', [0, 0]);
+  await notified.expectListed(0, ['restarting worker']);
+  await type('service update --detach --env-add MODE=once worker');
+  await cluster.clock.advance(10_000);
+  await exits('worker', [0, 0, 0, 0]);
+  await notified.expectListed(0, []);
+});
+
 test('a service that fails without its database points to the database', async (t) => {
   const { stack, cluster, notified, serviceOf, tasksOf, type, entry, exit } = await start(t);
   const desired = chain(service('db', 'postgres:17', { volume: 'data' }), service('web', 'v1'));
