@@ -138,7 +138,7 @@ interface Comparison {
 }
 
 interface Rejection {
-  /** Whether the rate of the other responses has fallen by a comparable share, which a scanner does not bring about. */
+  /** Whether the rejected requests are known ones, or the rate of the others has fallen by a comparable share. A scanner causes neither. */
   readonly isDisplacing: boolean;
   /** Absent unless the rejected requests displace the others, and are numerous and lasting enough for a verdict. */
   readonly cause?: string;
@@ -148,31 +148,52 @@ interface Rejection {
  * Finds new tasks that answer with a 4xx status many of the requests that the previous release served. Any client can cause such a status,
  * and the rates of a few seconds cannot tell a scanner from a broken release, so every finding holds the update for a whole window.
  */
-function findRejection({ updated, olds, reference, usual, count, nowMs }: Comparison): Rejection | undefined {
+function findRejection(comparison: Comparison): Rejection | undefined {
+  const found = [judgeRejections(comparison, 'all'), judgeRejections(comparison, 'known')];
+  return found.find((one) => one?.cause !== undefined) ?? found.find((one) => one?.isDisplacing) ?? found[0];
+}
+
+/** Leaves out the rejected requests of a kind that has never worked, such as a scanner's. */
+function withoutUnknown({ requests, errors, rejected = 0, rejectedKnown = 0 }: RequestCounts): RequestCounts {
+  return { requests: requests - rejected + rejectedKnown, errors, rejected: rejectedKnown };
+}
+
+/**
+ * Judges either all rejected requests, which count only if they displace others, or the known ones, which count at any request rate. Both
+ * are compared with all 4xx responses of the previous release, because a proxy may have known fewer requests at that time.
+ */
+function judgeRejections(comparison: Comparison, scope: 'all' | 'known'): Rejection | undefined {
+  const { updated, reference, usual, nowMs } = comparison;
+  const select = (counts: RequestCounts): RequestCounts => (scope === 'known' ? withoutUnknown(counts) : counts);
+  const count: Comparison['count'] = (...range) => select(comparison.count(...range));
+  const olds = comparison.olds.map(select);
   if (countAdmitted(reference) < failedRequestsMin) return undefined;
   const admittedShare = (counts: RequestCounts): number =>
     counts.requests === 0 ? 1 : countAdmitted(counts) / counts.requests;
   const lostShare = (counts: RequestCounts): number => 1 - admittedShare(counts) / admittedShare(reference);
   const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
   const all = count(updated);
-  const { requests, rejected = 0 } = all;
+  const { rejected = 0 } = all;
   const lost = lostShare(all);
   if (lost < failingShare || !mayBeWorse(asErrors(all), asErrors(reference))) return undefined;
   // If an old task rejects about as many requests at the same time, and more than it did before, the clients are the cause.
   if (olds.some((one) => (one.rejected ?? 0) >= rejected / updated.length / 2 && lostShare(one) >= lost / 2))
     return undefined;
   // A scanner leaves `usual` other responses, and a broken release `usual * (1 - lost)`. Their geometric mean divides the two cases.
-  if (countAdmitted(all) > usual * Math.sqrt(1 - lost)) return { isDisplacing: false };
+  if (scope === 'all' && countAdmitted(all) > usual * Math.sqrt(1 - lost)) return { isDisplacing: false };
   // The number of requests in a window varies by about its square root.
   const hasFallen = usual - countAdmitted(all) >= 2 * Math.sqrt(usual);
   const thirdMs = windowMs / 3;
   const isLasting = [1, 2, 3].every((nth) => {
     const part = count(updated, nowMs - nth * thirdMs, nth === 1 ? Infinity : nowMs - (nth - 1) * thirdMs);
-    const isTooQuiet = rejected < requestsMin && part.requests < failedRequestsMin;
+    // Without the evidence of the rates, a quiet third is not excused, or one client's few bad requests could fail a release.
+    const isTooQuiet = scope === 'all' && rejected < requestsMin && part.requests < failedRequestsMin;
     return isTooQuiet || lostShare(part) >= lost / 3;
   });
-  if (!hasFallen || !isLasting || !isWorse(asErrors(all), asErrors(reference))) return { isDisplacing: true };
-  const counts = `${rejected} of ${requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
+  if ((scope === 'all' && !hasFallen) || !isLasting || !isWorse(asErrors(all), asErrors(reference)))
+    return { isDisplacing: true };
+  const total = comparison.count(updated);
+  const counts = `${total.rejected ?? 0} of ${total.requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
   return {
     isDisplacing: true,
     cause: `${counts}; if that is intended, set the label ${label.expectStatus.key} to the status, such as 404, or 401 if clients lose their sessions`,

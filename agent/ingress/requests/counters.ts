@@ -9,6 +9,7 @@ import {
   type RequestStats,
 } from '../../../proto/model/routes/request-stats.ts';
 import { latencyTable } from './haproxy-config.ts';
+import { knownRejectionsTable } from './known-requests.ts';
 
 /** A backend whose requests are counted. A service can have several backends. */
 export type CountedService = Pick<IngressService, 'id' | 'name' | 'canary'>;
@@ -32,6 +33,8 @@ export interface Server {
   readonly inFlight: number;
   readonly answered: number;
   readonly answered4xx: number;
+  /** The part of `answered4xx` that went to known requests; see `known-requests.ts`. Absent if there were none. */
+  readonly answered4xxKnown?: number | undefined;
   readonly answered5xx: number;
   readonly brokenOff: number;
   /** The sum of connection errors, response errors and retries. HAProxy counts some failures twice; see `attemptsBetween`. */
@@ -55,11 +58,18 @@ export interface Reading {
 
 /** The HAProxy commands that read a worker's counters. In `show stat`, the mask 6 selects backends and servers. */
 export function readingCommands(tasksMap: string): string[] {
-  return ['show info', 'show stat -1 6 -1', `show table ${latencyTable}`, `show map ${tasksMap}`];
+  return [
+    'show info',
+    'show stat -1 6 -1',
+    `show table ${latencyTable}`,
+    `show map ${tasksMap}`,
+    `show table ${knownRejectionsTable}`,
+  ];
 }
 
 /** Parses the answers to `readingCommands`. The columns are described in section 9.1 of HAProxy's management guide. */
-export function parseReading([info = '', stat = '', table = '', map = '']: readonly string[]): Reading {
+export function parseReading([info = '', stat = '', table = '', map = '', known = '']: readonly string[]): Reading {
+  const knownRejections = parseCountTable(known);
   const tasks = new Map(Array.from(map.matchAll(/^0x\w+ (\S+) (\S+)$/gm), ([, slot, taskId]) => [slot, taskId]));
   const [header = '', ...rows] = stat.trim().split('\n');
   const columns = new Map(header.split(',').map((name, at) => [name, at]));
@@ -85,19 +95,24 @@ export function parseReading([info = '', stat = '', table = '', map = '']: reado
       started: Math.max(count('stot'), count('lbtot')),
       answered: responses.reduce((sum, one) => sum + one),
       answered4xx: count('hrsp_4xx'),
+      answered4xxKnown: knownRejections.get(slot),
       answered5xx: count('hrsp_5xx'),
       failures: count('econ') + count('eresp') + count('wretr') + count('wredis'),
       ...checkState(cell),
     });
   }
-  const entries = table.matchAll(/ key=(\S+) .*conn_cnt=(\d+)/g);
   return {
     pid: Number(/^Pid: (\d+)/m.exec(info)?.[1]),
     isStopping: /^Stopping: 1/m.test(info),
     backends,
     servers,
-    latencies: new Map(Array.from(entries, ([, key = '', count]) => [key, Number(count)])),
+    latencies: parseCountTable(table),
   };
+}
+
+function parseCountTable(table: string): Map<string, number> {
+  const entries = table.matchAll(/ key=(\S+) .*conn_cnt=(\d+)/g);
+  return new Map(Array.from(entries, ([, key = '', count]) => [key, Number(count)]));
 }
 
 function checkState(cell: (name: string) => string): Pick<Server, 'state' | 'reason'> {
@@ -140,8 +155,10 @@ export function requestsBetween(
     const isOwn = (earlier?.taskId ?? taskId) === taskId;
     const tasks = canaries.has(backend) ? all.get(backend)?.tasks : undefined;
     const rejected = growth(earlier?.answered4xx, server.answered4xx);
+    // The two counters are read at different moments, so the part could otherwise exceed the whole.
+    const rejectedKnown = Math.min(rejected, growth(earlier?.answered4xxKnown, server.answered4xxKnown ?? 0));
     if (tasks && taskId !== undefined && isOwn && counts.requests > 0)
-      tasks[taskId] = { ...counts, ...(rejected > 0 && { rejected }) };
+      tasks[taskId] = { ...counts, ...(rejected > 0 && { rejected }), ...(rejectedKnown > 0 && { rejectedKnown }) };
   }
   return sumRequests(
     [...all.values()].filter(({ responses, latencies }) => [...responses, ...latencies].some(Boolean)),

@@ -1,5 +1,6 @@
 /** The lines of HAProxy's configuration that measure and log requests. */
 import { latencyBoundsMs } from '../../../proto/model/routes/request-stats.ts';
+import { knownRequestSections } from './known-requests.ts';
 
 export const latencyTable = 'request-latencies';
 /** The name of the socket that receives the access log, in the directory to which the worker is chrooted. */
@@ -19,7 +20,7 @@ export function requestSections({ hasAccessLog }: { readonly hasAccessLog: boole
     '  timeout server 1h',
     `  server agent unix@/${logSocketName}`,
   ];
-  return hasAccessLog ? [...table, ...ring] : table;
+  return [...table, ...knownRequestSections, ...(hasAccessLog ? ring : [])];
 }
 
 /**

@@ -26,10 +26,12 @@ export function accessLogId(serviceId: string): string {
 
 export function addTwoCounts(a: RequestCounts, b: RequestCounts | undefined): RequestCounts {
   const rejected = (a.rejected ?? 0) + (b?.rejected ?? 0);
+  const rejectedKnown = (a.rejectedKnown ?? 0) + (b?.rejectedKnown ?? 0);
   return {
     requests: a.requests + (b?.requests ?? 0),
     errors: a.errors + (b?.errors ?? 0),
     ...(rejected > 0 && { rejected }),
+    ...(rejectedKnown > 0 && { rejectedKnown }),
   };
 }
 

@@ -13,6 +13,11 @@ export interface RequestCountsInput {
    * The number of requests that got a 4xx status. It is absent if there were none, or if they were not counted.
    */
   'rejected'?: (number | string | Long);
+  /**
+   * The part of `rejected` whose kind of request the proxy has seen the service answer with a status below 400. It is counted only for
+   * single tasks, and is absent if there were none.
+   */
+  'rejectedKnown'?: (number | string | Long);
 }
 
 export interface RequestCounts {
@@ -25,4 +30,9 @@ export interface RequestCounts {
    * The number of requests that got a 4xx status. It is absent if there were none, or if they were not counted.
    */
   'rejected'?: (number);
+  /**
+   * The part of `rejected` whose kind of request the proxy has seen the service answer with a status below 400. It is counted only for
+   * single tasks, and is absent if there were none.
+   */
+  'rejectedKnown'?: (number);
 }
