@@ -44,6 +44,15 @@ function sampleMsOf(requestsPerMs: number): number {
 
 const countAdmitted = ({ requests, rejected = 0 }: RequestCounts): number => requests - rejected;
 
+/** Whether a sample that is too small for a verdict has so many 4xx responses that more requests are worth waiting for. */
+function hintsAtRejection(counts: RequestCounts, reference: RequestCounts): boolean {
+  const { requests, rejected = 0 } = counts;
+  return rejected > 1 && rejected / requests >= (reference.rejected ?? 0) / reference.requests + failingShare;
+}
+
+/** Why an update waits for a verdict on 4xx responses. It has no counts, because every change of the text is stored. */
+const rejectionDoubt = 'more requests get a 4xx status from the new version than from the previous one';
+
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
 export function visitorCheck(
   slots: readonly Slot[],
@@ -95,7 +104,9 @@ export function visitorCheck(
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
-  const sampleMs = sampleMsOf(periodMs > 0 ? before.requests / periodMs : 0);
+  const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
+  const usualMs = sampleMsOf(periodMs > 0 ? before.requests / periodMs : 0);
+  const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
   const isSampling = count(fresh).requests < sample.requests && nowMs < Math.max(firstMs, countedSinceMs) + sampleMs;
   const isWindowFull = nowMs >= countedSinceMs + windowMs;
   const checkErrors: RegressionCheck = (task) => {
@@ -103,7 +114,6 @@ export function visitorCheck(
     if (cause !== undefined && isStarted(task)) return { cause, isFinal: true };
     return isSampling || (isInDoubt && !(isStarted(task) && isWindowFull)) ? { isFinal: false } : undefined;
   };
-  const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
   const admittedPerMs = Math.max(periodMs > 0 ? countAdmitted(before) / periodMs : 0, countAdmitted(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
@@ -120,7 +130,7 @@ export function visitorCheck(
   return (task) => {
     const found = checkErrors(task);
     if (found?.isFinal) return found;
-    if (!isWatched || (rejection.isDisplacing && !isStarted(task))) return { isFinal: false };
+    if (!isWatched || (rejection.isDisplacing && !isStarted(task))) return { cause: rejectionDoubt, isFinal: false };
     return rejection.cause === undefined ? found : { cause: rejection.cause, isFinal: true };
   };
 }

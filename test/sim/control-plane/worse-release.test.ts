@@ -356,6 +356,16 @@ for (const [image, verdict] of [
     assert.match((await stack.deploy(site(image))).error?.message ?? '', verdict);
   });
 
+test('a release whose first few requests hint at rejections is watched through a lull, and the update says why', async (t) => {
+  const { stack, clock, traffic, web } = await start(t, site('r10'), 20);
+  const messages = new Set<string>();
+  stack.onTick = () => void messages.add(web().update.message);
+  traffic.visitors = 3;
+  clock.after(35_000, () => void (traffic.visitors = 20));
+  assert.match((await stack.deploy(site('r40'))).error?.message ?? '', /requests got a 4xx status/);
+  assert.ok([...messages].some((one) => one.includes('starting: more requests get a 4xx status')));
+});
+
 test('the baseline outlasts a quiet period and a change of leader', async (t) => {
   const { stack, clock, traffic, elect, update } = await start(t, site('v1'), 25);
   traffic.visitors = 0;
