@@ -11,6 +11,7 @@ import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
 import { deletedDataAdvice, isDeleted, lostRepositoryHost } from './data-advice.ts';
+import { fullDirectoryAdvice } from './full-directory.ts';
 
 /** How often the backups are checked again, because a backup can become late without any change in the store. */
 const recheckMs = 60_000;
@@ -66,7 +67,9 @@ export const backupFailed: Check = {
     const host = lostRepositoryHost(view);
     const advice =
       host === undefined
-        ? ((loss && deletedDataAdvice(view, loss.node, loss.source)) ?? adviceOf(config, runs, nowMs))
+        ? ((loss && deletedDataAdvice(view, loss.node, loss.source)) ??
+          fullDirectoryAdvice(view, config, cause) ??
+          adviceOf(config, runs, nowMs))
         : {
             command: tsctl('backup', 'ls'),
             wait: `no backup works until ${nameOf(host)}, which has the backup directory, is back`,
