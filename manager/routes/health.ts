@@ -128,9 +128,11 @@ export function judgeReports(
   view: View,
   service: Service,
   route: DomainRoute,
-  statuses: ProxyStatuses,
+  reported: ProxyStatuses,
   { includesTasks = needsTasks(view, route) } = {},
 ): RouteFault | undefined {
+  // Where the proxies differ, the first one gives the cause. Sort them, because each caller has them in an order of its own.
+  const statuses = new Map([...reported].toSorted(([a], [b]) => (a < b ? -1 : 1)));
   const refusalOf = (id = ''): string | undefined =>
     statuses
       .values()

@@ -484,3 +484,16 @@ test('a renamed service that stays unhealthy fails as early as an update, and it
     'the deploy of stack s failed',
   ]);
 });
+
+test('proxies that report different faults give the same cause in any order', async (t) => {
+  const { cluster, proxies } = await start(t);
+  const taskId = cluster.store.view().list('TASK').find(isServing)?.id;
+  const faultAt = (at: number) => ({ reason: at === 0 ? refused : errors, isUnreachable: at === 0 });
+  proxies.visitors = (at) => ({ faults: [{ taskId, routes: ['shop.test'], failedRequests: 0, ...faultAt(at) }] });
+  const states = cluster.proxies?.() ?? [];
+  const [forward, backward] = [states, states.toReversed()].map(
+    (order) => ingressOverview(cluster.store.view(), order, cluster.clock.now()).routes[0]?.error,
+  );
+  assert.ok(states.length > 1 && [refused, errors].includes(forward ?? ''), forward);
+  assert.equal(backward, forward);
+});
