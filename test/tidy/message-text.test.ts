@@ -19,8 +19,10 @@ const exemptions: Readonly<Record<string, string>> = {
   'cli/compose/yaml-syntax.ts stopAtFirstError': 'the YAML parser has no code of its own for this case',
   'cli/run.ts hintFor': 'Commander passes on only its message',
   'deploy/hooks/digitalocean.ts digitalocean': 'the provider has no code for a locked address',
+  'manager/health/checks/full-directory.ts isFull': 'restic has no error codes',
   'manager/notifications/webhook.ts quotesRequest': 'looks for secrets in a response before it is shown',
   'proto/model/services/convergence.ts reasonOf': 'only avoids naming an exit code twice',
+  'proto/rpc/rights/read-only.ts isWriteDeniedToReadOnly': 'the Engine API passes on only a status and a message',
   'proto/rpc/status.ts fromServiceError': 'grpc-js describes a failed connection only in its message',
 };
 
