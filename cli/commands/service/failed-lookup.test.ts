@@ -170,3 +170,14 @@ test('a deploy ships the image that it has pushed, whatever the tag points to af
   assert.match((await site.tsctl('stack deploy -d')).err, /another build took the tag/);
   assert.deepEqual(site.images(), [`${image}@${digest}`]);
 });
+
+test('a plan warns of a mistyped repository that the registry refuses, or that has a digest', async (t) => {
+  const refused = await openSite(t, { web: { image } });
+  for (refused.status of [401, 403])
+    for (const line of ['stack diff', 'stack deploy --dry-run'])
+      assert.match((await refused.succeeds(line)).err, /no node has this image, so its tasks cannot start unless/);
+  const pinned = await openSite(t, { web: { image: `registry:5000/wbe@${digest}` } });
+  for (const line of ['stack diff', 'stack deploy -d'])
+    assert.match((await pinned.succeeds(line)).err, /no node has it, so its tasks cannot start/);
+  assert.doesNotMatch((await pinned.succeeds('stack diff')).err, /cannot start/);
+});

@@ -115,6 +115,15 @@ export function describeAbsent({ copies, isComplete }: NodeCopies): string {
   return `${lacks}, and ${outlook}; correct the name, or push or load the image`;
 }
 
+export const nodesResolve = 'each node resolves the tag itself';
+
+/** Says what follows for the tasks if the registry refuses to show an image. */
+export function describeRefused({ copies, isComplete }: NodeCopies): string {
+  if (copies.length > 0) return nodesResolve;
+  const lacks = isComplete ? 'no node has this image' : 'no node that answered has this image';
+  return `${lacks}, so its tasks cannot start unless a node has its own login; correct the name, or log in with \`tsctl login\``;
+}
+
 export async function copiesOnNodes(context: Context, image: string): Promise<NodeCopies> {
   const nodes = await (await context.control()).list('NODE');
   const signal = AbortSignal.timeout(answerMsMax);

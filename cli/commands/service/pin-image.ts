@@ -11,9 +11,11 @@ import {
   cameFromRegistry,
   copiesOnNodes,
   describeAbsent,
+  describeRefused,
   hasTagOf,
   isPinnedToRepository,
   LookupError,
+  nodesResolve,
   type NodeCopies,
 } from './failed-lookup.ts';
 
@@ -107,18 +109,24 @@ async function queryRegistry(
     };
   } catch (error) {
     if (context.io.signal.aborted) throw error;
-    if (isPinned) return { image, platforms: [] };
     const { code, message } = toAppError(error);
     const unresolved = { service, image, keptImage: deployed?.image ?? null, error: message };
     const isAbsent = code === 'notFound';
+    // Many registries answer a mistyped repository with a refusal, so as not to reveal which private repositories exist.
+    const isRefused = code === 'forbidden' || code === 'unauthenticated';
     let asked: Promise<NodeCopies> | undefined;
     const findCopies = (): Promise<NodeCopies> => (asked ??= copiesOnNodes(context, image));
-    if (isRequired ?? (await cameFromRegistry(context, image, deployed, findCopies))) {
+    // A digest needs no lookup, but a new one that no node can pull deserves the warning below.
+    if (isPinned) {
+      const isDoubtful = (isAbsent || isRefused) && deployed?.image !== image;
+      if (!isDoubtful || (await findCopies()).copies.length > 0) return { image, platforms: [] };
+    } else if (isRequired ?? (await cameFromRegistry(context, image, deployed, findCopies))) {
       // Without a lookup, a service whose tag is unchanged keeps its deployed image.
       const isNowhere = isAbsent && !hasTagOf(deployed, image) && (await findCopies()).copies.length === 0;
       throw new LookupError([unresolved], { isAbsent, isNowhere }, noLookupFlag);
     }
-    const effect = isAbsent && !isBuilt ? describeAbsent(await findCopies()) : 'each node resolves the tag itself';
+    const describe = isAbsent ? describeAbsent : describeRefused;
+    const effect = (isAbsent || isRefused) && !isBuilt ? describe(await findCopies()) : nodesResolve;
     note(context.io, `warning: ${message}; ${effect}`);
     return { image, platforms: [] };
   }
