@@ -19,8 +19,8 @@ export function expiryOf({ certificate }: RouteStatus): string {
   return certificate?.expiresAtMs ? new Date(certificate.expiresAtMs).toISOString().slice(0, 10) : '';
 }
 
-/** A route's URL. The scheme is `http` until the domain has a certificate. */
-export function urlOf(route: RouteStatus): string {
+/** A route's URL. The scheme is `http` unless the domain is known to have a certificate, because the proxy answers HTTP either way. */
+export function urlOf(route: Pick<RouteStatus, 'host' | 'path' | 'certificate'>): string {
   return `${route.certificate?.expiresAtMs ? 'https' : 'http'}://${formatRoute(route)}`;
 }
 

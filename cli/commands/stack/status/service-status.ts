@@ -1,6 +1,7 @@
 import type { DataStatus } from '../../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { RouteStatus } from '../../../../proto/gen/tallship/v1/RouteStatus.ts';
 import { obstacleOf, pausedOnPull } from '../../../../proto/model/legacy/error-kinds.ts';
 import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
 import {
@@ -19,6 +20,7 @@ import { slotFaults, type SlotFault } from '../../../../proto/model/health/slot-
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { ago } from '../../../output/units.ts';
+import { urlOf } from '../../shared/urls.ts';
 import { shortName } from '../select.ts';
 
 /** One row of `stack status`, as its JSON shows it. */
@@ -70,6 +72,8 @@ export interface StackView {
   readonly nodes: ReadonlyMap<string, Node>;
   readonly nowMs: number;
   readonly services?: readonly Service[];
+  /** The cluster's routes, which say whether a domain has a certificate. */
+  readonly routes?: readonly RouteStatus[];
   /** Whether `stack rollback` must not be suggested, because it could make things worse. */
   readonly avoidsRollback?: boolean;
   /** The deployment that is running. It is only needed if a service is stopped. */
@@ -99,7 +103,7 @@ export function statusOf(service: Service, tasks: readonly Task[], view: StackVi
         imageLabel in labels ? `${image}@${labels[imageLabel]}` : image,
       ),
     ),
-    addresses: service.stopped ? [] : [...urlsOf(service), ...addressesOf(service, up, view)],
+    addresses: service.stopped ? [] : [...urlsOf(service, view), ...addressesOf(service, up, view)],
     nodes: distinct(up.flatMap(({ nodeId }) => view.nodes.get(nodeId)?.description.hostname ?? [])),
   };
 }
@@ -303,9 +307,11 @@ function nextOf(
   return task.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs');
 }
 
-function urlsOf(service: Service): string[] {
-  const { routes = [], https } = domainOf(service) ?? {};
-  return routes.map((route) => `${https === 'HTTPS_OFF' ? 'http' : 'https'}://${formatRoute(route)}`);
+function urlsOf(service: Service, { routes = [] }: StackView): string[] {
+  const own = routes.filter(({ serviceId }) => serviceId === service.id);
+  return (domainOf(service)?.routes ?? []).map((route) =>
+    urlOf(own.find((one) => formatRoute(one) === formatRoute(route)) ?? route),
+  );
 }
 
 /**

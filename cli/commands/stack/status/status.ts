@@ -12,7 +12,7 @@ import { listLines, withListFlags, type ListFlags, type Listing } from '../../..
 import { listSome } from '../../../output/units.ts';
 import { findPortProblems } from '../../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
-import { domainRemarks } from './domain-remarks.ts';
+import { domainRemarks, readRoutes } from './domain-remarks.ts';
 import { latestDeployment } from '../follow.ts';
 import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
@@ -71,13 +71,14 @@ export function statusCommand(context: Context): Command {
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
-      const [tasks, inventory, nodes, revisions, { problems, risks, notes }, previews] = await Promise.all([
+      const [tasks, inventory, nodes, revisions, { problems, risks, notes }, previews, routes] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
         listRevisions(context, stack),
         listIfKnown(context, stack),
         listPreviews(context),
+        readRoutes(context, services),
       ]);
       const last = revisions?.at(-1);
       const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
@@ -90,6 +91,7 @@ export function statusCommand(context: Context): Command {
         nodes: new Map(nodes.map((node) => [node.id, node])),
         nowMs: Date.now(),
         services,
+        routes,
         avoidsRollback: isRollbackRisky(revisions ?? [], services, tasks),
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
@@ -116,7 +118,7 @@ export function statusCommand(context: Context): Command {
       }));
       const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
       const evidence = await readEvidence(context, isForReading ? problems : []);
-      const remarks = await domainRemarks(context, isForReading ? services : [], nodes);
+      const remarks = domainRemarks(isForReading ? routes : [], nodes);
       const quoted = rows.map((row) => {
         const remark = row.health === 'healthy' || row.health === 'running' ? remarks.get(row.service) : undefined;
         if (remark !== undefined) return { ...row, cause: [remark, row.cause].filter(Boolean).join('; ') };
