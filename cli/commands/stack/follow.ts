@@ -17,6 +17,8 @@ import type { Report } from './report.ts';
 export interface FollowFlags {
   readonly detach?: boolean;
   readonly quiet?: boolean;
+  /** Whether the stack has been changed since the deployment failed. No rollback is suggested then, because it would undo that change. */
+  readonly isOutdated?: boolean;
 }
 
 /** Hands a deploy or a rollback to the leader. The request ID makes a retry after a lost response harmless. */
@@ -102,7 +104,7 @@ function fillReport(report: Report, { revision, error, rollback, changes }: Depl
 function conclude(
   context: Context,
   status: DeploymentStatus,
-  { detach = false }: FollowFlags,
+  { detach = false, isOutdated = false }: FollowFlags,
   report: Report,
   { deploy, rollbackLog }: Display,
 ): void {
@@ -111,7 +113,10 @@ function conclude(
   if (rollback?.error !== undefined) {
     context.exitCode = exitCodes.rollbackFailed;
     const prefix = error ? `the rollback to revision ${rollback.revision} failed too: ` : '';
-    throw errorOf(rollback.error, prefix, { log: rollbackLog, deploy, next });
+    // Do not suggest retrying a rollback that another client's change has ended.
+    const isOvertaken = isOutdated || status.state === 'DEPLOYMENT_SUPERSEDED';
+    const advice = isOvertaken ? next : `${next}\n${retryAdvice(stack, rollback.revision)}`;
+    throw errorOf(rollback.error, prefix, { log: rollbackLog, deploy, next: advice });
   }
   if (error === undefined) {
     const deployed = status.changes.length > 0 ? 'deployed' : 'unchanged';
@@ -120,7 +125,7 @@ function conclude(
   }
   if (rollback === undefined) {
     const undo = `to roll back, run: ${tsctl('stack', 'rollback', stack, String(workingRevision))}`;
-    const advice = workingRevision !== 0 ? undo : error.taskId === '' ? undefined : next;
+    const advice = workingRevision !== 0 && !isOutdated ? undo : error.taskId === '' ? undefined : next;
     throw errorOf(error, '', { log: deploy?.log, next: advice });
   }
   report.outcome = 'rolled-back';
@@ -135,6 +140,11 @@ function conclude(
 /** The next step after a failure that no single command undoes. */
 export function statusAdvice(stack: string): string {
   return `for the state of each service and the next step, run: ${tsctl('stack', 'status', stack)}`;
+}
+
+/** The next step after a failed rollback. It names the revision, because a rollback without one would undo the failed rollback. */
+export function retryAdvice(stack: string, revision: number): string {
+  return `to retry the rollback, run: ${tsctl('stack', 'rollback', stack, String(revision))}`;
 }
 
 function errorOf({ code, message }: DeploymentError, prefix: string, ending: Ending): AppError {

@@ -1,8 +1,10 @@
 import { Command } from 'commander';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
+import { chooseRevision, type Revisions } from '../../../proto/model/stacks/revisions.ts';
 import { listChanges, planLines } from '../../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { printMessage } from '../../base/io.ts';
+import { note, printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { awaitStackProxies } from '../shared/urls.ts';
 import { loadStack } from './deploy/changes.ts';
@@ -11,6 +13,7 @@ import { followDeployment, submit } from './follow.ts';
 import { chooseTarget, rollBack } from './legacy/rollback.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { reporting, type Report } from './report.ts';
+import { listRevisions } from './revisions.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function rollbackCommand(context: Context): Command {
@@ -27,17 +30,38 @@ export function rollbackCommand(context: Context): Command {
         report.stack = stack;
         const rollbackTo = parseRevision(stack, revision);
         await using _values = flags.showValues ? await showValuesLater(context, stack, report) : undefined;
-        if (!(await runsDeployments(context)))
-          return await rollBack(
-            context,
-            { stack, target: await chooseTarget(context, stack, rollbackTo) },
-            flags,
-            report,
-          );
-        const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
-        await followDeployment(context, status, flags, report);
-        if (!flags.detach) await awaitStackProxies(context, stack);
+        const [leaderDeploys, revisions = []] = await Promise.all([
+          runsDeployments(context),
+          rollbackTo === 0 ? listRevisions(context, stack) : undefined,
+        ]);
+        const warning = describeUndoneRollback(stack, revisions);
+        if (warning !== undefined) note(context.io, `warning: ${warning}`);
+        if (leaderDeploys) {
+          const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
+          await followDeployment(context, status, flags, report);
+          if (!flags.detach) await awaitStackProxies(context, stack);
+        } else
+          await rollBack(context, { stack, target: await chooseTarget(context, stack, rollbackTo) }, flags, report);
+        if (warning !== undefined) note(context.io, `warning: ${warning}`);
       }),
+  );
+}
+
+/**
+ * The warning for a rollback without a revision, if it follows a failed rollback and has another target. The target stays, because scripts
+ * undo a failed rollback with a second one, but a user who repeats the failed command expects a retry.
+ */
+function describeUndoneRollback(stack: string, revisions: Revisions): string | undefined {
+  const last = revisions.at(-1);
+  const choice = chooseRevision(stack, revisions, 0);
+  if (last?.action !== 'rollback' || last.status !== 'failed' || !('target' in choice)) return undefined;
+  const { revision } = choice.target;
+  if (revision === last.restored) return undefined;
+  const left = revisions.findLast(({ action, status }) => action !== 'rollback' || status !== 'failed');
+  return (
+    `the rollback to revision ${last.restored} failed, and this command does not retry it: it returns to revision ${revision}` +
+    `${left?.revision === revision ? ', which that rollback was leaving' : ''}; ` +
+    `to retry the failed rollback, run: ${tsctl('stack', 'rollback', stack, String(last.restored))}`
   );
 }
 

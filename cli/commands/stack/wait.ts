@@ -45,10 +45,10 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
       'the deploy or rollback before the latest stop, start or restart failed; deploy again to repair it',
     );
     addRoutes(report, await warnOfDomains(context, stack));
-    return followDeployment(context, await withoutStaleAdvice(context, failed), flags, report);
+    return followDeployment(context, failed, { ...flags, isOutdated: await checkOutdated(context, failed) }, report);
   }
   try {
-    await followDeployment(context, await withoutStaleAdvice(context, latest), flags, report);
+    await followDeployment(context, latest, { ...flags, isOutdated: await checkOutdated(context, latest) }, report);
   } catch (error) {
     if (report.outcome === 'rolled-back') await awaitStackProxies(context, stack);
     throw error;
@@ -63,13 +63,14 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
   throw new AppError('failedPrecondition', `the stack was deployed, but ${describeDown(routes.filter(isBroken))}`);
 }
 
-/** Drops a failed deploy's advice to roll back if the stack has been changed since, because the rollback would undo that change too. */
-async function withoutStaleAdvice(context: Context, status: DeploymentStatus): Promise<DeploymentStatus> {
-  if (status.state !== 'DEPLOYMENT_FAILED' || status.workingRevision === 0) return status;
+/** Whether the stack has been changed since a deploy or rollback failed. If so, it prints a note. */
+async function checkOutdated(context: Context, status: DeploymentStatus): Promise<boolean> {
+  if (status.state !== 'DEPLOYMENT_FAILED' || (status.workingRevision === 0 && status.rollback === undefined))
+    return false;
   const revision = (await listRevisions(context, status.stack))?.find((one) => one.revision === status.revision);
-  if (revision?.current !== false) return status;
+  if (revision?.current !== false) return false;
   note(context.io, `stack ${status.stack} has been changed since this deploy failed`);
-  return { ...status, workingRevision: 0 };
+  return true;
 }
 
 /** Warns if the stack has been removed, because the record of its last deployment outlives it. */

@@ -6,8 +6,10 @@ import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { exitCodes } from '../../../base/exit-codes.ts';
 import { note, printMessage } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
+import { withEnding } from '../../../converge/rollout-error.ts';
 import { waitForServices } from '../../../converge/wait.ts';
 import { loadStack } from '../deploy/changes.ts';
+import { retryAdvice } from '../follow.ts';
 import { waitOptionsOf, type RevisionFlags } from '../revision-flags.ts';
 import { waitUntilGone } from '../../shared/remove-objects.ts';
 import type { Report } from '../report.ts';
@@ -65,8 +67,9 @@ export async function rollBack(
       );
       await waitUntilGone(context, removedIds);
     } catch (error) {
-      if (!context.io.signal.aborted) await record('failed', toAppError(error).message);
-      throw error;
+      if (context.io.signal.aborted) throw error;
+      await record('failed', toAppError(error).message);
+      throw withEnding(error, { next: retryAdvice(stack, restored) });
     }
   }
   await record(flags.detach ? 'unverified' : 'healthy');
