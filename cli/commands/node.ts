@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { unmatchedLabels } from '../../proto/base/text/unmatched-removal.ts';
 import { buildName } from '../../proto/base/version.ts';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
 import { hasOutdatedRoots } from '../../proto/model/cluster/root-rotation.ts';
@@ -171,6 +172,8 @@ function updateCommand(context: Context): Command {
       if (isDrained) await reportVolumesOn(context, node);
       if (isDrained) await reportWaitingMembers(context, node);
       await editNode(await context.control(), node.id, (spec) => edited(spec, flags));
+      for (const warning of unmatchedLabels(`node ${node.description.hostname}`, node.spec.labels, flags.labelRm ?? []))
+        note(context.io, `warning: ${warning}`);
       print(context.io, node.description.hostname);
     });
 }

@@ -1,6 +1,8 @@
+import type { Command } from 'commander';
+import { describeUnmatchedRemoval } from '../../../proto/base/text/unmatched-removal.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
-import { isGlobal, scheduleLabel } from '../../../proto/model/index.ts';
+import { isEqual, isGlobal, scheduleLabel } from '../../../proto/model/index.ts';
 import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { withDefaults } from '../../client/defaults.ts';
@@ -8,7 +10,7 @@ import { parseOptionalBitRate } from '../../values/bit-rate.ts';
 import { bad, good } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
 import { splitWords } from '../../values/words.ts';
-import { FieldFlags, longName, parsedFlag } from '../shared/flags.ts';
+import { applyFlags, FieldFlags, longName, parsedFlag } from '../shared/flags.ts';
 import { listFlags, type ServiceFlag } from './list-flags.ts';
 import type { UnsupportedFlag } from '../shared/unsupported.ts';
 
@@ -233,6 +235,31 @@ const updateFlags: readonly ServiceFlag[] = [
 /** The flags of `service create` or `service update`, in the order in which they are applied: removals come before additions. */
 export function flagsOn(command: 'create' | 'update'): readonly ServiceFlag[] {
   return [...serviceFlags.filter(({ on = command }) => on === command), ...(command === 'update' ? updateFlags : [])];
+}
+
+/** Applies the flags of `service update` to a spec. Returns a warning for each removal that matched nothing. */
+export function applyUpdateFlags(spec: ServiceSpec, given: Command): string[] {
+  const original = structuredClone(spec);
+  const warnings: string[] = [];
+  const checked = (removal: ServiceFlag): ServiceFlag => {
+    const { entries } = removal;
+    if (entries === undefined) return removal;
+    const flag = longName(removal.flags);
+    const seen = new Set<string>();
+    const apply = (target: ServiceSpec, text: string): void => {
+      const before = structuredClone(target);
+      removal.apply(target, text);
+      // Do not print a variable's value that was given by mistake, because it may be a password.
+      const value = flag === '--env-rm' ? text.replace(/=.*/s, '=...') : text;
+      const subject = `service ${spec.name}`;
+      if (!seen.has(text) && isEqual(before, target))
+        warnings.push(describeUnmatchedRemoval({ flag, value, subject, present: entries(original) }));
+      seen.add(text);
+    };
+    return { ...removal, apply };
+  };
+  applyFlags(spec, flagsOn('update').map(checked), given);
+  return warnings;
 }
 
 export const windowsFlags: readonly UnsupportedFlag[] = [

@@ -3,12 +3,14 @@ import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isServiceLabel } from '../../../proto/model/labels/check.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { withDefaults } from '../../client/defaults.ts';
+import { withoutDigest } from '../../compose/convert/names.ts';
 import { parseMount } from '../../values/mount.ts';
 import { networkFields, pairOf } from '../../values/pairs.ts';
 import { parsePublish } from '../../values/publish.ts';
-import { parseFileReference } from '../../values/file-reference.ts';
+import { defaultTarget, parseFileReference } from '../../values/file-reference.ts';
 import { parseUlimit } from '../../values/ulimit.ts';
 import { take, type Flag } from '../shared/flags.ts';
 import { readEnvFile } from '../shared/env-file.ts';
@@ -17,6 +19,8 @@ import { isEqual } from '../../../proto/model/index.ts';
 export interface ServiceFlag extends Flag<ServiceSpec> {
   /** The only command that has this flag. It is absent if both `service create` and `service update` have the flag. */
   readonly on?: 'create' | 'update';
+  /** For a flag that removes an entry from a list: the list's entries, for the warning that nothing matched. */
+  readonly entries?: (spec: ServiceSpec) => string[];
 }
 
 interface ListFlag {
@@ -28,10 +32,12 @@ interface ListFlag {
   readonly description: string;
   readonly add: (spec: ServiceSpec, value: string) => void;
   readonly remove: (spec: ServiceSpec, value: string) => void;
+  /** The list's entries as `--x-rm` takes them. They are printed, so they must not hold the values of variables. */
+  readonly entries: (spec: ServiceSpec) => string[];
 }
 
 /** Defines the flags for a list setting: `--x` on `service create`, and `--x-rm` and `--x-add` on `service update`. */
-function listFlag({ name, short, value, key = value, description, add, remove }: ListFlag): ServiceFlag[] {
+function listFlag({ name, short, value, key = value, description, add, remove, entries }: ListFlag): ServiceFlag[] {
   const shortFlag = short === undefined ? '' : `-${short}, `;
   return [
     {
@@ -47,6 +53,7 @@ function listFlag({ name, short, value, key = value, description, add, remove }:
       on: 'update',
       many: true,
       apply: remove,
+      entries,
     },
     { flags: `--${name}-add <${value}>`, description: `add ${description}`, on: 'update', many: true, apply: add },
   ];
@@ -63,6 +70,7 @@ function textList(name: string, description: string, listOf: (spec: ServiceSpec)
     add: (spec, value) => {
       if (!listOf(spec).includes(value)) listOf(spec).push(value);
     },
+    entries: listOf,
     remove: (spec, value) => removeWhere(listOf(spec), (item) => item === value),
   });
 }
@@ -81,6 +89,7 @@ function pairList(
     key: 'key',
     description,
     add: (spec, value) => void Object.assign(mapOf(spec), pairOf(value)),
+    entries: (spec) => Object.keys(mapOf(spec)),
     remove: (spec, key) => {
       delete mapOf(spec)[key];
     },
@@ -116,8 +125,31 @@ function fileList(name: 'secret' | 'config', example: string): ServiceFlag[] {
     description: `a ${name}, such as ${example}`,
     add: (spec, value) =>
       listOf(spec).push(withDefaults('FileReference', take(`--${name}`, parseFileReference(value, name)))),
-    remove: (spec, value) => removeWhere(listOf(spec), ({ source }) => source === value),
+    entries: (spec) => listOf(spec).map(({ source }) => source),
+    remove: (spec, value) => {
+      const named = filesNamed(listOf(spec), value, { stack: stackOf(spec), kind: name });
+      removeWhere(listOf(spec), (file) => named.includes(file));
+    },
   });
+}
+
+/**
+ * The secrets or configs that `name` selects: by their name in the cluster, or else by their name in the Compose file if only one has it.
+ * The file name in the container counts only for an object that a deploy has created. After a rotation by hand, the new secret has the old
+ * one's file name, and a repeated removal of the old one must not remove it.
+ */
+function filesNamed(
+  files: readonly FileReference[],
+  name: string,
+  { stack, kind }: { readonly stack: string | undefined; readonly kind: string },
+): FileReference[] {
+  const exact = files.filter(({ source }) => source === name);
+  if (exact.length > 0 || stack === undefined) return exact;
+  const matches = files.filter(({ source, target }) => {
+    const base = withoutDigest(source);
+    return base !== source && ([name, `${stack}_${name}`].includes(base) || target === defaultTarget(name, kind));
+  });
+  return new Set(matches.map(({ source }) => source)).size === 1 ? matches : [];
 }
 
 function addMount({ mounts }: ContainerSpec, value: string): void {
@@ -194,6 +226,7 @@ export const listFlags: readonly ServiceFlag[] = [
     key: 'NAME',
     description: 'an environment variable',
     add: (spec, value) => setEnv(container(spec), value),
+    entries: (spec) => container(spec).env.map((line) => line.replace(/=.*/s, '')),
     remove: (spec, name) => removeWhere(container(spec).env, (line) => line.startsWith(`${name}=`)),
   }),
   ...listFlag({
@@ -202,6 +235,7 @@ export const listFlags: readonly ServiceFlag[] = [
     value: 'port',
     description: 'a published port, such as 8080:80 or published=8080,target=80,mode=host',
     add: (spec, value) => addPort(spec.ports, value),
+    entries: (spec) => spec.ports.map(({ targetPort, protocol }) => `${targetPort}/${protocol.toLowerCase()}`),
     remove: (spec, value) => removePort(spec.ports, value),
   }),
   ...listFlag({
@@ -210,6 +244,7 @@ export const listFlags: readonly ServiceFlag[] = [
     key: 'target',
     description: 'a volume, bind or tmpfs mount, such as type=volume,source=data,target=/data',
     add: (spec, value) => addMount(container(spec), value),
+    entries: (spec) => container(spec).mounts.map(({ target }) => target),
     remove: (spec, target) => removeWhere(container(spec).mounts, (mount) => mount.target === target),
   }),
   ...listFlag({
@@ -217,6 +252,7 @@ export const listFlags: readonly ServiceFlag[] = [
     value: 'network',
     description: 'a network, such as front or name=front,alias=web',
     add: addNetwork,
+    entries: (spec) => spec.task.networks.map(({ network }) => network),
     remove: (spec, name) => removeWhere(spec.task.networks, ({ network }) => network === name),
   }),
   ...fileList('secret', 'key, source=key,target=/run/key,mode=0400, or secret://key for use in --env values'),
@@ -231,6 +267,7 @@ export const listFlags: readonly ServiceFlag[] = [
       removeWhere(container(spec).ulimits, ({ name }) => name === limit.name);
       container(spec).ulimits.push(limit);
     },
+    entries: (spec) => container(spec).ulimits.map(({ name }) => name),
     remove: (spec, name) => removeWhere(container(spec).ulimits, (limit) => limit.name === name),
   }),
   ...listFlag({
@@ -239,6 +276,7 @@ export const listFlags: readonly ServiceFlag[] = [
     key: 'kind',
     description: 'a reservation of a resource that nodes advertise, such as gpu=2',
     add: addGenericResource,
+    entries: (spec) => spec.task.reservations.generic.map(({ kind }) => kind),
     remove: (spec, value) => removeWhere(spec.task.reservations.generic, ({ kind }) => kind === value.split('=')[0]),
   }),
   ...listFlag({
@@ -246,6 +284,7 @@ export const listFlags: readonly ServiceFlag[] = [
     value: 'spread=label',
     description: 'a placement preference, such as spread=node.labels.zone',
     add: (spec, value) => void spec.task.placement.spread.push(value.replace(/^spread=/, '')),
+    entries: (spec) => spec.task.placement.spread.map((label) => `spread=${label}`),
     remove: (spec, value) =>
       removeWhere(spec.task.placement.spread, (label) => label === value.replace(/^spread=/, '')),
   }),
@@ -261,6 +300,7 @@ export const listFlags: readonly ServiceFlag[] = [
     add: (spec, value) => {
       if (!container(spec).extraHosts.includes(value)) container(spec).extraHosts.push(value);
     },
+    entries: (spec) => container(spec).extraHosts,
     remove: (spec, value) =>
       removeWhere(container(spec).extraHosts, (entry) => entry === value || entry.split(':')[0] === value),
   }),
@@ -277,6 +317,7 @@ export const listFlags: readonly ServiceFlag[] = [
     key: 'key',
     description: 'a container label',
     add: (spec, value) => void Object.assign(container(spec).labels, pairOf(value)),
+    entries: (spec) => Object.keys(container(spec).labels),
     remove: removeContainerLabel,
   }),
   ...pairList('label', 'a service label', (spec) => spec.labels, 'l'),

@@ -15,9 +15,10 @@ import type { Context } from '../../context.ts';
 import { defaultWait } from '../../converge/wait.ts';
 import { note, print } from '../../base/io.ts';
 import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from './create.ts';
-import { addFlags, applyFlags, take } from '../shared/flags.ts';
+import { addFlags, take } from '../shared/flags.ts';
 import { applyDomainDefaults } from './domain-defaults.ts';
-import { flagsOn, windowsFlags } from './flags.ts';
+import { describeUndoneRollback, withRetryAdvice } from './failed-rollback.ts';
+import { applyUpdateFlags, flagsOn, windowsFlags } from './flags.ts';
 import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags, type ResolvedImage } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 import { awaitProxies, isDown, reportUrls } from '../shared/urls.ts';
@@ -38,23 +39,26 @@ export function updateCommand(context: Context): Command {
       const control = await context.control();
       const image = flags.image === undefined ? undefined : await resolveFor(context, reference, flags.image, flags);
       let before: ServiceSpec | undefined;
+      let unmatched: readonly string[] = [];
       const written = flags.rollback
         ? await rollBack(context, reference)
         : await editService(control, reference, async (spec) => {
             before = structuredClone(spec);
             const hadDomain = optionsOf(spec).domain !== undefined;
-            applyFlags(spec, flagsOn('update'), self);
+            unmatched = applyUpdateFlags(spec, self);
             if (image !== undefined) applyResolvedImage(spec.task, image);
             // Apply the domain defaults only if the domain is new, and keep the stored update order, which may be the user's choice.
             if (!hadDomain) await applyDomainDefaults(context, spec, { ...flags, unordered: [] });
             addRegistryAuth(context, spec, flags);
           });
       const { service } = written;
+      for (const warning of unmatched) note(context.io, `warning: ${warning}`);
       print(context.io, service.spec.name);
       if (before !== undefined && !isEqual(optionsOf(before).policy, optionsOf(service.spec).policy))
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
-      await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
+      if (flags.rollback) await followRollback(context, written, flags);
+      else await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
       if (flags.detach) return;
       const failures = await followTolerated(context, service, flags);
       await requireKept(control, written, flags.rollback === true || image !== undefined);
@@ -68,6 +72,8 @@ export function updateCommand(context: Context): Command {
 interface Written {
   readonly service: Service;
   readonly replaced: ServiceSpec;
+  /** The warning of a rollback that undoes an unfinished one. */
+  readonly warning?: string | undefined;
 }
 
 /**
@@ -131,12 +137,22 @@ export function rollbackCommand(context: Context): Command {
     const written = await rollBack(context, reference);
     const { service } = written;
     print(context.io, service.spec.name);
-    await follow(context, [service], flags);
+    await followRollback(context, written, flags);
     if (flags.detach) return;
     await followTolerated(context, service, flags);
     await requireKept(await context.control(), written, true);
     await awaitProxies(context, [service.spec]);
   });
+}
+
+/** Waits for a rollback, and repeats its warning below the progress lines. */
+async function followRollback(context: Context, { service, warning }: Written, flags: WaitFlags): Promise<void> {
+  try {
+    await follow(context, [service], flags);
+  } catch (error) {
+    throw await withRetryAdvice(await context.control(), service, error);
+  }
+  if (warning !== undefined && !flags.detach) note(context.io, `warning: ${warning}`);
 }
 
 export function scaleCommand(context: Context): Command {
@@ -249,8 +265,10 @@ async function rollBack(context: Context, reference: string): Promise<Written> {
     return [{ action: 'ROLLBACK', object: { service: { id: service.id, version: service.version } } }];
   });
   const restored = written === undefined ? await control.get('SERVICE', service.id) : objectOfKind('SERVICE', written);
+  const warning = describeUndoneRollback(service, restored);
+  if (warning !== undefined) note(context.io, `warning: ${warning}`);
   note(context.io, `rolling back ${service.spec.name}`);
   const [before, after] = [named(service), named(restored)];
   for (const line of describeUpdate(before, after, specDifferences(before, after))) note(context.io, `  ${line}`);
-  return { service: restored, replaced: service.spec };
+  return { service: restored, replaced: service.spec, warning };
 }

@@ -1,5 +1,6 @@
 /** Handles the two ways in which a user changes a volume's labels: through the mounts of services, and with `volume update`. */
 import { command } from '../../../proto/base/text/command-line.ts';
+import { unmatchedLabels } from '../../../proto/base/text/unmatched-removal.ts';
 import { featuresOfLabels } from '../../../proto/gate/feature-gate.ts';
 import type { UpdateVolumeRequest } from '../../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
 import { isEqual, type Service, type VolumeUser } from '../../../proto/model/index.ts';
@@ -179,5 +180,5 @@ export function updateVolumeLabels(tx: Transaction, { name, addLabels, removeLab
   if (errors.length > 0) throw new AppError('invalid', errors.join('\n'));
   tx.put('VOLUME_SETTINGS', { id: name, ...before, labels });
   retryPreparation(tx, name);
-  return warnings;
+  return [...unmatchedLabels(`volume ${name}`, before.labels, removeLabels), ...warnings];
 }
