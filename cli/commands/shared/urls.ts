@@ -20,7 +20,7 @@ export function expiryOf({ certificate }: RouteStatus): string {
 }
 
 /** A route's URL. The scheme is `http` unless the domain is known to have a certificate, because the proxy answers HTTP either way. */
-export function urlOf(route: Pick<RouteStatus, 'host' | 'path' | 'certificate'>): string {
+export function urlOf(route: RouteStatus): string {
   return `${route.certificate?.expiresAtMs ? 'https' : 'http'}://${formatRoute(route)}`;
 }
 

@@ -9,7 +9,7 @@ test('`stack status` shows the URL that the deploy prints, with https only for a
   const web = { image: 'web', labels: { 'tallship.domain': 'reg.test', 'tallship.domain.port': '8000' } };
   assert.match(await deploy('reg', { web }), /^http:\/\/reg.test -> reg_web/m);
   assert.match(await run('stack status reg'), / http:\/\/reg.test$/m);
-  assert.match(await run('stack status -o json reg'), /"http:\/\/reg.test"/);
+  assert.match(await run('stack status -o json reg'), /"https:\/\/reg.test"/);
   const stored = service('reg_web');
   const route = { serviceId: stored.id, host: 'reg.test', path: '', certificate: { expiresAtMs: 1 } } as RouteStatus;
   const view = { stack: 'reg', flag: '', nodes: new Map(), nowMs: 0, routes: [route] };

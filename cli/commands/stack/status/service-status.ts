@@ -72,7 +72,7 @@ export interface StackView {
   readonly nodes: ReadonlyMap<string, Node>;
   readonly nowMs: number;
   readonly services?: readonly Service[];
-  /** The cluster's routes, which say whether a domain has a certificate. */
+  /** The cluster's routes, which say whether a domain has a certificate. Without them, a URL has the configured scheme, which scripts expect. */
   readonly routes?: readonly RouteStatus[];
   /** Whether `stack rollback` must not be suggested, because it could make things worse. */
   readonly avoidsRollback?: boolean;
@@ -307,11 +307,13 @@ function nextOf(
   return task.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs');
 }
 
-function urlsOf(service: Service, { routes = [] }: StackView): string[] {
-  const own = routes.filter(({ serviceId }) => serviceId === service.id);
-  return (domainOf(service)?.routes ?? []).map((route) =>
-    urlOf(own.find((one) => formatRoute(one) === formatRoute(route)) ?? route),
-  );
+function urlsOf(service: Service, view: StackView): string[] {
+  const { routes = [], https } = domainOf(service) ?? {};
+  const own = view.routes?.filter(({ serviceId }) => serviceId === service.id);
+  return routes.map((route) => {
+    const found = own?.find((one) => formatRoute(one) === formatRoute(route));
+    return found === undefined ? `${https === 'HTTPS_OFF' ? 'http' : 'https'}://${formatRoute(route)}` : urlOf(found);
+  });
 }
 
 /**

@@ -71,6 +71,7 @@ export function statusCommand(context: Context): Command {
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
+      const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
       const [tasks, inventory, nodes, revisions, { problems, risks, notes }, previews, routes] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
@@ -78,7 +79,7 @@ export function statusCommand(context: Context): Command {
         listRevisions(context, stack),
         listIfKnown(context, stack),
         listPreviews(context),
-        readRoutes(context, services),
+        readRoutes(context, isForReading ? services : []),
       ]);
       const last = revisions?.at(-1);
       const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
@@ -116,9 +117,8 @@ export function statusCommand(context: Context): Command {
         ...row,
         ...(inventory && { data: [] }),
       }));
-      const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
       const evidence = await readEvidence(context, isForReading ? problems : []);
-      const remarks = domainRemarks(isForReading ? routes : [], nodes);
+      const remarks = domainRemarks(routes, nodes);
       const quoted = rows.map((row) => {
         const remark = row.health === 'healthy' || row.health === 'running' ? remarks.get(row.service) : undefined;
         if (remark !== undefined) return { ...row, cause: [remark, row.cause].filter(Boolean).join('; ') };
