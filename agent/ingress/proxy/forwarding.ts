@@ -3,7 +3,7 @@ import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer
 import type { IngressService } from '../../../proto/gen/tallship/v1/IngressService.ts';
 import type { TaskProtocol } from '../../../proto/gen/tallship/v1/TaskProtocol.ts';
 import { requestRules } from '../requests/haproxy-config.ts';
-import { knownRequestRules } from '../requests/known-requests.ts';
+import { knownRequestRules, localPeer } from '../requests/known-requests.ts';
 import type { ProxyFiles } from './files.ts';
 import { isRepeatable, unansweredBackend } from './hand-over.ts';
 import { slotCount, targetOf } from './plan.ts';
@@ -44,6 +44,7 @@ export function globalSection(files: ProxyFiles, fingerprint: string): string[] 
     'global',
     `description ${fingerprint}`,
     `stats socket ${files.workerSocket} mode 600 level admin`,
+    `localpeer ${localPeer}`,
     'stats timeout 2m',
     'stats maxconn 64',
     `chroot ${files.root}`,
@@ -159,7 +160,7 @@ export function backend(
     ...rules,
     `http-response set-var(txn.slot) srv_name if ${isStream}`,
     `http-response track-sc1 be_name,concat(/,txn.slot) table ${streamsTable} if { var(txn.slot) -m found }`,
-    ...knownRequestRules(service.id),
+    ...knownRequestRules(service.id, files.tasksMap),
     `default-server check inter 2s fastinter 500ms downinter 1s fall 2 rise 1${protocolOptions[protocol]}`,
     ...slots,
   ];

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { skipUnless } from '../../../proto/testing/requirements.ts';
 import { requestsBetween } from '../requests/counters.ts';
@@ -10,16 +12,32 @@ import { Reports } from './testing/reports.ts';
 import { send, skip, TestNode } from './testing/test-node.ts';
 
 const trixie = '/var/cache/tallship-test/haproxy-trixie/bin';
-const working = ['GET shop.test/cart', 'GET shop.test/items/7', 'POST shop.test/hives/7/readings'];
-/** A request, the status of its response, and whether that counts as the rejection of a known request. */
+/** Before HAProxy 3.0, the first worker passes on no table until it has given up looking for peers, which takes 10 seconds. */
+const peerSearchMs = 11_000;
+const working = [
+  'GET shop.test/cart',
+  'GET shop.test/items/7',
+  'GET shop.test/search?q=a',
+  'GET shop.test/v1/items',
+  'POST shop.test/hives/7/readings',
+];
+/** Successive requests to a new task, the status of each response, and whether that counts as the rejection of a known request. */
 const cases: readonly [request: string, status: number, isKnown: boolean][] = [
   ['POST shop.test/hives/7/readings', 400, true],
   ['POST shop.test/hives/ab-12/readings?at=1', 422, true],
+  ['POST shop.test/hives/vat3/readings', 404, true],
   ['GET shop.test/cart', 404, true],
+  ['GET shop.test/search?q=b', 404, true],
+  ['GET shop.test/search?q=c', 200, false],
+  ['GET shop.test/search?q=b', 404, false],
+  ['GET shop.test/v2/items', 200, false],
+  ['GET shop.test/v2/items', 200, false],
+  ['GET shop.test/v1/items', 404, true],
+  ['GET shop.test/items/8', 410, true],
+  ['GET shop.test/items/7', 200, false],
   ['GET shop.test/items/8', 400, true],
-  ['GET shop.test/items/8', 404, false],
   ['GET shop.test/items/7', 410, false],
-  ['GET shop.test/cart?id=x', 404, false],
+  ...Array.from({ length: 12 }, (_, id): [string, number, boolean] => [`GET shop.test/items/${id}`, 404, false]),
   ['POST shop.test/cart', 405, false],
   ['GET other.test/cart', 404, false],
   ['GET shop.test/wp-login.php', 404, false],
@@ -28,37 +46,72 @@ const cases: readonly [request: string, status: number, isKnown: boolean][] = [
   ...[401, 403, 408, 429].map((status): [string, number, boolean] => ['GET shop.test/cart', status, false]),
 ];
 
-async function checkCounts(): Promise<void> {
+async function ask(request: string, status: number): Promise<void> {
+  const [method = '', url] = request.split(' ');
+  assert.equal((await send(`https://${url}`, { method, headers: { 'x-status': `${status}` } })).status, status);
+}
+
+function startApp(node: TestNode, id: string): Promise<IngressServer> {
+  const app = createServer(({ headers }, response) => response.writeHead(Number(headers['x-status'])).end());
+  return node.listen('web', id, app);
+}
+
+async function checkCounts(firstReloadMs: number): Promise<void> {
   await using node = await TestNode.create();
   await using reports = new Reports(node);
-  const app = createServer(({ headers }, response) => response.writeHead(Number(headers['x-status'])).end());
   const service = serviceOf('web', ['shop.test', 'other.test'], { canary: true });
-  await node.proxy.apply(configOf({ services: [service], servers: [await node.listen('web', 'a', app)] }));
-  const ask = async (request: string, status: number): Promise<void> => {
-    const [method = '', url] = request.split(' ');
-    assert.equal((await send(`https://${url}`, { method, headers: { 'x-status': `${status}` } })).status, status);
-  };
-  for (const request of working) await ask(request, 200);
+  const [a, b, c] = [await startApp(node, 'a'), await startApp(node, 'b'), await startApp(node, 'c')];
+  await node.proxy.apply(configOf({ services: [service], servers: [a] }));
+  const firstReload = setTimeout(firstReloadMs);
+  for (const request of [...working, ...working]) await ask(request, 200);
   // Replace the task, which must not make the proxy forget the requests.
-  const next = createServer(({ headers }, response) => response.writeHead(Number(headers['x-status'])).end());
-  await node.proxy.apply(configOf({ services: [service], servers: [await node.listen('web', 'b', next)] }));
+  await node.proxy.apply(configOf({ services: [service], servers: [b] }));
   for (const [request, status, isKnown] of cases) {
     const before = await reports.read();
     await ask(request, status);
     const [stats] = requestsBetween(before, await reports.read(), [service]);
-    const b = { requests: 1, errors: 0, rejected: 1, ...(isKnown && { rejectedKnown: 1 }) };
+    const b = { requests: 1, errors: 0, ...(status >= 400 && { rejected: 1 }), ...(isKnown && { rejectedKnown: 1 }) };
     assert.deepEqual(stats?.tasks, { b }, `${request.slice(0, 60)} ${status}`);
   }
+
+  // Reload twice, by adding other services. Each old worker exits once it has passed on the known requests.
+  await firstReload;
+  const services = [service];
+  for (const name of ['preview', 'blog']) {
+    const { current } = await node.workers();
+    services.push(serviceOf(name, [`${name}.test`]));
+    await node.proxy.apply(configOf({ services, servers: [b, c] }));
+    assert.notEqual((await node.workers()).current, current);
+    while ((await node.workers()).old.length > 0) await setTimeout(20);
+  }
+  // The tasks take turns. One serves the route, which does not excuse the other, and the new worker's counts start at zero.
+  for (let round = 0; round < 3; round++)
+    for (const status of [201, 404]) await ask('POST shop.test/hives/9/readings', status);
+  const [stats] = requestsBetween(undefined, await reports.read(), [service]);
+  assert.deepEqual(
+    new Set(Object.values(stats?.tasks ?? {})),
+    new Set([
+      { requests: 3, errors: 0 },
+      { requests: 3, errors: 0, rejected: 3, rejectedKnown: 3 },
+    ]),
+  );
+  // No task has served this kind since the reloads.
+  const before = await reports.read();
+  await ask('GET shop.test/cart', 404);
+  const [later] = requestsBetween(before, await reports.read(), [service]);
+  assert.deepEqual(Object.values(later?.tasks ?? {}), [{ requests: 1, errors: 0, rejected: 1, rejectedKnown: 1 }]);
 }
 
 if (inOwnMounts(import.meta.filename)) {
-  test('the proxy counts the 4xx responses to kinds of request that have worked', { skip }, checkCounts);
+  test('the proxy counts the 4xx responses to kinds of request that have worked, also after a reload', { skip }, () =>
+    checkCounts(peerSearchMs),
+  );
 
   const skipTrixie = skip || skipUnless(existsSync(trixie), 'run test/install-programs');
   test("Debian 13's HAProxy counts the same responses", { skip: skipTrixie }, async (t) => {
     const { PATH } = process.env;
     process.env['PATH'] = `${trixie}:${PATH}`;
     t.after(() => void (process.env['PATH'] = PATH));
-    await checkCounts();
+    await checkCounts(0);
   });
 }

@@ -28,7 +28,7 @@ export interface RenderedConfig extends IngressConfig {
 }
 
 export const healthPath = '/.well-known/tallship/health';
-const sectionPattern = /^(global|defaults|frontend|backend|ring)\b/;
+const sectionPattern = /^(global|defaults|frontend|backend|ring|peers)\b/;
 
 /** The content of each file, by path. `fingerprint` becomes the worker's description. */
 export function render(config: RenderedConfig, files: ProxyFiles, fingerprint: string): Map<string, string> {

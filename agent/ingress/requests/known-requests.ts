@@ -10,32 +10,57 @@ const kindsTable = 'known-requests';
 const kindsMax = 20_000;
 /** Only this much of the host and path is read, which bounds the work for each request. */
 const urlBytesMax = 200;
+/** The stick table that holds each kind of request that a task has served lately, together with that task's ID. */
+const servedTable = 'served-requests';
+/** Matches a path segment that is taken for an ID: one with a digit, unless it starts like the API version `v1`. */
+const idSegment = '/([^/v0-9][^/0-9]*|v[^/0-9]+)?[0-9][^/]*';
+
+/** The name under which a worker finds itself in the `peers` section. */
+export const localPeer = 'local';
+/**
+ * Where a new worker receives the known requests from the worker that it replaces. Only the proxy's network namespace has this address. A
+ * Unix socket would not do, because a worker binds it before its chroot and connects to it afterwards.
+ */
+const localPeerAddress = '127.0.0.1:1024';
 
 export const knownRequestSections: readonly string[] = [
+  // Only the known requests outlast a reload. The agent expects a new worker's counters to start at zero, and a reload may change which
+  // paths a task is asked for.
+  'peers reload',
+  `  peer ${localPeer} ${localPeerAddress}`,
   `backend ${kindsTable}`,
-  `  stick-table type binary len 20 size ${kindsMax} expire 1d`,
+  `  stick-table type binary len 20 size ${kindsMax} expire 1d peers reload`,
+  `backend ${servedTable}`,
+  `  stick-table type string len 80 size ${kindsMax} expire 2m`,
   `backend ${knownRejectionsTable}`,
   '  stick-table type string len 80 size 1m store conn_cnt',
 ];
 
 /**
  * The rules for a service's backend. They must follow every other rule that tracks `sc1`, because HAProxy has only three such counters,
- * and the first rule that tracks one keeps it.
+ * and the first rule that tracks one keeps it. `tasksMap` is the file that maps `<backend>/<server>` to a task's ID.
  */
-export function knownRequestRules(backendId: string): string[] {
-  const kind = 'var(txn.kind)';
+export function knownRequestRules(backendId: string, tasksMap: string): string[] {
+  const [kind, taskKind] = ['var(txn.kind)', 'var(txn.task_kind)'];
+  const isKnown = `{ ${kind},in_table(${kindsTable}) }`;
+  const isServed = `{ ${taskKind},in_table(${servedTable}) }`;
+  const hasId = '{ var(txn.kind_has_id) -m found }';
   // The statuses 401, 403, 408 and 429 depend on the client rather than on the kind of request, so a password guesser is not counted.
   const isRejected = '{ status 400:499 } !{ status 401 403 408 429 }';
-  const isMissingItem = '{ status 404 410 } { var(txn.kind_has_id) -m found }';
   return [
-    // A kind is the method, host and path. Every path segment with a digit is taken for an ID, and replaced.
+    // A kind is the method, host and path, in which every ID is replaced.
     'http-request set-var(txn.kind_method) method',
-    `http-request set-var(txn.kind) base,bytes(0,${urlBytesMax}),regsub('"/[^/0-9]*[0-9][^/]*"',/0,g),concat(/${backendId}/,txn.kind_method),sha1`,
-    // A good release answers 404 for an ID that does not exist, whether that ID is in the path or in the query.
+    `http-request set-var(txn.kind) base,bytes(0,${urlBytesMax}),regsub('"${idSegment}"',/0,g),concat(/${backendId}/,txn.kind_method),sha1`,
     'http-request set-var(txn.kind_has_id) bool(1) if { path -m reg [0-9] } || { query -m found }',
+    'http-response set-var(txn.kind_slot) srv_name',
+    `http-response set-var(txn.kind_task) be_name,concat(/,txn.kind_slot),map(${tasksMap}) if ${hasId}`,
+    `http-response set-var(txn.task_kind) ${kind},hex,concat(/,txn.kind_task) if ${hasId}`,
+    // A response can update only one table, so a success goes to the one that lacks it.
+    `http-response track-sc1 ${taskKind} table ${servedTable} if { status lt 400 } ${hasId} ${isKnown} !${isServed}`,
     `http-response track-sc1 ${kind} table ${kindsTable} if { status lt 400 }`,
-    `http-response set-var(txn.rejecting_slot) srv_name if ${isRejected} { ${kind},in_table(${kindsTable}) }`,
-    `http-response unset-var(txn.rejecting_slot) if ${isMissingItem}`,
-    `http-response track-sc1 be_name,concat(/,txn.rejecting_slot) table ${knownRejectionsTable} if { var(txn.rejecting_slot) -m found }`,
+    // A good task answers 404 for an ID that does not exist, in the path or in the query, but serves other IDs. A task that has lost the
+    // route serves none, whatever the old tasks beside it do.
+    `http-response set-var(txn.is_missing_item) bool(1) if { status 404 410 } ${hasId} ${isServed}`,
+    `http-response track-sc1 be_name,concat(/,txn.kind_slot) table ${knownRejectionsTable} if ${isRejected} ${isKnown} !{ var(txn.is_missing_item) -m found }`,
   ];
 }
