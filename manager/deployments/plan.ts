@@ -4,7 +4,7 @@ import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import { compareTaskStates, isEqual, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
-import { startWaitPrefix, stuckMs } from '../../proto/model/services/convergence.ts';
+import { startWaitPrefix, stuckMs, updateWarning } from '../../proto/model/services/convergence.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
@@ -216,6 +216,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
       hasRouteDown: down !== undefined && down.length > 0,
       warnings: [
         ...unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
+        ...(verifiesSpecs(deployment, step) ? updateWarnings(view, deployment) : []),
         // After a deploy, the client lists the routes that are down.
         ...(isRollback ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
       ],
@@ -241,6 +242,14 @@ function explainWait({ status }: Deployment, culprits: readonly Assessment[]): D
   if (status.progress.some(({ name }) => name === routeWaitName)) return undefined;
   const summary = startWaitPrefix + culprits.map(({ problem }) => problem).join('; ');
   return { type: 'explainWait', line: { name: routeWaitName, summary, detail: '', warning: '' } };
+}
+
+/** The warnings of the updates that a deployment has caused, except those that it has already given. */
+function updateWarnings(view: View, { services, createdAtMs, status }: Deployment): string[] {
+  return services
+    .flatMap(({ id }) => view.get('SERVICE', id) ?? [])
+    .flatMap((service) => updateWarning(service, createdAtMs) ?? [])
+    .filter((warning) => !status.warnings.includes(warning));
 }
 
 function tasksOf(view: View, all: readonly Assessment[]): Task[] {

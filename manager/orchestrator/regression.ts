@@ -120,9 +120,10 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
     const isProbing = (old.length > 0 || baseline !== undefined) && awaitsVerdict([task], proxies());
     return visitors(task) ?? (isProbing || isUnheard() ? { isFinal: false } : undefined);
   };
-  return (task) => {
+  const checkNew: RegressionCheck = (task) => {
     const found = isGood(task) && !isDirty(task) ? check(task) : undefined;
     if (found !== undefined) plan.wakeAt(nowMs + pollMs);
     return found;
   };
+  return Object.assign(checkNew, { warning: visitors.warning });
 }

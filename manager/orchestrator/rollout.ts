@@ -17,7 +17,18 @@ export const slowStartMs = 60_000;
  * Checks whether the proxies see a new task failing, and returns undefined if they do not. `cause` is absent while the proxies are still
  * probing the task. `isFinal` is true once the task's time to start has run out.
  */
-export type RegressionCheck = (task: Task) => { readonly cause?: string; readonly isFinal: boolean } | undefined;
+export interface RegressionCheck {
+  (task: Task): Regression | undefined;
+  /** A finding that fails no task, but that the user should see if the update completes. */
+  readonly warning?: string | undefined;
+}
+
+interface Regression {
+  readonly cause?: string;
+  /** Why the update waits, if the reason is not that the task may still be starting. */
+  readonly doubt?: string;
+  readonly isFinal: boolean;
+}
 
 /** What a rolling update currently allows the orchestrator to do. */
 export interface Rollout {
@@ -122,7 +133,9 @@ export function assessRollout(
     isTolerated(attempt, policy, isDirty) ||
     (!needsUpdate(attempt.slot, isDirty) && isSettled(attempt.slot, currentTask(attempt.slot, isDirty), timing));
   if (attempts.every(isDone)) {
-    report(complete(update, nowMs, caveatOf(service, slots, failures, regression)));
+    const { warning } = regression;
+    const completed = complete(update, nowMs, caveatOf(service, slots, failures, regression));
+    report({ ...completed, ...(warning !== undefined && { warning }) });
     return { ...base, allowance: 0 };
   }
   report(withStartWait(update, slots, regression));
@@ -130,13 +143,13 @@ export function assessRollout(
   return { ...base, isOnTrial, allowance: Math.max(0, allowance) };
 }
 
-/** Names the fault of a new task that still has time to start in the update's message, and clears that message once the fault is gone. */
+/** Says in the update's message why the update waits for a running task, and clears that message once the reason is gone. */
 function withStartWait(update: UpdateStatus, slots: readonly Slot[], regression: RegressionCheck): UpdateStatus {
   // Only a canary gives a running update any other message.
   if (update.state !== 'UPDATING' || update.canary !== undefined) return update;
   const found = slots.flatMap(({ runners }) => runners.map(regression));
   const cause = found.find((one) => one?.isFinal === false && one.cause !== undefined)?.cause;
-  const message = cause === undefined ? '' : startWaitPrefix + cause;
+  const message = cause === undefined ? (found.find((one) => one?.doubt)?.doubt ?? '') : startWaitPrefix + cause;
   return message === update.message ? update : { ...update, message };
 }
 

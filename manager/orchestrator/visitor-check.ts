@@ -14,6 +14,7 @@ import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
+import { domainOf } from '../../proto/model/routes/routes.ts';
 import { compareErrors } from '../../proto/model/services/canary.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
@@ -51,7 +52,22 @@ function hintsAtRejection(counts: RequestCounts, reference: RequestCounts): bool
 }
 
 /** Why an update waits for a verdict on 4xx responses. It has no counts, because every change of the text is stored. */
-const rejectionDoubt = 'more requests get a 4xx status from the new version than from the previous one';
+const rejectionDoubt =
+  'watching the requests, because more of them get a 4xx status from the new version than from the previous one';
+
+const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
+
+function compareRejections(counts: RequestCounts, reference: RequestCounts): string {
+  return `${counts.rejected ?? 0} of ${counts.requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
+}
+
+/** Says how to find the requests that got a 4xx status since an update began. Both logs outlast a rollback. */
+function adviseOnLogs(service: Service, startedAtMs: number): string {
+  const range = `--since ${new Date(startedAtMs).toISOString().slice(0, 19)}Z ${service.spec.name}`;
+  if (domainOf(service)?.accessLog === true)
+    return `list them with \`tsctl service logs --access ${range} | grep ' 4.. bytes='\``;
+  return `look for them in \`tsctl service logs ${range}\`, or set the label ${label.accessLog.key} to "true" to log every request`;
+}
 
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
 export function visitorCheck(
@@ -125,14 +141,20 @@ export function visitorCheck(
   // A failed probe is reported instead, because it names the route and the status.
   if (rejection === undefined || updated.some(failsProbe)) return checkErrors;
   const updatedAtMs = Math.min(...updated.map(({ status }) => status.goodSinceMs));
-  const watchMs = rejection.isDisplacing && rejection.cause === undefined ? doubtMsMax : windowMs;
+  const watchMs = rejection.isDisplacing && !rejection.isCertain ? doubtMsMax : windowMs;
   const isWatched = nowMs >= Math.max(updatedAtMs, countedSinceMs) + watchMs;
-  return (task) => {
+  const total = count(updated);
+  const [finding, advice] = [compareRejections(total, reference), adviseOnLogs(service, startedAtMs)];
+  const checkRejections: RegressionCheck = (task) => {
     const found = checkErrors(task);
     if (found?.isFinal) return found;
-    if (!isWatched || (rejection.isDisplacing && !isStarted(task))) return { cause: rejectionDoubt, isFinal: false };
-    return rejection.cause === undefined ? found : { cause: rejection.cause, isFinal: true };
+    if (!isWatched || (rejection.isDisplacing && !isStarted(task))) return { doubt: rejectionDoubt, isFinal: false };
+    const remedy = `if their status is intended, name it in the label ${label.expectStatus.key}`;
+    return rejection.isCertain ? { cause: `${finding}; ${advice}; ${remedy}`, isFinal: true } : found;
   };
+  if (rejection.isCertain || !isWorse(asErrors(total), asErrors(reference))) return checkRejections;
+  const warning = `${finding}; the release was accepted, because a scanner or another client may be the cause; ${advice}`;
+  return Object.assign(checkRejections, { warning });
 }
 
 interface Comparison {
@@ -150,8 +172,8 @@ interface Comparison {
 interface Rejection {
   /** Whether the rejected requests are known ones, or the rate of the others has fallen by a comparable share. A scanner causes neither. */
   readonly isDisplacing: boolean;
-  /** Absent unless the rejected requests displace the others, and are numerous and lasting enough for a verdict. */
-  readonly cause?: string;
+  /** Whether the rejected requests displace the others, and are numerous and lasting enough for a verdict. */
+  readonly isCertain?: boolean;
 }
 
 /**
@@ -160,7 +182,7 @@ interface Rejection {
  */
 function findRejection(comparison: Comparison): Rejection | undefined {
   const found = [judgeRejections(comparison, 'all'), judgeRejections(comparison, 'known')];
-  return found.find((one) => one?.cause !== undefined) ?? found.find((one) => one?.isDisplacing) ?? found[0];
+  return found.find((one) => one?.isCertain) ?? found.find((one) => one?.isDisplacing) ?? found[0];
 }
 
 /** Leaves out the rejected requests of a kind that has never worked, such as a scanner's. */
@@ -181,7 +203,6 @@ function judgeRejections(comparison: Comparison, scope: 'all' | 'known'): Reject
   const admittedShare = (counts: RequestCounts): number =>
     counts.requests === 0 ? 1 : countAdmitted(counts) / counts.requests;
   const lostShare = (counts: RequestCounts): number => 1 - admittedShare(counts) / admittedShare(reference);
-  const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
   const all = count(updated);
   const { rejected = 0 } = all;
   const lost = lostShare(all);
@@ -200,12 +221,6 @@ function judgeRejections(comparison: Comparison, scope: 'all' | 'known'): Reject
     const isTooQuiet = scope === 'all' && rejected < requestsMin && part.requests < failedRequestsMin;
     return isTooQuiet || lostShare(part) >= lost / 3;
   });
-  if ((scope === 'all' && !hasFallen) || !isLasting || !isWorse(asErrors(all), asErrors(reference)))
-    return { isDisplacing: true };
-  const total = comparison.count(updated);
-  const counts = `${total.rejected ?? 0} of ${total.requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;
-  return {
-    isDisplacing: true,
-    cause: `${counts}; if that is intended, set the label ${label.expectStatus.key} to the status, such as 404, or 401 if clients lose their sessions`,
-  };
+  const isCertain = (scope === 'known' || hasFallen) && isLasting && isWorse(asErrors(all), asErrors(reference));
+  return { isDisplacing: true, isCertain };
 }

@@ -4,6 +4,7 @@ import { isEqual, isGlobal, optionsOf, type Service } from '../../../proto/model
 import { manualScaleNote } from '../../../proto/model/stacks/kept-scale.ts';
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import { isSpecChanged } from '../../../proto/model/services/up-to-date.ts';
+import { updateWarning } from '../../../proto/model/services/convergence.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
@@ -77,12 +78,16 @@ interface Written {
 }
 
 /**
- * Warns if the update completed although tasks failed, as `failure_action: continue` and `max_failure_ratio` allow, and returns the
- * update's message. It then watches the tasks that replaced the failed ones, because the update has not.
+ * Prints the update's own warning. Also warns if the update completed although tasks failed, as `failure_action: continue` and
+ * `max_failure_ratio` allow, and returns the update's message.
+ * It then watches the tasks that replaced the failed ones, because the update has not.
  */
 async function followTolerated(context: Context, service: Service, flags: WaitFlags): Promise<string | undefined> {
   const control = await context.control();
-  const { update } = await control.get('SERVICE', service.id);
+  const updated = await control.get('SERVICE', service.id);
+  const { update } = updated;
+  const warning = updateWarning(updated, service.updatedAtMs);
+  if (warning !== undefined) note(context.io, `warning: ${warning}`);
   const isOwn = update.specVersion === service.specVersion && update.completedAtMs >= service.updatedAtMs;
   if (!isOwn || update.succeeded === true) return undefined;
   const tasks = (await control.list('TASK', { serviceIds: [service.id] })).filter(

@@ -86,7 +86,8 @@ export async function followDeployment(
 }
 
 /** Copies a deployment's status into the report, with the outcome that applies if the command ends at this point. */
-function fillReport(report: Report, { revision, error, rollback, changes }: DeploymentStatus): void {
+function fillReport(report: Report, { revision, error, rollback, changes, warnings }: DeploymentStatus): void {
+  if (warnings.length > 0) report.warnings = warnings;
   report.outcome = rollback === undefined ? 'failed' : 'rollback-failed';
   report.revision = revision || null;
   report.restored = rollback?.restored ? rollback.revision : null;

@@ -33,6 +33,7 @@ export interface Report {
   rollbackError: string | null;
   preview?: { expiresAt?: string; user?: string; password?: string };
   variables?: readonly VariableSource[];
+  warnings?: readonly string[];
   urls?: readonly string[];
   failingRoutes?: readonly { route: string; service: string; error: string }[];
   blockedFlows?: readonly BlockedFlow[];

@@ -46,7 +46,7 @@ export interface Progress {
   readonly canary?: string;
   /** Why an outdated task has not been replaced yet: it waits for a running job, or for its turn among the members of a group. */
   readonly waitsFor?: string | undefined;
-  /** Why the update waits for new tasks that are running: they fail their domain, but may still be starting. */
+  /** Why the update waits for new tasks that are running: they fail their domain but may still be starting, or their 4xx responses are in doubt. */
   readonly startWait?: string;
 }
 
@@ -295,10 +295,10 @@ function countsOf({ running, wanted, unfinished }: Progress): string {
 /** Describes why a service has not converged. */
 export function progressProblem(
   { name }: ServiceSpec,
-  { running, wanted, outdated, hasUnhealthy, unfinished, detail, isBack, waitsFor }: Progress,
+  { running, wanted, outdated, hasUnhealthy, unfinished, detail, isBack, waitsFor, startWait }: Progress,
 ): string {
   const [state, on] = hasUnhealthy ? ['healthy', 'on '] : [unfinished === undefined ? 'running' : 'completed', ''];
-  const reason = detail || waitsFor;
+  const reason = detail || waitsFor || startWait;
   const why = reason ? `; ${reason}` : '';
   if (isBack) return `${name} has ${running} of ${wanted} tasks ${state} ${on}the previous version${why}`;
   const previous = outdated === undefined ? '' : ` ${on}the new version, and ${outdated} ${on}the previous one`;
@@ -320,6 +320,12 @@ export function healthWarning(service: Service, own: readonly Task[]): string | 
   const port = portOfSpec(service.spec);
   const unbound = port === undefined ? '' : `does not listen on port ${port} or `;
   return `${name} ${unbound}fails its health check, and is left running in case it is slow to start; see \`tsctl service ps ${name}\``;
+}
+
+/** The warning with which the service's update has completed, unless that was before `sinceMs`. */
+export function updateWarning({ spec, update }: Service, sinceMs: number): string | undefined {
+  const isOwn = update.state === 'UPDATE_COMPLETED' && update.completedAtMs >= sinceMs;
+  return isOwn && update.warning !== undefined ? `${spec.name}: ${update.warning}` : undefined;
 }
 
 /** A warning for a service that exits with code 0 and is started again, which is rarely intended. */

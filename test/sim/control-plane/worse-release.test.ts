@@ -363,7 +363,38 @@ test('a release whose first few requests hint at rejections is watched through a
   traffic.visitors = 3;
   clock.after(35_000, () => void (traffic.visitors = 20));
   assert.match((await stack.deploy(site('r40'))).error?.message ?? '', /requests got a 4xx status/);
-  assert.ok([...messages].some((one) => one.includes('starting: more requests get a 4xx status')));
+  assert.ok([...messages].some((one) => one.startsWith('watching the requests, because more of them get a 4xx')));
+});
+
+test('a deploy that times out while 4xx responses are in doubt names them', async (t) => {
+  const { stack } = await start(t, site('v1'), 25);
+  const { error } = await stack.deploy(site('r80'), { timeoutMs: 30_000 });
+  assert.match(
+    error?.message ?? '',
+    /^not converged: web has 1 of 1 tasks running; watching the requests, .* 4xx status/,
+  );
+});
+
+test('a release that fails for its 4xx responses names the log that shows them', async (t) => {
+  const { stack } = await start(t, site('v1'), 25);
+  const { error } = await stack.deploy(site('r80'), { rollbackOnFailure: true });
+  assert.match(error?.message ?? '', /`tsctl service logs --since [\dT:-]{19}Z web`, or set .*domain.access-log/);
+  const logged = await stack.deploy(site('r80b', { 'tallship.domain.access-log': 'true' }));
+  assert.match(logged.error?.message ?? '', /`tsctl service logs --access --since [\dT:-]{19}Z web \| grep /);
+});
+
+test('a deploy that accepts clearly more 4xx responses warns of them, and the next one does not', async (t) => {
+  const { stack, clock, traffic } = await start(t, site('v1'), 25);
+  traffic.visitors = 100;
+  const { warnings } = await stack.mustDeploy(site('r30'));
+  assert.equal(warnings.length, 1);
+  assert.match(
+    warnings[0] ?? '',
+    /^web: 360 of 1200 requests got a 4xx .* and 0 of \d+ .* accepted, .*`tsctl service logs /,
+  );
+  assert.deepEqual((await stack.mustDeploy(site('r30'))).warnings, []);
+  await clock.advance(120_000);
+  assert.deepEqual((await stack.mustDeploy(site('r30b'))).warnings, []);
 });
 
 test('the baseline outlasts a quiet period and a change of leader', async (t) => {

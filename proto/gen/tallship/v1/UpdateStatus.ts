@@ -30,6 +30,10 @@ export interface UpdateStatusInput {
    * True if the update completed, but its deploy failed because visitors got errors. A later deploy that succeeds clears it.
    */
   'isRejected'?: (boolean);
+  /**
+   * What the user should check although the update has completed, such as a rise in 4xx responses that a scanner may have caused.
+   */
+  'warning'?: (string);
   'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
@@ -58,5 +62,9 @@ export interface UpdateStatus {
    * True if the update completed, but its deploy failed because visitors got errors. A later deploy that succeeds clears it.
    */
   'isRejected'?: (boolean);
+  /**
+   * What the user should check although the update has completed, such as a rise in 4xx responses that a scanner may have caused.
+   */
+  'warning'?: (string);
   'canary'?: (_tallship_v1_CanaryStatus);
 }
