@@ -419,6 +419,28 @@ describe('other commands', { concurrency: 4 }, () => {
     assert.match(err, /^shop_web: 1\/1 running; waiting in case the app is still starting: shop.test: .*HTTP 500/m);
   });
 
+  it('a deploy and an update end with a warning if they accept clearly more 4xx responses', async (t) => {
+    const { cluster, deploy, run, web } = await start(t);
+    await deploy({ web: site('v1') });
+    // A scanner finds each new release, and goes away once the deploy has ended.
+    const report = (): void => {
+      const { id, specVersion } = cluster.tasks(web().id).findLast(({ status }) => status.healthy) ?? {};
+      const rejected = web().baseline !== undefined && specVersion === web().specVersion ? 50 : 0;
+      const tasks = id === undefined ? {} : { [id]: { requests: 25 + rejected, errors: 0, rejected } };
+      const requests = [{ serviceId: web().id, responses: [0, 25, 0, rejected, 0], tasks }];
+      cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
+      cluster.clock.after(5000, report);
+    };
+    report();
+    await cluster.clock.advance(30_000);
+    const deployed = await deploy({ web: site('v2') });
+    const warning =
+      /\nwarning: (shop_web: \d+ of \d+ requests got a 4xx .* accepted, .*`tsctl service logs .*)\n(http:.*\n)?$/;
+    assert.deepEqual(deployed.report.warnings, [warning.exec(deployed.err)?.[1] ?? assert.fail(deployed.err)]);
+    await cluster.clock.advance(130_000);
+    assert.match((await run('service update --no-resolve-image --image v3 shop_web', 0)).err, warning);
+  });
+
   it('an update fails if another client replaces its image', async (t) => {
     const { cluster, deploy, run, image } = await start(t);
     await deploy({ web: site('v1') });
