@@ -154,13 +154,15 @@ function describeService(
   const isPaused = update.state === 'UPDATE_PAUSED' || update.state === 'ROLLBACK_PAUSED';
   const isRolling = isPaused || update.state === 'UPDATING' || update.state === 'ROLLING_BACK';
   const running = good.filter(({ state }) => state === goal).length;
+  const isStopped = service.stopped === true || (spec.replicas === 0 && !isGlobal(spec.mode) && !isJob(spec.mode));
   return {
     id: service.id,
     name: spec.name,
     stack: stackOf(spec) ?? '',
     image: imageOf(spec.task),
-    state: `${running}/${wanted} ${isRolling ? `· ${words(update.state)}` : goal}`,
-    health: good.length >= wanted ? 'ok' : 'unknown',
+    state:
+      isStopped && running === 0 ? 'stopped' : `${running}/${wanted} ${isRolling ? `· ${words(update.state)}` : goal}`,
+    health: !isStopped && good.length >= (isJob(spec.mode) ? wanted : Math.max(1, wanted)) ? 'ok' : 'unknown',
     rollout:
       update.state === 'UPDATE_NONE'
         ? 'none'

@@ -43,6 +43,20 @@ function report(nodeId: string, startMs: number, fields: NodeReportInput): NodeR
 
 const running: TaskInput = { status: { state: 'RUNNING', healthy: true } };
 
+test('a service that is stopped or scaled to 0 is neither healthy nor faulty', () => {
+  const objects = objectsWith();
+  const [service = assert.fail()] = objects.services;
+  const stopped = [
+    { ...service, stopped: true },
+    { ...service, spec: { ...service.spec, replicas: 0 } },
+  ];
+  const { services } = describeObjects({ ...objects, services: stopped }, 0);
+  assert.deepEqual(
+    services.map(({ state, health }) => `${state} ${health}`),
+    ['stopped unknown', 'stopped unknown'],
+  );
+});
+
 test('a starting task is no fault, but a crashing or unschedulable one is, and its service is left to the leader', () => {
   const rate = (...others: TaskInput[]): string => {
     const { services, tasks } = describeObjects(objectsWith({ ...running, slot: 1 }, ...others), 60_000);

@@ -1,7 +1,7 @@
 /** Filters of the leader's list of problems and risks. None of them judges anything. */
 import { quorumLostKind } from '../../../proto/model/health/quorum.ts';
 import type { Flow, Health, Named, Problem, ProblemList, Service } from '../api.ts';
-import type { Selection } from './graph.ts';
+import { viewOf, type Selection } from './graph.ts';
 import { isFaulty, worstHealth } from './health.ts';
 import { counted } from './text.ts';
 
@@ -79,6 +79,30 @@ export function countsOf({ problems, risks, unchecked }: ProblemList): string[] 
     risks.length > 0 && counted(risks.length, 'risk'),
     unchecked.length > 0 && `${counted(unchecked.length, 'check')} could not run`,
   ].filter((text) => text !== false);
+}
+
+export interface Badge {
+  readonly text: string;
+  readonly title: string;
+  readonly health: Health;
+}
+
+/** The badges of the two maps' tabs. The first counts every problem, as the panel does, and the second says which part of them it counts. */
+export function badgesOf(problems: readonly Problem[]): { map?: Badge; links?: Badge } {
+  const total = counted(problems.length, 'problem');
+  const ofHosts = problems.filter((problem) => {
+    const selection = selectionOf(problem);
+    return selection !== undefined && viewOf(selection) === 'hosts';
+  });
+  const links = {
+    text: `${ofHosts.length} of ${problems.length}`,
+    title: `About hosts and their links: ${ofHosts.length} of ${total}`,
+    health: worstHealth(ofHosts),
+  };
+  return {
+    ...(problems.length > 0 && { map: { text: String(problems.length), title: total, health: worstHealth(problems) } }),
+    ...(ofHosts.length > 0 && { links }),
+  };
 }
 
 /** Takes the entry about the lost quorum, and the gap that it causes, out of a list. The page shows that entry in its banner. */

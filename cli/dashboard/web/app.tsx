@@ -138,7 +138,8 @@ export function App(): VNode {
   return (
     <>
       <Header
-        {...{ model, route, navigate, problems, query, theme, status, access, onStack }}
+        {...{ model, route, navigate, query, theme, status, access, onStack }}
+        problems={list?.problems}
         onQuery={setQuery}
         onSubmit={() => results?.[0] && reveal(results[0].selection)}
         onTheme={toggleTheme}

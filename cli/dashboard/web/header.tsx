@@ -2,12 +2,10 @@ import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Problem } from '../api.ts';
 import type { TableResponses } from '../tables-api.ts';
-import { viewOf } from '../view/graph.ts';
-import { worstHealth } from '../view/health.ts';
 import type { Model } from '../view/model.ts';
-import { selectionOf } from '../view/problems.ts';
+import { badgesOf } from '../view/problems.ts';
 import { byName, capitalized, counted } from '../view/text.ts';
-import { hrefOf, isMap, mapOf, views, type Navigate, type Route, type View } from './route.ts';
+import { hrefOf, isMap, views, type Navigate, type Route, type View } from './route.ts';
 import type { Theme } from './theme.ts';
 import { useKeys } from './use-keys.ts';
 
@@ -56,17 +54,15 @@ export function Header(props: HeaderProps): VNode {
     const state = status === 'Live' && problems.length > 0 ? counted(problems.length, 'problem') : status;
     document.title = `${state} · Tallship`;
   });
+  const badges = badgesOf(problems);
   const tab = (name: View): VNode => {
-    const own = problems.filter((problem) => {
-      const selection = selectionOf(problem);
-      return (selection ? mapOf[viewOf(selection)] : 'map') === name;
-    });
+    const badge = name === 'map' || name === 'links' ? badges[name] : undefined;
     return (
       <a aria-current={view === name ? 'page' : undefined} href={hrefOf({ view: name, stack })}>
         {capitalized(name)}{' '}
-        {own.length > 0 && (
-          <span class={`badge ${worstHealth(own)}`} title={counted(own.length, 'problem')}>
-            {own.length}
+        {badge && (
+          <span class={`badge ${badge.health}`} title={badge.title}>
+            {badge.text}
           </span>
         )}
       </a>

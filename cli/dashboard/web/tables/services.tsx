@@ -62,7 +62,7 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
       key: ({ replicas }) => replicas?.wanted,
       cell: ({ replicas, state, job }) => {
         if (job) return [<div>{describeLastRun(job)}</div>, <small>{describeNextRun(job)}</small>];
-        return replicas
+        return replicas && state !== 'stopped'
           ? [`${replicas.running}/${replicas.wanted}`, replicas.isGlobal && <small> global</small>]
           : state;
       },
