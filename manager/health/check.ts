@@ -3,6 +3,7 @@ import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
+import type { WritesTo } from './disks.ts';
 
 export { tsctl } from '../../proto/base/text/command-line.ts';
 
@@ -30,8 +31,12 @@ export interface Description extends Text {
   readonly stack?: string;
   readonly serviceIds?: readonly string[];
   readonly nodeIds?: readonly string[];
-  /** Whether the entry of a node concerns only the stacks whose tasks on that node have a bind mount. */
-  readonly isOfBinds?: boolean;
+  /** Set if the entry is about a disk of a node. The entry concerns only the stacks whose tasks write to that disk. */
+  readonly disk?: { readonly writesTo: WritesTo; readonly isFull: boolean };
+  /** The IDs of the services whose failed writes would explain the entry. The entry is shown under a full disk that one of them writes to. */
+  readonly writerIds?: readonly string[];
+  /** Whether the targets get a new message when the fault comes to need another `command` than the one that they were sent. */
+  readonly announcesCommand?: boolean;
   /** Whether the host of a node that is down still answers. */
   readonly isHostUp?: boolean;
   /**

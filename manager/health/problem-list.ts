@@ -1,6 +1,7 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { isFinal } from '../../proto/model/index.ts';
+import { isActive } from '../../proto/model/services/task-status.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
 import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
@@ -167,9 +168,14 @@ export class ProblemList {
       const entry = this.#entries.get(cause);
       return entry?.check.isPrompt === true && entry.sinceMs > sinceMs + promptMs;
     };
+    const fullDisks = [...open.values()].filter(({ description }) => description.disk?.isFull === true);
     for (const [id, { problem, description }] of open) {
+      const disks = fullDisks
+        .filter((disk) => disk.problem.sinceMs <= problem.sinceMs + promptMs)
+        .filter((disk) => isWrittenBy(view, disk.description, description))
+        .map((disk) => disk.problem.id);
       // A problem must not be hidden under a risk, and two entries that name each other must not form a cycle.
-      const parent = description.causedBy?.find(
+      const parent = [...(description.causedBy ?? []), ...disks].find(
         (cause) =>
           open.has(cause) &&
           open.get(cause)?.description.isRisk !== true &&
@@ -218,12 +224,25 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
  * Whether a node has unfinished tasks of the stack. A node that is down keeps its tasks' last states, even after they were replaced
  * elsewhere.
  */
-function runsStack(view: View, nodeId: string, stack: string, { isOfBinds }: Description): boolean {
-  return view.tasksOfNode(nodeId).some(({ serviceId, spec, status }) => {
-    if (isOfBinds === true && !spec.container.mounts.some(({ type }) => type === 'BIND')) return false;
+function runsStack(view: View, nodeId: string, stack: string, { disk }: Description): boolean {
+  return view.tasksOfNode(nodeId).some((task) => {
+    const { serviceId, status } = task;
+    if (disk?.writesTo(view, task) === false) return false;
     const service = view.get('SERVICE', serviceId);
     return !isFinal(status.state) && service !== undefined && stackOf(service.spec) === stack;
   });
+}
+
+/** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */
+function isWrittenBy(
+  view: View,
+  { disk, nodeIds = [] }: Description,
+  { writerIds = [], logSource }: Description,
+): boolean {
+  return writerIds
+    .flatMap((id) => view.tasksOfService(id))
+    .filter((task) => nodeIds.includes(task.nodeId) && (isActive(task) || task.id === logSource))
+    .some((task) => disk?.writesTo(view, task) === true);
 }
 
 /**

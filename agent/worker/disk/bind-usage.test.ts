@@ -22,3 +22,9 @@ test('a real file system is measured', () => {
   assert.equal(bindUsage(binds, [])?.bindPath, '/data');
   assert.equal(bindUsage(binds, [statfsSync(import.meta.dirname)]), undefined);
 });
+
+test('every written path on the fullest disk is reported once', () => {
+  const binds = ['/srv/b', '/srv/a', '/srv/b', '/media/c'].map((path) => ({ path, mountPoint: path.slice(0, -2) }));
+  const usage = bindUsage(binds, [], (path) => space(path === '/srv' ? 1 : 50));
+  assert.deepEqual([usage?.bindPath, usage?.otherBinds], ['/srv/a', { paths: ['/srv/b'] }]);
+});

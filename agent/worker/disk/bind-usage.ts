@@ -6,6 +6,7 @@ export interface BindStats {
   readonly bindPath: string;
   readonly bindBytes: number;
   readonly bindTotalBytes: number;
+  readonly otherBinds?: { paths: string[] };
 }
 
 type FileSystem = Pick<Space, 'blocks' | 'bsize' | 'bavail'> & { readonly bfree: number; readonly type: number };
@@ -16,9 +17,8 @@ export function bindUsage(
   known: readonly FileSystem[],
   read: (path: string) => FileSystem = statfsSync,
 ): BindStats | undefined {
-  const sorted = binds.toSorted((a, b) => (a.path < b.path ? 1 : -1));
-  const paths = new Map(sorted.map(({ mountPoint, path }) => [mountPoint, path]));
-  const usages = [...paths].flatMap(([mountPoint, bindPath]) => {
+  const usages = [...Map.groupBy(binds, ({ mountPoint }) => mountPoint)].flatMap(([mountPoint, own]) => {
+    const [bindPath = '', ...paths] = new Set(own.map(({ path }) => path).toSorted());
     const space = read(mountPoint);
     // Allow for writes between the two measurements of one file system, and tell two disks of the same size apart by their free space.
     const isKnown = known.some(
@@ -26,7 +26,8 @@ export function bindUsage(
         type === space.type && blocks === space.blocks && Math.abs(bavail - space.bavail) <= blocks / 20,
     );
     const usage = isKnown ? undefined : fullestOf([space]);
-    return usage ? [{ bindPath, bindBytes: usage.diskBytes, bindTotalBytes: usage.diskTotalBytes }] : [];
+    const others = paths.length > 0 && { otherBinds: { paths } };
+    return usage ? [{ bindPath, bindBytes: usage.diskBytes, bindTotalBytes: usage.diskTotalBytes, ...others }] : [];
   });
   return usages.toSorted((a, b) => b.bindBytes / b.bindTotalBytes - a.bindBytes / a.bindTotalBytes)[0];
 }

@@ -25,7 +25,12 @@ export function withCauses(check: Check): Check {
       const description = withDependencies(view, service, verdict.description);
       const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service), ...missingData(view, id)];
       const isInLog = description.command === logsCommand(service.spec.name);
-      return { ...verdict, description: { ...(isInLog && { logSource: id }), ...description, causedBy } };
+      // A full disk can explain only a failure of the application itself, for which the advice is to read the log.
+      const ofLog = isInLog && {
+        logSource: id,
+        writerIds: [id, ...neededServices(view, service).map((one) => one.id)],
+      };
+      return { ...verdict, description: { ...ofLog, ...description, causedBy } };
     },
   };
 }

@@ -2,6 +2,7 @@ import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdo
 import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { writesToNodeDisk, writesToPool, type WritesTo } from '../disks.ts';
 import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
 import { bytesText } from '../risks/risk.ts';
 import { spaceAdvice } from '../risks/space.ts';
@@ -77,6 +78,7 @@ interface Usage {
 function spaceCheck(
   kind: string,
   what: string,
+  writesTo: WritesTo,
   causeOf: (description: Node['description']) => string | undefined,
   usageOf: (stats: StatsReport['stats']) => Usage,
 ): Check {
@@ -100,7 +102,13 @@ function spaceCheck(
     const title = `the ${what} of node ${object} is ${isFull ? 'full' : 'filling up'}`;
     return {
       state: 'failing',
-      description: { object, title, ...spaceAdvice(object, cause, prunableBytes), nodeIds: [nodeId] },
+      description: {
+        object,
+        title,
+        ...spaceAdvice(object, cause, prunableBytes),
+        nodeIds: [nodeId],
+        disk: { writesTo, isFull },
+      },
       ...(usage !== undefined && { expiresAtMs: usage.atMs + reportMsMax }),
     };
   };
@@ -122,6 +130,7 @@ export function diskLow(): Check {
   return spaceCheck(
     'disk-low',
     'disk',
+    writesToNodeDisk,
     ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
     ({ diskBytes, diskTotalBytes, prunableBytes }) => ({
       usedBytes: diskBytes,
@@ -135,6 +144,7 @@ export function poolLow(): Check {
   return spaceCheck(
     'pool-low',
     'volume pool',
+    writesToPool,
     ({ poolPressure }) => poolPressure,
     ({ poolBytes, poolTotalBytes }) => ({ usedBytes: poolBytes, totalBytes: poolTotalBytes }),
   );

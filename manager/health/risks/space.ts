@@ -1,6 +1,7 @@
 import type { Node } from '../../../proto/model/index.ts';
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import { covered, flapMs, nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { writesToNodeDisk, writesToPaths, writesToPool, type WritesTo } from '../disks.ts';
 import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
 import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
 
@@ -20,6 +21,7 @@ interface Sample {
   readonly prunableBytes: number | undefined;
   /** The bind-mounted path, if the file system is not one of the node's own. */
   readonly path: string | undefined;
+  readonly writesTo: WritesTo;
 }
 
 interface History {
@@ -89,18 +91,19 @@ interface Space {
     prunable?: number | undefined,
     path?: string | undefined,
   ];
+  readonly writersOf: (stats: StatsReport['stats']) => WritesTo;
   /** Whether the space is so short that a problem is listed in place of the risk. */
   readonly isLow: (description: Node['description']) => boolean;
 }
 
-function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
+function fillingCheck({ kind, what, usageOf, writersOf, isLow }: Space): Check {
   return nodeStatsCheck<History | undefined>({
     kind,
     remember({ stats, endMs }, history) {
       const [usedBytes = 0, totalBytes = 0, prunableBytes, path] = usageOf(stats);
       return totalBytes === 0
         ? undefined
-        : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes, path });
+        : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes, path, writesTo: writersOf(stats) });
     },
     judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
@@ -126,6 +129,8 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
       const cause = `${bytesText(freeOf(last))} of ${bytesText(last.totalBytes)} are free${forecast}`;
       const { path } = last;
       const subject = path === undefined ? `the ${what} of node ${object}` : `the disk of ${path} on node ${object}`;
+      // The node reports no pressure for the disk of a bind mount, so no other check turns this risk into a problem.
+      const isFull = path !== undefined && share >= 0.99 && freeOf(last) < fullBytes;
       const description = {
         object,
         title: `${subject} is ${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
@@ -133,12 +138,9 @@ function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
           ? spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined)
           : bindAdvice(object, cause, path)),
         nodeIds: [node.id],
-        // The node names only one path on the disk, so any other bind mount may be on it too.
-        ...(path !== undefined && { isOfBinds: true }),
+        disk: { writesTo: last.writesTo, isFull },
         grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
       };
-      // The node reports no pressure for the disk of a bind mount, so no other check turns this risk into a problem.
-      const isFull = path !== undefined && share >= 0.99 && freeOf(last) < fullBytes;
       return isFull ? { state: 'failing', description, delayMs: flapMs } : risk(description);
     },
   });
@@ -149,6 +151,7 @@ export function diskFilling(): Check {
     kind: 'disk-filling',
     what: 'disk',
     usageOf: ({ diskBytes, diskTotalBytes, prunableBytes }) => [diskBytes, diskTotalBytes, prunableBytes],
+    writersOf: () => writesToNodeDisk,
     isLow: ({ diskPressure }) => diskPressure !== undefined,
   });
 }
@@ -158,6 +161,7 @@ export function poolFilling(): Check {
     kind: 'pool-filling',
     what: 'volume pool',
     usageOf: ({ poolBytes, poolTotalBytes }) => [poolBytes, poolTotalBytes],
+    writersOf: () => writesToPool,
     isLow: ({ poolPressure }) => poolPressure !== undefined,
   });
 }
@@ -167,6 +171,7 @@ export function bindFilling(): Check {
     kind: 'bind-filling',
     what: 'disk of a bind mount',
     usageOf: ({ bindBytes, bindTotalBytes, bindPath }) => [bindBytes, bindTotalBytes, undefined, bindPath],
+    writersOf: ({ bindPath = '', otherBinds }) => writesToPaths([bindPath, ...(otherBinds?.paths ?? [])]),
     isLow: () => false,
   });
 }

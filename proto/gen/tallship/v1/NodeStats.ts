@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: telemetry.proto
 
+import type { BindPathsInput as _tallship_v1_BindPathsInput, BindPaths as _tallship_v1_BindPaths } from '../../tallship/v1/BindPaths.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface NodeStatsInput {
@@ -42,6 +43,10 @@ export interface NodeStatsInput {
   'bindPath'?: (string);
   'bindBytes'?: (number | string | Long);
   'bindTotalBytes'?: (number | string | Long);
+  /**
+   * The other paths on the file system of `bind_path` that tasks write to. It is absent if there are none.
+   */
+  'otherBinds'?: (_tallship_v1_BindPathsInput);
 }
 
 export interface NodeStats {
@@ -83,4 +88,8 @@ export interface NodeStats {
   'bindPath'?: (string);
   'bindBytes'?: (number);
   'bindTotalBytes'?: (number);
+  /**
+   * The other paths on the file system of `bind_path` that tasks write to. It is absent if there are none.
+   */
+  'otherBinds'?: (_tallship_v1_BindPaths);
 }

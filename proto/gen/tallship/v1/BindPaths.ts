@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+
+export interface BindPathsInput {
+  'paths'?: (string)[];
+}
+
+export interface BindPaths {
+  'paths': (string)[];
+}
