@@ -1,5 +1,6 @@
 /** Detects a service for which a deploy or an update waits without any progress. The deploy itself fails only at its timeout. */
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
+import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { judge, progressProblem } from '../../../proto/model/services/convergence.ts';
 import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -132,13 +133,18 @@ function updateWaitOf(service: Service, tasks: readonly Task[]): string | undefi
   return progress.state === 'working' && progress.detail !== '' ? progressProblem(service.spec, progress) : undefined;
 }
 
-/** A task's log has the cause only if the task has a container. */
+/**
+ * A task's log has the cause only if the task has a container, and if the application is what holds it up. A wrong port, a paused container
+ * and a health check that cannot run show only in the task's status.
+ */
 function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<Description, 'command' | 'logSource'> {
   const { name } = service.spec;
   const isAwaited = (task: Task): boolean =>
     stateOf(task) === 'STARTING' || (stateOf(task) === 'RUNNING' && isJobTask(view, service, task));
   const started = tasks.find((task) => isActive(task) && task.status.containerId !== '' && isAwaited(task));
-  return started === undefined
+  const isInStatus = ({ status }: Task): boolean =>
+    obstacleOf(status) !== 'OBSTACLE_OTHER' || status.checkFailure === 'CHECK_CANNOT_RUN';
+  return started === undefined || isInStatus(started)
     ? { command: tsctl('service', 'ps', '--no-trunc', name) }
     : { command: logsCommand(name), logSource: started.id };
 }

@@ -45,6 +45,19 @@ for (const detach of [false, true])
     assert.equal(await stuckAfter(1), undefined);
   });
 
+for (const fault of [{ obstacle: 'OBSTACLE_WRONG_PORT' }, { checkFailure: 'CHECK_CANNOT_RUN' }] as const)
+  test(`the log is not suggested for a cause that only the task's status has (${Object.values(fault).join()})`, async (t) => {
+    const { stack, cluster, stuckAfter } = await start(t);
+    await stack.mustDeploy(chain(web('v1')));
+    await stack.submit({ desired: chain(web('slow')) });
+    assert.equal((await stuckAfter(85))?.command, 'tsctl service logs --tail 50 web');
+    const tasks = cluster.store.view().list('TASK');
+    const { id, status } = tasks.find(({ spec }) => spec.container.image === 'slow') ?? assert.fail();
+    await cluster.store.update((tx) => tx.patch('TASK', id, { status: { ...status, ...fault } }));
+    const { command, logSource } = (await stuckAfter(1)) ?? assert.fail();
+    assert.deepEqual([command, logSource], ['tsctl service ps --no-trunc web', undefined]);
+  });
+
 test('a task is not stuck within its start period, nor an update within its delay', async (t) => {
   const { stack, stuckAfter } = await start(t);
   await stack.submit({ desired: chain(web('slow', 300_000)) });
