@@ -76,6 +76,20 @@ test('a task serves visitors while some keep succeeding, however many requests f
   assert.deepEqual(seen, [false, true, true, false]);
 });
 
+test('earlier successes do not count once the probe fails too, unless the failures come and go', async (t) => {
+  const { task, health, after } = await start(t);
+  const servesAfterBreaking = async (): Promise<boolean> => {
+    task.fault = undefined;
+    await after(3, 3);
+    task.fault = 'errors';
+    await after(2, 3, 3);
+    return health.visitors.isServing;
+  };
+  assert.deepEqual([await servesAfterBreaking(), await servesAfterBreaking()], [false, true]);
+  await after(20, 3);
+  assert.equal(health.visitors.isServing, true, 'later successes count, although the probe still fails');
+});
+
 test('a fault is found without visitors, must show twice, and ends without visitors', async (t) => {
   const { task, after } = await start(t, 'unreachable');
   assert.deepEqual([await after(0), await after(1), await after(100)], [undefined, 'unreachable', 'unreachable']);

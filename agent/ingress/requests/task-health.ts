@@ -157,6 +157,9 @@ export class TaskHealth {
       const isConfirming = failure !== undefined && this.#unconfirmed === undefined;
       if (!isConfirming && !isEqual(answers, this.answers)) this.answers = answers;
       const isCertain = failure?.kind === 'protocol' || failure?.kind === 'stalled' || this.#unconfirmed !== undefined;
+      // A probe that has passed before and fails now shows that the task has changed since its last successful requests.
+      if (failure !== undefined && isCertain && this.#probed === undefined && this.#hasStarted)
+        this.visitors.expireSuccesses(clock.now());
       if (failure === undefined || (isCertain && !isSameFault(this.#probed, failure))) this.#probed = failure;
       this.#unconfirmed = failure;
       this.#isUnprobed &&= failure !== undefined && this.#probed === undefined;

@@ -42,6 +42,8 @@ export class VisitorRecord {
   #drops = noDrops;
   #waiting = noneWaiting;
   #successes = { readings: 0, isRecent: false, lastAtMs: 0 };
+  /** When a request last succeeded although the task had been failing many. */
+  #recoveredAtMs = -Infinity;
 
   /**
    * The number of requests that failed or hang since the task last served most requests. It is capped at `failedRequestsMin`, so that it
@@ -80,8 +82,17 @@ export class VisitorRecord {
     return lastAtMs - firstAtMs >= hangMs ? count : 0;
   }
 
+  /**
+   * Stops counting the earlier successes as a sign that the task serves clients. They still count if successes and failures have been
+   * alternating, because a few failures in a row are then due to chance.
+   */
+  expireSuccesses(nowMs: number): void {
+    if (this.#errors.count > 0 && nowMs - this.#recoveredAtMs >= errorsKeptMs) this.#successes.isRecent = false;
+  }
+
   add(traffic: Traffic, nowMs: number): void {
     const hasSuccess = traffic.requests > traffic.errors;
+    if (hasSuccess && this.#errors.count > 0) this.#recoveredAtMs = nowMs;
     const { readings, lastAtMs } = this.#successes;
     if (hasSuccess) this.#successes = { readings: readings + 1, isRecent: true, lastAtMs: nowMs };
     else if (nowMs - lastAtMs >= successKeptMs) this.#successes.isRecent = false;

@@ -37,6 +37,9 @@ const anyNode = 'any';
  */
 const slowStart = { listDelayMs: 20_000, delayMs: 180_000 };
 
+/** How much later than the first proxy the others may find that a task fails. */
+const proxyLagMs = 10_000;
+
 const routedIds = (view: View): string[] => view.routedServices().map(({ id }) => id);
 
 function isUnwell({ error, refused, tasks }: ProxyStatus): boolean {
@@ -175,7 +178,10 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
         if (!hangs && fault.health === 'degraded' && erring.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
-        return confirmed(fault.error, hangs ? hangCommand(view, service, fault) : logsCommand(name));
+        const verdict = confirmed(fault.error, hangs ? hangCommand(view, service, fault) : logsCommand(name));
+        // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
+        const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;
+        return mayBeDown ? { ...verdict, listDelayMs: proxyLagMs } : verdict;
       }
       const flows = tsctl('network', 'flows', '--filter', 'status=denied', '--filter', `source=${name}`);
       return { ...confirmed(`${fault.error}; ${denial.text}`, flows), expiresAtMs: denial.expiresAtMs };

@@ -77,22 +77,23 @@ const calmMs = 25_000;
 const expectedErrorsMin = 3;
 
 /**
- * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down, which `ofDomains` reports. It keeps
- * the IDs of the services with failing requests in `erring`.
+ * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down or whose connections time out,
+ * which `ofDomains` reports. It keeps the IDs of the services with failing requests in `erring`.
  */
 export function requestChecks(ofDomains: Check, pastReports: PastReports | undefined, erring: Set<string>): Check[] {
   const history = new RequestHistory(pastReports);
-  /** Until when a service's requests are ignored, because its domain was down or in maintenance. */
+  /** Until when a service's requests are ignored, because its domain was down, timed out or was in maintenance. */
   const excusedUntil = new Map<string, number>();
-  /** When the proxies' connections to a service were last found to time out, and the command that was suggested for that. */
-  const timeouts = new Map<string, { readonly atMs: number; readonly command: string }>();
+  /** When the proxies' connections to a service were last found to time out. */
+  const timeouts = new Map<string, number>();
   const aftermath = new Aftermath();
   let startedAtMs: number | undefined;
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
-    if (verdict.state === 'failing' && isConnectTimeout(verdict.description.cause))
-      timeouts.set(service.id, { atMs: nowMs, command: verdict.description.command });
+    const isTimingOut = verdict.state === 'failing' && isConnectTimeout(verdict.description.cause);
+    if (isTimingOut) timeouts.set(service.id, nowMs);
     return (
+      isTimingOut ||
       (verdict.state === 'failing' && verdict.description.isCritical === true) ||
       !view.tasksOfService(service.id).some(isServing) ||
       isInMaintenance(view, service)
@@ -166,12 +167,9 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const recent = countSince(buckets, incident.measure, fromMs);
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, incident.startMs);
           const durationMs = nowMs - (recent.errors > 0 ? fromMs : incident.startMs);
-          const timeout = timeouts.get(id);
-          const isRecent = timeout !== undefined && Math.abs(nowMs - timeout.atMs) < timedOutMs;
+          const isRecent = Math.abs(nowMs - (timeouts.get(id) ?? -Infinity)) < timedOutMs;
           const described = describe(service, kind, incident, counts, durationMs, isRecent);
-          const advice =
-            timeout?.atMs === nowMs ? { command: timeout.command } : calmAdvice(service, 'the timeouts have stopped');
-          const description = { ...described, ...(isRecent && advice) };
+          const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
           const latest = countSince(buckets, incident.measure, nowMs - calmMs);
           const isCalm = latest.errors === 0 && latest.requests * errorShare(counts) >= expectedErrorsMin;
           return { state: 'failing', description: { ...description, ...(isCalm && calmAdvice(service)) }, expiresAtMs };

@@ -181,7 +181,7 @@ test('a site is not down while every proxy reaches a task, or visitors are serve
   assert.match(await linesAfter(() => ({ faults: ejected, flaws: ejected })), /^shop.test is failing in part: 1 of 3/);
 });
 
-test('errors from a broken link are not blamed on the application, nor an older fault on the link', async (t) => {
+test('errors from a broken link are one entry, which does not blame the application, nor an older fault on the link', async (t) => {
   const { cluster, notified, serviceId, visit } = await start(t);
   const task = cluster.store.view().tasksOfService(serviceId).find(isServing) ?? assert.fail();
   const { nodeId } = cluster.agents.find((agent) => agent.nodeId !== task.nodeId) ?? assert.fail();
@@ -190,9 +190,9 @@ test('errors from a broken link are not blamed on the application, nor an older 
   const faults = [{ taskId: task.id, routes: ['shop.test'], reason, isUnreachable: true, failedRequests: 0 }];
   const tasks = { faults, suspects: [], servedRoutes: ['shop.test'], flaws: [], drops: [], newTaskIds: [] };
   notified.reportProxy(nodeId, { tasks });
-  await visit(70, { ok: 4, failed: 2 });
-  assert.match(entry('requests-failing').cause, /connections from the proxies to its tasks have timed out$/);
-  assert.equal(entry('requests-failing').command, 'tsctl network trace http://shop.test');
+  assert.deepEqual(await visit(70, { ok: 4, failed: 2 }), ['domain-failing']);
+  assert.match(entry('domain-failing').cause, /connection timed out/);
+  assert.equal(entry('domain-failing').command, 'tsctl network trace http://shop.test');
 
   const paths = [{ peerNodeId: task.nodeId, state: 'down' }];
   notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId, paths })));
@@ -201,8 +201,24 @@ test('errors from a broken link are not blamed on the application, nor an older 
   assert.equal(entry('domain-failing').causedBy, undefined);
 
   notified.reportProxy(nodeId, {});
-  await visit(10, { ok: 6 });
-  assert.match(entry('requests-failing').wait ?? '', /^the timeouts have stopped/);
+  assert.deepEqual(await visit(10, { ok: 6 }), ['link-down']);
   await visit(60, { ok: 4, failed: 2 });
   assert.equal(entry('requests-failing').command, 'tsctl service logs --tail 50 web');
+});
+
+test('a site whose only task fails every request is not called failing in part while the proxies catch up', async (t) => {
+  const { cluster, notified, serviceId, lines } = await start(t);
+  const { id: taskId } = cluster.tasks(serviceId).find(isServing) ?? assert.fail();
+  const faults = [{ taskId, routes: ['shop.test'], reason: 'HTTP 500', failedRequests: 3 }];
+  const linesAfter = async (durationMs: number, ...findings: object[]): Promise<string> => {
+    for (const [at, { nodeId }] of cluster.agents.entries())
+      notified.reportProxy(nodeId, decode('ProxyStatus', encode('ProxyStatus', { tasks: findings[at] ?? {} })));
+    await cluster.clock.advance(durationMs);
+    return lines();
+  };
+  const served = { servedRoutes: ['shop.test'] };
+  assert.equal(await linesAfter(7000, { faults }, served), '');
+  assert.match(await linesAfter(0, { faults }, { faults }), /^shop.test is down/);
+  assert.equal(await linesAfter(60_000, served, served), '');
+  assert.match(await linesAfter(11_000, { faults }, served), /^shop.test is failing in part/);
 });
