@@ -24,24 +24,3 @@ test('a full backup directory suggests freeing space on its node, also while ano
   const elsewhere = await entryAfter('write /tmp/restic-temp-pack-1: no space left on device');
   assert.equal(elsewhere.wait, 'another backup is running');
 });
-
-test('the targets are told when a failing backup needs another command, but not of each attempt', async (t) => {
-  const notified = await startWithNodes(t);
-  const run = (id: string, error?: string): Promise<unknown> =>
-    notified.store.update((tx) => {
-      tx.put('BACKUP_CONFIG', { id: 'backups', target: { directory: { path: '/mnt/backups', nodeId: 'b' } } });
-      tx.put('BACKUP_RUN', { id, state: error === undefined ? 'BACKUP_RUNNING' : 'BACKUP_FAILED', error: error ?? '' });
-    });
-  await run('1', 'the repository is locked');
-  await notified.expect(61_000, ['started backup-failed backups']);
-  await run('2');
-  await notified.expect(120_000, []);
-  await run('2', 'the repository is locked again');
-  await notified.expect(120_000, []);
-  await run('3', '507 no space left on device');
-  await notified.expect(61_000, ['ended backup-failed backups', 'started backup-failed backups']);
-  assert.match(notified.payloads().at(-2)?.cause ?? '', /^it still fails/);
-  assert.equal(notified.last.command, 'tsctl machine ssh b df -h /mnt/backups');
-  await notified.elect();
-  await notified.expect(120_000, []);
-});

@@ -32,13 +32,7 @@ type Failing = FailingFinding['verdict'];
 function isSame(stored: Problem, { description, occurrence }: Failing): boolean {
   if (stored.occurrence !== (occurrence?.id ?? '')) return false;
   if (stored.acknowledgedWeight !== undefined) return weightOf(description) <= stored.acknowledgedWeight;
-  return (stored.start.isRisk === true) === (description.isRisk === true) && !needsOtherCommand(stored, description);
-}
-
-/** Whether the targets were sent a command that does not help any more. A time of waiting is no news, because the advice may return. */
-function needsOtherCommand({ start }: Problem, description: Description): boolean {
-  const { announcesCommand, wait } = description;
-  return announcesCommand === true && wait === undefined && asText(description).command !== start.command;
+  return (stored.start.isRisk === true) === (description.isRisk === true);
 }
 
 export function isAcknowledged(stored: Problem | undefined, verdict: Failing): boolean {
@@ -120,10 +114,8 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
     return open.map((start) => endOf(start, end ?? ''));
   }
   const { description } = verdict;
-  const continued = stored !== undefined && needsOtherCommand(stored, description) ? stored.start : undefined;
-  const severityChange =
+  const change =
     description.isRisk === true && stored?.start.isRisk !== true ? 'only a risk remains' : 'it has become worse';
-  const change = continued === undefined ? severityChange : 'it still fails, and the next message has new advice';
   const replaced = open.map((previous) =>
     endOf(previous, stored?.occurrence === occurrence ? change : 'it has happened again'),
   );
@@ -131,7 +123,7 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
     if (stored !== undefined) tx.remove('PROBLEM', id);
     return replaced;
   }
-  const start = startOf(tx, finding, description, continued?.startedAtMs ?? startedAtMs);
+  const start = startOf(tx, finding, description, startedAtMs);
   tx.put('PROBLEM', { id, start, occurrence, hasEnded: end !== undefined });
   if (end === undefined) return [...replaced, start];
   // Send no messages about an event that is over and that began before any notification target existed.

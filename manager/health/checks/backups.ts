@@ -75,7 +75,7 @@ export const backupFailed: Check = {
             wait: `no backup works until ${nameOf(host)}, which has the backup directory, is back`,
           };
     const title = 'backups are late or failing';
-    const description = { object: id, title, cause, ...advice, causedBy, announcesCommand: true };
+    const description = { object: id, title, cause, ...advice, causedBy };
     return { state: 'failing', description, expiresAtMs };
   },
 };
