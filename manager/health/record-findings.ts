@@ -6,6 +6,9 @@ import { clusterVersion, type Transaction } from '../store/index.ts';
 import { asText, weightOf, type Description, type Verdict } from './check.ts';
 import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
+/** The cause in the message that ends a risk or a problem because a worse one takes its place. */
+export const worseCause = 'it has become worse';
+
 export const problemsMax = 1000;
 
 /** A health check's verdict that has held for long enough to be stored and notified. */
@@ -114,8 +117,7 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
     return open.map((start) => endOf(start, end ?? ''));
   }
   const { description } = verdict;
-  const change =
-    description.isRisk === true && stored?.start.isRisk !== true ? 'only a risk remains' : 'it has become worse';
+  const change = description.isRisk === true && stored?.start.isRisk !== true ? 'only a risk remains' : worseCause;
   const replaced = open.map((previous) =>
     endOf(previous, stored?.occurrence === occurrence ? change : 'it has happened again'),
   );

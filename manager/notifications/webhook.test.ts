@@ -76,6 +76,23 @@ test('Slack gets plain text, in which nothing mentions anyone or links anywhere'
   });
 });
 
+test('a risk that turns into a problem is not called resolved', async () => {
+  const store = createMemoryStore({ now: () => 0 });
+  const url = 'http://127.0.0.1/topic';
+  const spec = { name: 'main', type: 'ntfy', url, token: '', intervalMs: 0, clusterName: '', risks: true };
+  const cluster = decode('Cluster', encode('Cluster', { id: 'c1', formatVersion: 5, spec: { name: 'shop' } }));
+  await store.update((tx) => tx.create('CLUSTER', cluster));
+  await store.update((tx) => setTarget(tx, spec));
+  for (const isRisk of [true, false]) {
+    const verdict = { state: 'failing', description: { ...plain, isRisk } } as const;
+    await store.update((tx) => recordFindings(tx, [{ id: 'node-down/2', kind: 'node-down', verdict, sinceMs: 0 }]));
+  }
+  const { queue = [] } = store.view().get('NOTIFY_TARGET', 'main') ?? {};
+  const [, end] = queue.map((message) => renderRequest(spec, cluster, message).headers);
+  assert.match(end?.['title'] ?? '', /^\[shop\] Worse after .*: Risk: node h2 is down$/);
+  assert.equal(end?.['tags'], 'warning');
+});
+
 test('escaping does not make a message too long for Discord', async () => {
   const [start] = await requestsOf('slack', { ...plain, cause: '&'.repeat(400) });
   assert.equal((JSON.parse(start?.body ?? '') as { text: string }).text.length, 2000);
