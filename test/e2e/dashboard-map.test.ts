@@ -86,10 +86,10 @@ describe(
 
     for (const [options, sizes, fault] of [
       [{ services: 5 }, [small, large], 'service shop_cache: 0/1 running'],
-      [{ services: 25 }, [small, large], 'group shop: 2 faults'],
-      [{ services: 200 }, [small, large], 'group shop: 2 faults'],
+      [{ services: 25 }, [small, large], 'group shop: 2 failing'],
+      [{ services: 200 }, [small, large], 'group shop: 2 failing'],
       [{ services: 25, stacks: 1 }, [small], 'shop_api → shop_cache: 120 refused'],
-      [{ services: 200, stacks: 0 }, [small], /^group .*cache.*: 1 fault/],
+      [{ services: 200, stacks: 0 }, [small], /^group .*cache.*: 1 failing/],
       [{ services: 25, hosts: 12, cuts: ['h2 h3'] }, [small], 'h2 ↔ h3: down'],
       [{ services: 25, hosts: 20, cuts: ['h2 h15'] }, [small], 'h2 ↔ h15: down'],
     ] as const) {

@@ -50,7 +50,7 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
   const unexplained = members.flatMap((service) => (isFaulty(service) ? [] : (errorLine(model, service) ?? [])));
   const faults = [...failing, ...unexplained, ...faultyLines];
   const [note] = [
-    ...(faults.length > 0 ? [counted(faults.length, 'fault')] : []),
+    ...(faults.length > 0 ? [`${faults.length} failing`] : []),
     ...rolling.flatMap(({ progress }) => (progress ? phaseOf(progress) : [])),
     ...denied.map(({ denial }) => (denial === 'denied' ? 'traffic denied' : 'would be denied')),
   ];

@@ -212,10 +212,10 @@ test('a closed stack shows its faults, rollouts and denials first', () => {
     nodes.map(({ name, health, detail }) => `${name} ${health}: ${detail}`),
     [
       'auth ok: rolling back',
-      'billing degraded: 1 fault',
-      'blog degraded: 1 fault',
+      'billing degraded: 1 failing',
+      'blog degraded: 1 failing',
       'monitoring ok: canary 10%',
-      'shop failed: 2 faults',
+      'shop failed: 2 failing',
     ],
   );
   assert.deepEqual(

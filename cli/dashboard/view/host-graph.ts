@@ -57,7 +57,7 @@ function groupNode(model: Model, { id, name, members }: Group<Host>): MapNode {
   const inner = model.links.filter(({ from, to }) => ids.has(from.id) && ids.has(to.id));
   const faults = [...members, ...inner].filter(isFaulty);
   const dots = members.flatMap((member) => model.tasksOf(member.id)).map((task) => task.health);
-  const summary = faults.length > 0 ? counted(faults.length, 'fault') : counted(dots.length, 'task');
+  const summary = faults.length > 0 ? `${faults.length} failing` : counted(dots.length, 'task');
   return {
     kind: 'group',
     id,
