@@ -2,7 +2,7 @@
 import type { ReleaseRequests } from '../../proto/gen/tallship/v1/ReleaseRequests.ts';
 import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { addCounts, requestsMin } from '../../proto/model/health/request-health.ts';
+import { addCounts, countSlow, requestsMin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isEqual, type Service, type Task } from '../../proto/model/index.ts';
 import { isClearlyBetter, sampleRequests, type RequestSample, type RequestTally } from './request-tally.ts';
@@ -33,7 +33,7 @@ export function baselineRequests(
   { old, all }: Tasks,
   tally: RequestTally,
   nowMs: number,
-): { sample: RequestSample; releases: ReleaseRequests[] } {
+): { sample: Omit<ReleaseRequests, 'taskId'>; releases: ReleaseRequests[] } {
   const { releases = [], switchedAtMs = 0 } = lastBaseline ?? {};
   const isAccepted = (task: Task): boolean => isSameRelease(task.spec, previousSpec.task);
   const acceptedIds = new Set(all.filter(isAccepted).map((task) => task.id));
@@ -50,7 +50,18 @@ export function baselineRequests(
   // The counts of another release give way sooner than the earlier counts of the same release.
   const supplemented = stored === undefined ? own : supplement(own, stored, same ? sampleRequests : requestsMin);
   const isWarmingUp = same !== undefined && nowMs < sinceMs + warmUpMs && isClearlyBetter(same.requests, own.requests);
-  const sample = isWarmingUp ? { requests: same.requests, periodMs: same.periodMs } : supplemented;
+  const counts = isWarmingUp ? { requests: same.requests, periodMs: same.periodMs } : supplemented;
+  const latencies = isAlone ? tally.latencies(id, sinceMs) : [];
+  const open = isAlone ? tally.open.peak(id, Math.max(sinceMs, nowMs - warmUpMs)) : 0;
+  // Soon after a switch or an election, not all clients have reconnected, and the requests of a rolled-back release may still be open.
+  const isEarly = !isAlone || nowMs < Math.max(sinceMs, tally.startedAtMs) + warmUpMs;
+  const isRestored = same !== undefined && nowMs < sinceMs + warmUpMs;
+  const sample = {
+    ...counts,
+    openRequests: Math.max(isRestored ? 0 : open, isEarly ? (stored?.openRequests ?? 0) : 0),
+    latencies:
+      isRestored || countSlow(latencies, 0).requests < requestsMin ? (stored?.latencies ?? latencies) : latencies,
+  };
   const [taskId = ''] = acceptedIds;
   const others = releases.filter((one) => one !== same && all.some((task) => task.id === one.taskId));
   return { sample, releases: [{ ...sample, taskId }, ...others].slice(0, releasesMax) };

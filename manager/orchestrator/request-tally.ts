@@ -2,7 +2,8 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import { addCounts, countResponses, isClearlyWorse, requestsMin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
-import { statusClasses } from '../../proto/model/routes/request-stats.ts';
+import { OpenRequests } from '../../proto/model/routes/open-requests.ts';
+import { addLatencies, addUnanswered, statusClasses } from '../../proto/model/routes/request-stats.ts';
 
 /** A service's request counts are kept for this period before its newest request. */
 const retentionMs = 120_000;
@@ -24,6 +25,7 @@ export interface RequestSample {
 interface Entry {
   readonly receivedAtMs: number;
   readonly total: RequestCounts;
+  readonly latencies: readonly number[];
   readonly tasks: Readonly<Record<string, RequestCounts>>;
 }
 
@@ -34,6 +36,10 @@ export function isClearlyBetter(sample: RequestCounts, reference: RequestCounts)
     errors: errors + rejected,
   });
   return isClearlyWorse(unserved(reference), unserved(sample));
+}
+
+function hasRequests({ requests, opened = 0, abandoned = 0 }: RequestCounts): boolean {
+  return requests > 0 || opened !== 0 || abandoned > 0;
 }
 
 /** The requests per millisecond from the first entry until the last, averaged over at least `periodMsMin`. */
@@ -59,6 +65,7 @@ function trim(entries: Entry[], nowMs: number): void {
  */
 export class RequestTally {
   readonly startedAtMs: number;
+  readonly open = new OpenRequests();
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry[]>();
 
@@ -67,14 +74,16 @@ export class RequestTally {
     this.startedAtMs = clock.now();
   }
 
-  observe({ requests }: Pick<NodeReport, 'requests'>): void {
+  observe({ requests, nodeId = '' }: Pick<NodeReport, 'requests'> & Partial<Pick<NodeReport, 'nodeId'>>): void {
     const receivedAtMs = this.#clock.now();
-    for (const { serviceId, responses, tasks } of requests) {
+    this.open.observe(nodeId, requests, receivedAtMs);
+    for (const stats of requests) {
+      const { serviceId, responses, latencies, tasks } = stats;
       const rejected = responses[statusClasses.indexOf('4xx')] ?? 0;
-      const total = { ...countResponses(responses), rejected };
-      if (total.requests === 0 && Object.values(tasks).every((counts) => counts.requests === 0)) continue;
+      const total = { ...countResponses(responses), rejected, ...addUnanswered(stats) };
+      if (![total, ...Object.values(tasks)].some(hasRequests)) continue;
       const entries = this.#entries.get(serviceId) ?? [];
-      entries.push({ receivedAtMs, total, tasks });
+      entries.push({ receivedAtMs, total, latencies, tasks });
       trim(entries, receivedAtMs);
       this.#entries.set(serviceId, entries);
     }
@@ -90,8 +99,8 @@ export class RequestTally {
   recent(serviceId: string, taskIds: readonly string[], sinceMs: number): RequestSample {
     const ownOf = ({ receivedAtMs, total, tasks }: Entry): RequestCounts =>
       receivedAtMs >= sinceMs ? total : addCounts(...taskIds.flatMap((id) => tasks[id] ?? []));
-    const all = (this.#entries.get(serviceId) ?? []).filter(({ total }) => total.requests > 0);
-    const own = all.filter((entry) => ownOf(entry).requests > 0);
+    const all = (this.#entries.get(serviceId) ?? []).filter(({ total }) => hasRequests(total));
+    const own = all.filter((entry) => hasRequests(ownOf(entry)));
     const lastMs = own.at(-1)?.receivedAtMs ?? 0;
     const sampleOf = (spanMs: number): RequestSample => {
       const isInSpan = ({ receivedAtMs }: Entry): boolean => receivedAtMs > lastMs - spanMs;
@@ -106,6 +115,14 @@ export class RequestTally {
         ? short
         : long;
     });
+  }
+
+  /** A service's latencies since `sinceMs`. Reports that count requests to a task outside `taskIds`, if that is given, are left out. */
+  latencies(serviceId: string, sinceMs: number, taskIds?: ReadonlySet<string>): number[] {
+    return (this.#entries.get(serviceId) ?? [])
+      .filter(({ receivedAtMs }) => receivedAtMs >= sinceMs)
+      .filter(({ tasks }) => taskIds === undefined || Object.keys(tasks).every((id) => taskIds.has(id)))
+      .reduce<number[]>((sum, { latencies }) => addLatencies(sum, latencies), []);
   }
 
   /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */

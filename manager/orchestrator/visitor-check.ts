@@ -20,6 +20,7 @@ import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
 import { isGood, type Slot } from './slot.ts';
+import { findSlowness, findUnanswered, type Waits } from './unanswered.ts';
 
 interface Context {
   readonly service: Service;
@@ -54,6 +55,10 @@ function hintsAtRejection(counts: RequestCounts, reference: RequestCounts): bool
 /** Why an update waits for a verdict on 4xx responses. It has no counts, because every change of the text is stored. */
 const rejectionDoubt =
   'watching the requests, because more of them get a 4xx status from the new version than from the previous one';
+
+/** The value of the label `expect-status` that allows requests to stay unanswered. It is the status Request Timeout. */
+const timeoutStatus = 408;
+const waitDoubt = 'watching the requests, because visitors wait longer for the new version than for the previous one';
 
 const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
 
@@ -125,11 +130,42 @@ export function visitorCheck(
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
   const isSampling = count(fresh).requests < sample.requests && nowMs < Math.max(firstMs, countedSinceMs) + sampleMs;
   const isWindowFull = nowMs >= countedSinceMs + windowMs;
-  const checkErrors: RegressionCheck = (task) => {
+  const updatedAtMs = Math.min(nowMs, ...updated.map(({ status }) => status.goodSinceMs));
+  const sinceMs = Math.max(nowMs - windowMs, updatedAtMs, countedSinceMs);
+  const waitsOf = (tasks: readonly Task[]): Waits => ({
+    baseline: { ...service.baseline, requests: before },
+    window: count(tasks),
+    latest: count(tasks, nowMs - windowMs / 2),
+    opened: count(tasks, 0).opened ?? 0,
+    old,
+    open: requests.open.current(service.id, nowMs),
+    latencies: requests.latencies(service.id, sinceMs, new Set([...updated, ...previous].map(({ id }) => id))),
+    periodMs: nowMs - sinceMs,
+  });
+  const waits = waitsOf(updated);
+  const [unanswered, slowness] = [findUnanswered(waits), findSlowness(waits)];
+  const hang = findUnanswered(waitsOf(updated.filter(isStarted)));
+  const intendsWaits = readLabel(service.spec.labels, label.expectStatus) === timeoutStatus;
+  const checkWaits: RegressionCheck = (task) => {
+    if (intendsWaits) return undefined;
+    const remedy = `if these requests are meant to stay open, set the label ${label.expectStatus.key} to ${timeoutStatus}`;
+    if (hang?.isClear && isStarted(task) && isWindowFull) return { cause: `${hang.text}; ${remedy}`, isFinal: true };
+    const isWatched = nowMs >= Math.max(task.status.goodSinceMs, countedSinceMs) + windowMs;
+    const isOpen = unanswered !== undefined && !(isWatched && isStarted(task));
+    return isOpen || (slowness?.isClear === false && !isWatched) ? { doubt: waitDoubt, isFinal: false } : undefined;
+  };
+  const checkCounts: RegressionCheck = (task) => {
     if (!fresh.includes(task)) return undefined;
     if (cause !== undefined && isStarted(task)) return { cause, isFinal: true };
     return isSampling || (isInDoubt && !(isStarted(task) && isWindowFull)) ? { isFinal: false } : undefined;
   };
+  const checkErrors: RegressionCheck = (task) => {
+    const found = checkCounts(task);
+    return found?.isFinal ? found : (checkWaits(task) ?? found);
+  };
+  const slowText = intendsWaits ? undefined : (unanswered ?? (slowness?.isClear ? slowness : undefined))?.text;
+  const slowWarning =
+    slowText && `${slowText}; the release was accepted; see \`tsctl service stats --since 1h ${service.spec.name}\``;
   const admittedPerMs = Math.max(periodMs > 0 ? countAdmitted(before) / periodMs : 0, countAdmitted(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
@@ -139,8 +175,7 @@ export function visitorCheck(
   const olds = previous.map((task) => countOld([task]));
   const rejection = isExpected ? undefined : findRejection({ updated, olds, reference, usual, count, nowMs });
   // A failed probe is reported instead, because it names the route and the status.
-  if (rejection === undefined || updated.some(failsProbe)) return checkErrors;
-  const updatedAtMs = Math.min(...updated.map(({ status }) => status.goodSinceMs));
+  if (rejection === undefined || updated.some(failsProbe)) return Object.assign(checkErrors, { warning: slowWarning });
   const watchMs = rejection.isDisplacing && !rejection.isCertain ? doubtMsMax : windowMs;
   const isWatched = nowMs >= Math.max(updatedAtMs, countedSinceMs) + watchMs;
   const total = count(updated);
@@ -152,9 +187,10 @@ export function visitorCheck(
     const remedy = `if their status is intended, name it in the label ${label.expectStatus.key}`;
     return rejection.isCertain ? { cause: `${finding}; ${advice}; ${remedy}`, isFinal: true } : found;
   };
-  if (rejection.isCertain || !isWorse(asErrors(total), asErrors(reference))) return checkRejections;
+  if (rejection.isCertain || !isWorse(asErrors(total), asErrors(reference)))
+    return Object.assign(checkRejections, { warning: slowWarning });
   const warning = `${finding}; the release was accepted, because a scanner or another client may be the cause; ${advice}`;
-  return Object.assign(checkRejections, { warning });
+  return Object.assign(checkRejections, { warning: slowWarning ? `${warning}; ${slowWarning}` : warning });
 }
 
 interface Comparison {

@@ -1,4 +1,5 @@
 /** Pure functions that compute the state of every route and ingress node, as users see it. */
+import { earlierRelease } from '../../proto/model/health/request-health.ts';
 import { command } from '../../proto/base/text/command-line.ts';
 import { listSome } from '../../proto/base/text/list-some.ts';
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
@@ -52,7 +53,10 @@ export function ingressOverview(
     const { id, spec } = service;
     const counts = countTasks(view, service);
     const tasks = judgeTasks(view, service, nowMs);
-    const entry = problems.find(({ kind, serviceIds }) => kind.startsWith('requests-') && serviceIds.includes(id));
+    const entry = problems.find(
+      ({ kind, serviceIds, wait }) =>
+        kind.startsWith('requests-') && serviceIds.includes(id) && !wait?.startsWith(earlierRelease),
+    );
     const ofRequests: RouteFault | undefined = entry && { health: 'degraded', error: entry.cause };
     const probing = awaitsVerdict(view.tasksOfService(id), proxies);
     const common = { serviceId: id, service: spec.name, stack: ownerOf(spec), ...counts };

@@ -3,11 +3,13 @@ import type { IngressService } from '../../../proto/gen/tallship/v1/IngressServi
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { serviceIdOfBackend } from '../../../proto/model/routes/ingress-nodes.ts';
 import {
+  addUnanswered,
   latencyBoundsMs,
   statusClasses,
   sumRequests,
   type RequestStats,
 } from '../../../proto/model/routes/request-stats.ts';
+import { streamsTable } from '../proxy/forwarding.ts';
 import { latencyTable } from './haproxy-config.ts';
 import { knownRejectionsTable } from './known-requests.ts';
 
@@ -31,6 +33,11 @@ export interface Server {
   /** The requests that were sent to this server, whether or not they were answered. */
   readonly started: number;
   readonly inFlight: number;
+  /** The part of `inFlight` that is WebSockets and event streams. Absent if there are none. */
+  readonly streams?: number | undefined;
+  /** The requests that ended because of the client. */
+  readonly clientAborts?: number;
+  /** The responses whose headers have arrived. */
   readonly answered: number;
   readonly answered4xx: number;
   /** The part of `answered4xx` that went to known requests; see `known-requests.ts`. Absent if there were none. */
@@ -64,11 +71,14 @@ export function readingCommands(tasksMap: string): string[] {
     `show table ${latencyTable}`,
     `show map ${tasksMap}`,
     `show table ${knownRejectionsTable}`,
+    `show table ${streamsTable}`,
   ];
 }
 
 /** Parses the answers to `readingCommands`. The columns are described in section 9.1 of HAProxy's management guide. */
-export function parseReading([info = '', stat = '', table = '', map = '', known = '']: readonly string[]): Reading {
+export function parseReading(answers: readonly string[]): Reading {
+  const [info = '', stat = '', table = '', map = '', known = '', open = ''] = answers;
+  const streams = parseCountTable(open);
   const knownRejections = parseCountTable(known);
   const tasks = new Map(Array.from(map.matchAll(/^0x\w+ (\S+) (\S+)$/gm), ([, slot, taskId]) => [slot, taskId]));
   const [header = '', ...rows] = stat.trim().split('\n');
@@ -93,6 +103,8 @@ export function parseReading([info = '', stat = '', table = '', map = '', known 
       ...common,
       // Take the larger counter, because `stot` omits connections that fail at once, and `lbtot` omits sticky requests.
       started: Math.max(count('stot'), count('lbtot')),
+      streams: streams.get(slot),
+      clientAborts: count('cli_abrt'),
       answered: responses.reduce((sum, one) => sum + one),
       answered4xx: count('hrsp_4xx'),
       answered4xxKnown: knownRejections.get(slot),
@@ -111,7 +123,7 @@ export function parseReading([info = '', stat = '', table = '', map = '', known 
 }
 
 function parseCountTable(table: string): Map<string, number> {
-  const entries = table.matchAll(/ key=(\S+) .*conn_cnt=(\d+)/g);
+  const entries = table.matchAll(/ key=(\S+) .*conn_(?:cnt|cur)=(\d+)/g);
   return new Map(Array.from(entries, ([, key = '', count]) => [key, Number(count)]));
 }
 
@@ -157,12 +169,51 @@ export function requestsBetween(
     const rejected = growth(earlier?.answered4xx, server.answered4xx);
     // The two counters are read at different moments, so the part could otherwise exceed the whole.
     const rejectedKnown = Math.min(rejected, growth(earlier?.answered4xxKnown, server.answered4xxKnown ?? 0));
-    if (tasks && taskId !== undefined && isOwn && counts.requests > 0)
-      tasks[taskId] = { ...counts, ...(rejected > 0 && { rejected }), ...(rejectedKnown > 0 && { rejectedKnown }) };
+    const unanswered = unansweredBetween(earlier, server);
+    const stats = all.get(backend);
+    if (stats) all.set(backend, { ...stats, opened: 0, ...addUnanswered(stats, unanswered) });
+    if (tasks && taskId !== undefined && isOwn && (counts.requests > 0 || Object.keys(unanswered).length > 0))
+      tasks[taskId] = {
+        ...counts,
+        ...unanswered,
+        ...(rejected > 0 && { rejected }),
+        ...(rejectedKnown > 0 && { rejectedKnown }),
+      };
   }
   return sumRequests(
-    [...all.values()].filter(({ responses, latencies }) => [...responses, ...latencies].some(Boolean)),
+    [...all.values()].filter(({ responses, latencies, tasks, opened, abandoned }) =>
+      [...responses, ...latencies, Object.keys(tasks).length, opened, abandoned].some(Boolean),
+    ),
   );
+}
+
+/** The requests that wait for a server's response, or for the rest of it. Streams are left out, because they are meant to stay open. */
+function countOpen(server: Server | undefined): number {
+  return Math.max(0, (server?.inFlight ?? 0) - (server?.streams ?? 0));
+}
+
+/** Returns the open requests in the readings of all workers, for each service that has some. */
+export function openRequests(readings: readonly Reading[], services: readonly CountedService[]): RequestStats[] {
+  const servers = Map.groupBy(
+    readings.flatMap((reading) => [...reading.servers.values()]),
+    ({ backend }) => serviceIdOfBackend(backend),
+  );
+  const names = new Map(services.map(({ id, name }) => [serviceIdOfBackend(id), name]));
+  return [...names].flatMap(([serviceId, service]) => {
+    const open = (servers.get(serviceId) ?? []).reduce((sum, server) => sum + countOpen(server), 0);
+    return open > 0 ? [{ serviceId, service, responses: [], latencies: [], tasks: {}, open }] : [];
+  });
+}
+
+/**
+ * Counts the requests that a server has left unanswered between two readings. A request that hangs is usually in no other counter until the
+ * proxy's timeout, even if its client has left, because HAProxy cannot tell that client from one that has only closed its sending side.
+ */
+function unansweredBetween(before: Server | undefined, after: Server): Pick<RequestCounts, 'opened' | 'abandoned'> {
+  // A client that ends a stream, or leaves during a prompt response, has not given up waiting.
+  const waiting = countOpen(before) + growth(before?.started, after.started) - attemptsBetween(before, after).requests;
+  const abandoned = Math.min(growth(before?.clientAborts, after.clientAborts ?? 0), Math.max(0, waiting));
+  return addUnanswered({ opened: countOpen(after) - countOpen(before), abandoned });
 }
 
 /**

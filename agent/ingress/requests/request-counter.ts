@@ -1,6 +1,13 @@
 import { SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
 import { sumRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
-import { parseReading, readingCommands, requestsBetween, type CountedService, type Reading } from './counters.ts';
+import {
+  openRequests,
+  parseReading,
+  readingCommands,
+  requestsBetween,
+  type CountedService,
+  type Reading,
+} from './counters.ts';
 import { WorkerConnection } from './worker-connection.ts';
 
 export interface RequestCounterOptions {
@@ -44,10 +51,11 @@ export class RequestCounter {
     });
   }
 
-  /** Returns the request counts since the last call. */
+  /** Returns the request counts since the last call, and the requests that are open. */
   async take(): Promise<RequestStats[]> {
     await this.read();
-    return this.#unreported.splice(0);
+    const open = openRequests([...this.#workers.values()], this.#options.services());
+    return sumRequests([...this.#unreported.splice(0), ...open]);
   }
 
   async close(): Promise<void> {

@@ -2,6 +2,7 @@ import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts
 import {
   countResponses,
   countSlow,
+  earlierRelease,
   errorShare,
   noRequests,
   requestsMin,
@@ -51,7 +52,8 @@ const kinds: readonly Kind[] = [
   {
     kind: 'requests-slow',
     symptom: slowResponses,
-    isShownBy: ({ latencies }) => countSlow(latencies, slowMsMin).errors > 0,
+    isShownBy: ({ latencies, opened = 0, abandoned = 0 }) =>
+      countSlow(latencies, slowMsMin).errors > 0 || opened > 0 || abandoned > 0,
     state: 'slow',
     recovery: 'it responds as fast as usual',
   },
@@ -116,10 +118,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       listDelayMs: 0,
       subjects: ofDomains.subjects,
       affected: ({ kind: changed, object }) => (changed === 'SERVICE' ? [object.id] : []),
-      observeStats(_, { requests }, nowMs) {
+      observeStats(_, { requests, nodeId }, nowMs) {
         // The checks share the history, so only the first one adds to it.
         const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
-        if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs);
+        if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs, nodeId);
         if (kind === kinds[0]) aftermath.add(requests, nowMs);
         return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
       },
@@ -163,13 +165,22 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         if (incident !== undefined && !isOver(buckets, kind.symptom, incident, nowMs, replacedAtMs(view, id))) {
           incidents.set(id, incident);
           if (kind.symptom === errors) erring.add(id);
-          const fromMs = Math.max(incident.startMs, nowMs - shownMs);
+          const releasedMs = releasedAtMs(view, id, incident.startMs);
+          const fromMs = Math.max(incident.startMs, nowMs - shownMs, releasedMs);
+          const isPast = releasedMs > 0 && countSince(buckets, incident.measure, releasedMs).errors === 0;
+          const earlierMs = isPast ? incident.startMs : Math.max(incident.startMs, releasedMs);
           const recent = countSince(buckets, incident.measure, fromMs);
-          const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, incident.startMs);
-          const durationMs = nowMs - (recent.errors > 0 ? fromMs : incident.startMs);
+          const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, earlierMs);
+          const durationMs = nowMs - (recent.errors > 0 ? fromMs : earlierMs);
           const isRecent = Math.abs(nowMs - (timeouts.get(id) ?? -Infinity)) < timedOutMs;
           const described = describe(service, kind, incident, counts, durationMs, isRecent);
           const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
+          if (isPast)
+            return {
+              state: 'failing',
+              description: { ...described, ...calmAdvice(service, earlierRelease) },
+              expiresAtMs,
+            };
           const latest = countSince(buckets, incident.measure, nowMs - calmMs);
           const isCalm = latest.errors === 0 && latest.requests * errorShare(counts) >= expectedErrorsMin;
           return { state: 'failing', description: { ...description, ...(isCalm && calmAdvice(service)) }, expiresAtMs };
@@ -204,6 +215,17 @@ function isInMaintenance(view: View, service: Service): boolean {
 function replacedAtMs(view: View, serviceId: string): number {
   const serving = view.tasksOfService(serviceId).filter(isServing);
   return serving.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity) + reportPeriodMs;
+}
+
+/** The time from which the reports hold only requests to a release that began to serve after `afterMs`, or 0 if none has taken over. */
+function releasedAtMs(view: View, serviceId: string, afterMs: number): number {
+  const tasks = view.tasksOfService(serviceId);
+  const serving = tasks.filter(isServing);
+  const version = serving.reduce((first, { specVersion }) => Math.min(first, specVersion), Infinity);
+  const earlier = tasks.filter(({ specVersion }) => specVersion < version);
+  const replacedMs = replacedAtMs(view, serviceId);
+  if (serving.length === 0 || earlier.length === 0 || replacedMs <= afterMs + 2 * reportPeriodMs) return 0;
+  return earlier.reduce((last, { status }) => Math.max(last, status.atMs + reportPeriodMs), replacedMs);
 }
 
 /** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */

@@ -115,3 +115,6 @@ const slowShare = 0.05;
 export function isSlowed(counts: RequestCounts, past: RequestCounts): boolean {
   return errorShare(counts) >= slowShare && isClearlyWorse(counts, past);
 }
+
+/** How the `wait` of a problem with a service's requests begins if the present release has no part in it. */
+export const earlierRelease = 'those requests went to an earlier release';

@@ -188,7 +188,7 @@ export const label = {
     {
       needs,
       effect:
-        'Accepts a release that answers the [test request](deployments.md#services-with-a-domain) with this status, although the previous release did not. Also accepts a release that answers a tenth or more of the requests that the previous release served with a 4xx status.',
+        'Accepts a release that answers the [test request](deployments.md#services-with-a-domain) with this status, although the previous release did not. Also accepts a release that answers a tenth or more of the requests that the previous release served with a 4xx status. The value 408 also accepts a release whose requests hang.',
     },
   ),
   canary: service('tallship.domain.canary', 3, integer('a share from "1%" to "50%"', 50, /^(\d+) ?%$/), {

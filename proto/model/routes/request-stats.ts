@@ -24,6 +24,15 @@ export function accessLogId(serviceId: string): string {
   return `access${serviceId.slice('access'.length)}`;
 }
 
+type Unanswered = Pick<RequestCounts, 'opened' | 'abandoned'>;
+
+/** Adds up the counts of unanswered requests, and leaves out those that are 0. */
+export function addUnanswered(a: Unanswered, b: Unanswered = {}): Unanswered {
+  const opened = (a.opened ?? 0) + (b.opened ?? 0);
+  const abandoned = (a.abandoned ?? 0) + (b.abandoned ?? 0);
+  return { ...(opened !== 0 && { opened }), ...(abandoned > 0 && { abandoned }) };
+}
+
 export function addTwoCounts(a: RequestCounts, b: RequestCounts | undefined): RequestCounts {
   const rejected = (a.rejected ?? 0) + (b?.rejected ?? 0);
   const rejectedKnown = (a.rejectedKnown ?? 0) + (b?.rejectedKnown ?? 0);
@@ -32,18 +41,21 @@ export function addTwoCounts(a: RequestCounts, b: RequestCounts | undefined): Re
     errors: a.errors + (b?.errors ?? 0),
     ...(rejected > 0 && { rejected }),
     ...(rejectedKnown > 0 && { rejectedKnown }),
+    ...addUnanswered(a, b),
   };
 }
 
-/** Adds up request statistics, and returns one sum for each service. */
+/** Adds up request statistics, and returns one sum for each service. A sum has the `open` of its last part. */
 export function sumRequests(all: Iterable<RequestStats>): RequestStats[] {
   const sums = new Map<string, RequestStats>();
   for (const stats of all) {
     const { responses = [], latencies = [], tasks: before = {} } = sums.get(stats.serviceId) ?? {};
     const tasks = { ...before };
     for (const [id, counts] of Object.entries(stats.tasks)) tasks[id] = addTwoCounts(counts, tasks[id]);
+    const { opened: _opened, abandoned: _abandoned, ...rest } = stats;
     sums.set(stats.serviceId, {
-      ...stats,
+      ...rest,
+      ...addUnanswered(stats, sums.get(stats.serviceId)),
       responses: add(responses, stats.responses),
       latencies: add(latencies, stats.latencies),
       tasks,
@@ -80,6 +92,10 @@ export function quantile(buckets: readonly number[], share: number): number | nu
     rank -= count;
   }
   return null;
+}
+
+export function addLatencies(a: readonly number[], b: readonly number[]): number[] {
+  return add(a, b);
 }
 
 function add(a: readonly number[], b: readonly number[], factor = 1): number[] {

@@ -13,6 +13,8 @@ interface Traffic {
   readonly slow?: number;
   readonly notFound?: number;
   readonly failed?: number;
+  /** The number of open requests, by the seconds since the visit began. */
+  readonly open?: (seconds: number) => number;
 }
 
 async function start(t: TestContext, replicas = 1) {
@@ -34,7 +36,10 @@ async function start(t: TestContext, replicas = 1) {
       .map(({ title, cause }) => `${title}: ${cause}`)
       .join('\n');
   /** Sends traffic through every proxy. Returns the kinds that were listed, once for each change. */
-  const visit = async (seconds: number, { ok = 0, slow = 0, notFound = 0, failed = 0 }: Traffic): Promise<string[]> => {
+  const visit = async (
+    seconds: number,
+    { ok = 0, slow = 0, notFound = 0, failed = 0, open }: Traffic,
+  ): Promise<string[]> => {
     const seen: string[] = [];
     for (let at = 0; at < seconds; at += 5) {
       await cluster.clock.advance(5000);
@@ -42,7 +47,14 @@ async function start(t: TestContext, replicas = 1) {
         { length: 19 },
         (_, bucket) => ({ 5: ok + notFound + failed, 14: slow })[bucket] ?? 0,
       );
-      const requests = [{ serviceId, responses: [0, ok + slow, 0, notFound, failed], latencies }];
+      const requests = [
+        {
+          serviceId,
+          responses: [0, ok + slow, 0, notFound, failed],
+          latencies,
+          ...(open && { open: open(at), opened: open(at) - open(at - 5) }),
+        },
+      ];
       for (const { nodeId } of cluster.agents)
         notified.reportStats(
           decode('NodeReport', encode('NodeReport', { nodeId, endMs: cluster.clock.now(), requests })),
@@ -93,6 +105,32 @@ test('errors end soon after the tasks were replaced with working ones', async (t
     task: { ...spec.task, container: { image: 'v2' } },
   }));
   assert.deepEqual(await visit(25, { ok: 10 }), ['requests-failing', '']);
+});
+
+test('a site whose requests hang is listed, but not one whose long polls reconnect', async (t) => {
+  const { lines, visit } = await start(t);
+  await visit(120, { ok: 10, open: () => 50 });
+  assert.deepEqual(await visit(60, { ok: 10, open: (seconds) => Math.max(0, Math.min(50, seconds)) }), ['']);
+  assert.deepEqual(await visit(45, { ok: 5, open: (seconds) => 55 + seconds }), ['', 'requests-slow']);
+  assert.match(lines(), /^shop.test is slow/);
+});
+
+test("a route's state after an update has only the errors of the new release", async (t) => {
+  const { cluster, notified, serviceId, visit } = await start(t);
+  const route = () => ingressOverview(cluster.store.view(), [], cluster.clock.now(), notified.problems()).routes[0];
+  await visit(60, { ok: 1, failed: 1 });
+  assert.match(route()?.error ?? '', /50%/);
+  await cluster.update(serviceId, (spec) => ({
+    ...spec,
+    update: { ...spec.update, order: 'START_FIRST' },
+    task: { ...spec.task, container: { image: 'v2' } },
+  }));
+  assert.deepEqual(await visit(20, { ok: 1 }), ['requests-failing']);
+  assert.doesNotMatch(route()?.error ?? '', /requests/);
+  await visit(10, { failed: 1 });
+  const [, failed, all] = /^(\d+) of (\d+) requests/.exec(route()?.error ?? '') ?? [];
+  assert.equal(Number(failed), 2 * cluster.agents.length);
+  assert.ok(Number(all) <= 6 * cluster.agents.length);
 });
 
 test('a new leader compares errors and latency with the past that it reads from the history', async (t) => {

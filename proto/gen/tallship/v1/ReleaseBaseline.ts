@@ -28,6 +28,14 @@ export interface ReleaseBaselineInput {
    * The time in which the service received as many requests as `requests` counts.
    */
   'periodMs'?: (number | string | Long);
+  /**
+   * The most requests that the release had open at once; see `RequestStats.open`.
+   */
+  'openRequests'?: (number | string | Long);
+  /**
+   * The release's `RequestStats.latencies`.
+   */
+  'latencies'?: (number | string | Long)[];
 }
 
 /**
@@ -54,4 +62,12 @@ export interface ReleaseBaseline {
    * The time in which the service received as many requests as `requests` counts.
    */
   'periodMs'?: (number);
+  /**
+   * The most requests that the release had open at once; see `RequestStats.open`.
+   */
+  'openRequests'?: (number);
+  /**
+   * The release's `RequestStats.latencies`.
+   */
+  'latencies': (number)[];
 }

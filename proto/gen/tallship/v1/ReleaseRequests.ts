@@ -14,6 +14,14 @@ export interface ReleaseRequestsInput {
    * A task of the release. Its spec identifies the release, for as long as the service's task history has it.
    */
   'taskId'?: (string);
+  /**
+   * See `ReleaseBaseline.open_requests`.
+   */
+  'openRequests'?: (number | string | Long);
+  /**
+   * See `ReleaseBaseline.latencies`.
+   */
+  'latencies'?: (number | string | Long)[];
 }
 
 /**
@@ -26,4 +34,12 @@ export interface ReleaseRequests {
    * A task of the release. Its spec identifies the release, for as long as the service's task history has it.
    */
   'taskId': (string);
+  /**
+   * See `ReleaseBaseline.open_requests`.
+   */
+  'openRequests'?: (number);
+  /**
+   * See `ReleaseBaseline.latencies`.
+   */
+  'latencies': (number)[];
 }

@@ -18,6 +18,14 @@ export interface RequestCountsInput {
    * single tasks, and is absent if there were none.
    */
   'rejectedKnown'?: (number | string | Long);
+  /**
+   * By how much the number of open requests has changed; see `RequestStats.open`. It is absent if it is 0.
+   */
+  'opened'?: (number | string | Long);
+  /**
+   * The number of requests that ended because the client gave up waiting. It is absent if there were none.
+   */
+  'abandoned'?: (number | string | Long);
 }
 
 export interface RequestCounts {
@@ -35,4 +43,12 @@ export interface RequestCounts {
    * single tasks, and is absent if there were none.
    */
   'rejectedKnown'?: (number);
+  /**
+   * By how much the number of open requests has changed; see `RequestStats.open`. It is absent if it is 0.
+   */
+  'opened'?: (number);
+  /**
+   * The number of requests that ended because the client gave up waiting. It is absent if there were none.
+   */
+  'abandoned'?: (number);
 }

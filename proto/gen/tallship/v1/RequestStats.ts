@@ -23,6 +23,18 @@ export interface RequestStatsInput {
    * The request counts of each task, by task ID. They are reported only while `IngressService.canary` is set.
    */
   'tasks'?: ({[key: string]: _tallship_v1_RequestCountsInput});
+  /**
+   * The number of requests whose response was not complete at the end of the interval, without WebSockets and event streams.
+   */
+  'open'?: (number | string | Long);
+  /**
+   * The sum of `RequestCounts.opened` over all tasks.
+   */
+  'opened'?: (number | string | Long);
+  /**
+   * The sum of `RequestCounts.abandoned` over all tasks.
+   */
+  'abandoned'?: (number | string | Long);
 }
 
 /**
@@ -44,4 +56,16 @@ export interface RequestStats {
    * The request counts of each task, by task ID. They are reported only while `IngressService.canary` is set.
    */
   'tasks': ({[key: string]: _tallship_v1_RequestCounts});
+  /**
+   * The number of requests whose response was not complete at the end of the interval, without WebSockets and event streams.
+   */
+  'open'?: (number);
+  /**
+   * The sum of `RequestCounts.opened` over all tasks.
+   */
+  'opened'?: (number);
+  /**
+   * The sum of `RequestCounts.abandoned` over all tasks.
+   */
+  'abandoned'?: (number);
 }
