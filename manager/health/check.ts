@@ -29,6 +29,8 @@ export interface Description extends Text {
   readonly causedBy?: readonly string[];
   /** The stack that the problem belongs to. The default is the stack of the services in `serviceIds`. */
   readonly stack?: string;
+  /** Set if each stack has its own share of the fault. It returns the entry for a stack's list, or undefined if the stack is not affected. */
+  readonly forStack?: (view: View, stack: string) => Description | undefined;
   readonly serviceIds?: readonly string[];
   readonly nodeIds?: readonly string[];
   /** Set if the entry is about a disk of a node. The entry concerns only the stacks whose tasks write to that disk. */

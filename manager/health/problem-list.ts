@@ -16,6 +16,12 @@ const listDelayMs = 10_000;
 /** How much older than its cause an entry may be, if the cause's check `isPrompt`. */
 const promptMs = 60_000;
 
+/** For this long after a service's entry has left the list, another fault of that service takes its place without a delay. */
+const handOverMs = 5000;
+
+/** A service's entry that another check covers for at most this long returns at once, and keeps its age. */
+const resumeMs = 30_000;
+
 export interface Listed {
   readonly problems: OpenProblem[];
   readonly risks: OpenProblem[];
@@ -49,6 +55,11 @@ export class ProblemList {
    * its age counts from its return.
    */
   readonly #left = new Map<string, 'ended' | 'covered'>();
+  /** The entries of services that have just left the list although their fault may continue under another kind, by ID. */
+  readonly #handedOver = new Map<
+    string,
+    { readonly entry: Entry; readonly atMs: number; readonly isCovered: boolean }
+  >();
 
   ids(): string[] {
     return [...this.#entries.keys(), ...this.#unchecked.keys()];
@@ -85,8 +96,10 @@ export class ProblemList {
     if (verdict.state !== 'failing' || verdict.occurrence?.end !== undefined) {
       if (isStored && this.has(id, nowMs)) this.#left.set(id, 'covered');
       if (verdict.state === 'ok' && this.#left.has(id)) this.#left.set(id, 'ended');
+      this.#handOver(view, id, verdict, nowMs);
       return void this.#entries.delete(id);
     }
+    this.#resume(id, nowMs);
     const seenAtMs = Math.min(this.#entries.get(id)?.seenAtMs ?? nowMs, nowMs);
     const { description } = verdict;
     const starts = this.#startsOf(view, id, description, nowMs);
@@ -95,6 +108,46 @@ export class ProblemList {
     const delayMs = verdict.listDelayMs ?? (this.#isFirstPass ? 0 : usualMs);
     const listedAtMs = this.has(id, nowMs) ? 0 : seenAtMs + delayMs;
     this.#entries.set(id, { check, verdict, sinceMs, starts, seenAtMs, listedAtMs });
+    this.#listIfSuccessor(id, nowMs);
+  }
+
+  /**
+   * Remembers the entry of a service that is about to leave the list, because another check covers it or because one stage of an outage
+   * is over. The next entry must not wait out its own delay, or the list would be empty in the middle of the incident.
+   */
+  #handOver(view: View, id: string, verdict: Verdict, nowMs: number): void {
+    const entry = this.#entries.get(id);
+    if (verdict.state !== 'unknown') this.#handedOver.delete(id);
+    if (entry === undefined || !this.has(id, nowMs)) return;
+    const { serviceIds = [], isRisk, isCritical } = entry.verdict.description;
+    const isOfNode = view.get('NODE', id.slice(entry.check.kind.length + 1)) !== undefined;
+    if (serviceIds.length === 0 || isOfNode || isRisk === true) return;
+    if (verdict.state !== 'unknown' && !(verdict.state === 'ok' && isCritical === true)) return;
+    for (const [other, { atMs }] of this.#handedOver)
+      if (Math.abs(nowMs - atMs) > resumeMs) this.#handedOver.delete(other);
+    this.#handedOver.set(id, { entry, atMs: nowMs, isCovered: verdict.state === 'unknown' });
+    for (const other of this.#entries.keys()) this.#listIfSuccessor(other, nowMs);
+  }
+
+  /** Puts an entry back that was only covered for a moment. */
+  #resume(id: string, nowMs: number): void {
+    const left = this.#handedOver.get(id);
+    this.#handedOver.delete(id);
+    if (left?.isCovered !== true || Math.abs(nowMs - left.atMs) > resumeMs) return;
+    this.#entries.set(id, left.entry);
+    this.#left.delete(id);
+  }
+
+  /** Ends the delay of an entry if an entry of one of its services has just been handed over. */
+  #listIfSuccessor(id: string, nowMs: number): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined || this.has(id, nowMs) || entry.verdict.description.isRisk === true) return;
+    const { serviceIds = [] } = entry.verdict.description;
+    const isSuccessor = this.#handedOver
+      .values()
+      .filter(({ atMs }) => Math.abs(nowMs - atMs) <= handOverMs)
+      .some((left) => left.entry.verdict.description.serviceIds?.some((one) => serviceIds.includes(one)));
+    if (isSuccessor) this.#entries.set(id, { ...entry, listedAtMs: 0 });
   }
 
   /**
@@ -154,10 +207,13 @@ export class ProblemList {
     };
     const open = new Map<string, { readonly problem: OpenProblem; readonly description: Description }>();
     for (const [id, entry] of due) {
-      const problem = describe(view, id, entry, stack);
-      if (problem === undefined) continue;
+      const { description: whole } = entry.verdict;
+      const description = stack === '' || whole.forStack === undefined ? whole : whole.forStack(view, stack);
+      if (description === undefined) continue;
+      if (whole.forStack === undefined && !concerns(view, description, stack)) continue;
+      const problem = describe(view, id, { ...entry, verdict: { ...entry.verdict, description } }, stack);
       if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) listed.acknowledged.push(problem);
-      else open.set(id, { problem, description: entry.verdict.description });
+      else open.set(id, { problem, description });
     }
     const parents = new Map<string, string>();
     const rootOf = (id: string): string => {
@@ -192,17 +248,25 @@ export class ProblemList {
   }
 }
 
-/** Returns an entry as clients see it, or undefined if `stack` is set and the entry does not concern it. */
-function describe(view: View, id: string, entry: Entry, stack: string): OpenProblem | undefined {
+function stacksOf(view: View, { stack, serviceIds = [] }: Description): string[] {
+  if (stack !== undefined) return [stack];
+  return serviceIds.flatMap((id) => stackOf(view.get('SERVICE', id)?.spec ?? { labels: {} }) ?? []);
+}
+
+/** Whether an entry belongs in a stack's list. An empty `stack` means the whole list. */
+function concerns(view: View, description: Description, stack: string): boolean {
+  if (stack === '' || stacksOf(view, description).includes(stack)) return true;
+  const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
+  return isOfNodes && (description.nodeIds ?? []).some((nodeId) => runsStack(view, nodeId, stack, description));
+}
+
+/** Returns an entry as clients see it. */
+function describe(view: View, id: string, entry: Entry, stack: string): OpenProblem {
   const { check, verdict, sinceMs, starts } = entry;
   const { description } = verdict;
   const { serviceIds = [], nodeIds = [] } = description;
-  const ofServices = serviceIds.flatMap((one) => stackOf(view.get('SERVICE', one)?.spec ?? { labels: {} }) ?? []);
-  const stacks = description.stack === undefined ? ofServices : [description.stack];
+  const stacks = stacksOf(view, description);
   const isOwn = stacks.includes(stack);
-  const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
-  if (stack !== '' && !isOwn && !(isOfNodes && nodeIds.some((nodeId) => runsStack(view, nodeId, stack, description))))
-    return undefined;
   const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
   const cause = description.cause + laterText(starts, sinceMs);
   const severity = severityOf(description);

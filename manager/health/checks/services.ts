@@ -127,14 +127,18 @@ export const crashLoop: Check = {
 
 /**
  * Whether a service is in a crash loop. The store's count covers only tasks that have not ended, so tasks that await the next attempt
- * in a final state are checked separately: those that failed to start, and those of a job. A scheduled job is never in a crash loop,
- * because each run counts its failures from zero. `tasks-failing` reports it across its runs.
+ * in a final state are checked separately: those that failed to start, and those that the restart policy is going to replace.
+ * A scheduled job is never in a crash loop, because each run counts its failures from zero. `tasks-failing` reports it across its runs.
  */
 export function isCrashing(view: View, service: Service): boolean {
   if (optionsOf(service).schedule !== undefined) return false;
   if ((view.taskCounts(service).crashing ?? 0) > 0) return true;
   const tasks = view.tasksOfService(service.id);
-  const isRetried = tasks.some(failedToStart) || (isJob(service.spec.mode) && retriesJob(service, tasks));
+  const { condition, maxAttempts } = service.spec.task.restart;
+  const restarts = isJob(service.spec.mode)
+    ? retriesJob(service, tasks)
+    : condition !== 'RESTART_NONE' && maxAttempts === 0;
+  const isRetried = restarts || tasks.some(failedToStart);
   return isRetried && hasCrashes(tasks, crashLoopFailuresMin);
 }
 
