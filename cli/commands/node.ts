@@ -13,7 +13,7 @@ import { note, print } from '../base/io.ts';
 import type { Listing } from '../output/list.ts';
 import { binarySize, labelText, pairLines, shortId, timestamp } from '../output/units.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
-import { noteListed } from './shared/problems.ts';
+import { isOfNodes, noteListed, noteProblems } from './shared/problems.ts';
 import { removeObjectCommand } from './shared/remove-object.ts';
 import { repeated } from './shared/repeated-option.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
@@ -136,6 +136,7 @@ function listCommand(context: Context): Command {
     const self = /self|json/i.test(flags.format ?? '') ? await localNodeId(context).catch(() => undefined) : undefined;
     const fields = { Self: ({ id }: Node) => id === self, TLSStatus: tlsStatusOf };
     await showList(context, { listing: { ...nodeListing, fields }, load, from: 'cluster' }, flags);
+    await noteProblems(context, flags, isOfNodes);
   });
 }
 

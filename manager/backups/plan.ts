@@ -44,7 +44,7 @@ export function hasStackData(view: View, stack: string): boolean {
 }
 
 /** Whether one of the stack's services uses the item's data, or the stack owns it and no service uses it. */
-function isOfStack(view: View, { services, stacks, sources }: BackupItem, stack: string): boolean {
+export function isOfStack(view: View, { services, stacks, sources }: BackupItem, stack: string): boolean {
   if (services.length > 0) return stacks.includes(stack);
   return sources.some(({ source }) => stacksOfVolume(view, source).includes(stack));
 }

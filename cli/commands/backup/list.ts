@@ -14,7 +14,7 @@ import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { decimalSize, shortId } from '../../output/units.ts';
-import { noteListed } from '../shared/problems.ts';
+import { isForReading, isOfRepository, noteListed } from '../shared/problems.ts';
 import { callBackups } from './call.ts';
 
 export function formatTime(atMs: number): string {
@@ -92,8 +92,9 @@ export function listCommand(context: Context): Command {
       await printList(context.io, itemListing, items, flags);
       if (stack !== undefined) note(context.io, `This backup has only stack ${stack}.`);
     }
+    const isOverview = reference === undefined && isForReading(flags);
     if (repository === '') note(context.io, 'Backups are not configured. See `tsctl backup configure --help`.');
     else if (paused !== '') note(context.io, `Backups are off (${paused}).`);
-    else await noteListed(context, ({ kind }) => kind === 'backup-unreachable');
+    else await noteListed(context, (entry) => isOfRepository(entry) || (isOverview && entry.kind === 'backup-failed'));
   });
 }

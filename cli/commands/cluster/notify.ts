@@ -13,6 +13,7 @@ import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { ago } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
+import { noteProblems } from '../shared/problems.ts';
 import { readData } from '../shared/read-data.ts';
 
 const call = serviceCall('Notifications', 'to send notifications');
@@ -147,7 +148,10 @@ function showCommand(context: Context): Command {
       const rows = targets.flatMap(({ name, setAside }) => setAside.map((one) => ({ target: name, ...one })));
       return printList(context.io, setAsideListing, rows, flags);
     }
-    if (flags.problems !== true) return printList(context.io, targetListing, targets, flags);
+    if (flags.problems !== true) {
+      await printList(context.io, targetListing, targets, flags);
+      return noteProblems(context, flags, ({ kind }) => kind === 'notify-failing');
+    }
     // Fail if no target receives problems, because an empty list would suggest that there are none.
     if (targets.every(({ type }) => type === 'heartbeat'))
       throw new AppError(

@@ -9,6 +9,7 @@ import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { listSome } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
+import { noteProblems } from '../shared/problems.ts';
 import { readData } from '../shared/read-data.ts';
 
 const call = serviceCall('Certificates', 'to keep certificates');
@@ -74,6 +75,7 @@ function listCommand(context: Context): Command {
   return withListFlags(command).action(async (flags: ListFlags) => {
     const { certificates } = await call(context, (api, options) => api.listCertificates({}, options));
     await printList(context.io, listing, certificates, flags);
+    await noteProblems(context, flags, ({ kind }) => kind.startsWith('certificate-'));
   });
 }
 

@@ -11,8 +11,9 @@ import { matcherOf } from '../../output/match.ts';
 import { shortId } from '../../output/units.ts';
 import { withFilters, type FilterFlags } from '../shared/filters.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from '../shared/inspect.ts';
-import { noteListed } from '../shared/problems.ts';
+import { isForReading, noteListed, problemsIfKnown } from '../shared/problems.ts';
 import { expiryOf } from '../shared/urls.ts';
+import { withProblems } from './route-problems.ts';
 
 export const routeListing: Listing<RouteStatus> = {
   id: formatRoute,
@@ -55,7 +56,9 @@ export function listCommand(context: Context): Command {
     .description('List domains with their service, health and certificate');
   return withFilters(withListFlags(command)).action(async (flags: ListFlags & FilterFlags) => {
     const { routes } = await getIngress(await context.control());
-    await printList(context.io, routeListing, routes.filter(matcherOf(routeListing, flags.filter ?? [])), flags);
+    const problems = isForReading(flags) && routes.length > 0 ? await problemsIfKnown(context) : [];
+    const rows = withProblems(routes, problems).filter(matcherOf(routeListing, flags.filter ?? []));
+    await printList(context.io, routeListing, rows, flags);
   });
 }
 
@@ -63,7 +66,7 @@ export function nodesCommand(context: Context): Command {
   const command = new Command('nodes').description('List the nodes that serve domains, and the state of their proxies');
   return withListFlags(command).action(async (flags: ListFlags) => {
     await printList(context.io, nodeListing, (await getIngress(await context.control())).nodes, flags);
-    await noteListed(context, ({ kind }) => kind === 'proxy-blocked');
+    await noteListed(context, ({ kind }) => kind.startsWith('proxy-'));
   });
 }
 

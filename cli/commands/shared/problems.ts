@@ -3,6 +3,7 @@ import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts'
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { columnsOf, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import type { ListFlags } from '../../output/list.ts';
 import { drawEntries } from './draw-status.ts';
 
 const timeoutMs = 5000;
@@ -49,14 +50,32 @@ export async function noteListed(context: Context, isWanted: (entry: OpenProblem
   noteEntries(context, [...problems, ...risks].filter(isWanted));
 }
 
+/** Whether a list is printed as a table for a person, and not in a form that scripts read. */
+export function isForReading({ output = 'table', format, quiet }: ListFlags): boolean {
+  return (output === 'table' || output === 'wide') && format === undefined && quiet !== true;
+}
+
+/** Prints the problems that belong to a table, so that its rows do not seem healthy while `tsctl status` says otherwise. */
+export async function noteProblems(
+  context: Context,
+  flags: ListFlags,
+  isWanted: (entry: OpenProblem) => boolean,
+): Promise<void> {
+  if (isForReading(flags)) noteEntries(context, (await problemsIfKnown(context)).filter(isWanted));
+}
+
 /** Whether an entry is about nodes themselves, and not about the services on them. */
 export function isOfNodes({ kind, nodeIds, serviceIds }: OpenProblem): boolean {
   return (nodeIds.length > 0 && serviceIds.length === 0) || /^(proxy-|versions-)/.test(kind);
 }
 
-/** Whether an entry says that backups cannot be made or restored. */
-export function isOfBackups({ kind }: OpenProblem): boolean {
-  return kind === 'backup-unreachable' || kind === 'backup-failed';
+/** Whether an entry says that no backup can be made or restored. A stack's own list has the backups that failed. */
+export function isOfRepository({ kind }: OpenProblem): boolean {
+  return kind === 'backup-unreachable';
+}
+
+export function isOfVolumes({ kind }: OpenProblem): boolean {
+  return /^(data-missing|volume-unavailable|copy-late|failover|move-failed|restore-failed|pool-low)$/.test(kind);
 }
 
 export function isOfNetwork({ kind }: OpenProblem): boolean {

@@ -130,10 +130,12 @@ async function inspectServices(
   flags: DeployFlags,
 ): Promise<Findings> {
   const control = await context.control();
-  const [{ services, tasks }, problems] = await Promise.all([
+  const [{ services, tasks }, listed] = await Promise.all([
     loadWithTasks(control, specs.services, stored),
     flags.detach ? [] : problemsIfKnown(context, project.name),
   ]);
+  // A failed backup says nothing about whether the services work.
+  const problems = listed.filter(({ kind }) => kind !== 'backup-failed');
   const ports = flags.detach ? { notes: [], hasProblems: false } : await checkPorts(context, services, tasks);
   const wanted = Map.groupBy(tasks.filter(isWanted), ({ serviceId }) => serviceId);
   const areRunning = services.every((service) =>

@@ -16,6 +16,7 @@ import type { Column } from '../../output/table.ts';
 import { ago, labelText } from '../../output/units.ts';
 import type { FilterFlags } from '../shared/filters.ts';
 import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
+import { isOfVolumes, noteProblems } from '../shared/problems.ts';
 
 const listing: Listing<VolumeCopy> = {
   id: ({ source }) => source,
@@ -71,6 +72,9 @@ export async function printClusterVolumes(context: Context, flags: ListFlags & F
   const { copies } = await callOrRefuse(control, 'listVolumes', {});
   const rows = (await withoutEndedRuns(control, copies)).filter(matches);
   await printList(context.io, listingOf(rows), rows, flags);
+  const isWhole = (flags.filter ?? []).length + node.length === 0;
+  const isShown = (name: string): boolean => isWhole || rows.some(({ source }) => source === name);
+  await noteProblems(context, flags, (entry) => isOfVolumes(entry) && isShown(entry.object));
 }
 
 /** Removes ended `stack run` jobs from each copy's list of services. A volume's record keeps the names of all its past users. */

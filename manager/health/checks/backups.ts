@@ -2,12 +2,15 @@ import {
   backupConfigId,
   backupProblem,
   isFinished,
+  isRestorable,
   isWhole,
   newestFirst,
   type BackupConfig,
+  type BackupItem,
   type BackupRun,
 } from '../../../proto/model/backups/backups.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { hasStackData, isOfStack } from '../../backups/index.ts';
 import type { View } from '../../store/index.ts';
 import { nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
 import { deletedDataAdvice, isDeleted, lostRepositoryHost } from './data-advice.ts';
@@ -16,18 +19,24 @@ import { fullDirectoryAdvice } from './full-directory.ts';
 /** How often the backups are checked again, because a backup can become late without any change in the store. */
 const recheckMs = 60_000;
 
-/** Data that the last backup could not save, and that is still missing. Another backup would fail too, and could displace an older one. */
-function unsavedLossOf(view: View, runs: readonly BackupRun[]): { node: Node; source: string } | undefined {
-  const last = newestFirst(runs.filter(isWhole)).find(isFinished);
-  for (const { nodeId, error, sources } of last?.state === 'BACKUP_PARTIAL' || last?.state === 'BACKUP_FAILED'
-    ? last.items
-    : []) {
-    const node = view.get('NODE', nodeId);
-    if (node === undefined || error === '') continue;
-    const lost = sources.find(({ source }) => isDeleted(view, node, source));
-    if (lost !== undefined) return { node, source: lost.source };
-  }
-  return undefined;
+interface Loss {
+  readonly node: Node;
+  readonly source: string;
+}
+
+const lastOf = (runs: readonly BackupRun[]): BackupRun | undefined =>
+  newestFirst(runs.filter(isWhole)).find(isFinished);
+
+function failedItemsOf(run: BackupRun | undefined): BackupItem[] {
+  const hasFailed = run?.state === 'BACKUP_PARTIAL' || run?.state === 'BACKUP_FAILED';
+  return hasFailed ? run.items.filter(({ error }) => error !== '') : [];
+}
+
+/** The data of a failed item that is still missing from its node. */
+function lossOf(view: View, { nodeId, sources }: BackupItem): Loss | undefined {
+  const node = view.get('NODE', nodeId);
+  const lost = node && sources.find(({ source }) => isDeleted(view, node, source));
+  return node && lost && { node, source: lost.source };
 }
 
 /** Only another backup ends the problem of a failed one, and only another verification ends that of a failed verification. */
@@ -44,6 +53,68 @@ function adviceOf(
     : { command: tsctl('backup', 'ls'), wait: 'another backup is running' };
 }
 
+/** Reorders the last backup's items so that its error names a failure which missing data does not explain, if it has one. */
+function withLossesLast(view: View, runs: readonly BackupRun[]): BackupRun[] {
+  const last = lastOf(runs);
+  const lost = new Set(failedItemsOf(last).filter((item) => lossOf(view, item) !== undefined));
+  return runs.map((run) =>
+    run === last ? { ...run, items: [...run.items.filter((item) => !lost.has(item)), ...lost] } : run,
+  );
+}
+
+/** The entry is a consequence of missing data only if that explains every failure of the last backup. */
+function describe(
+  view: View,
+  config: BackupConfig,
+  runs: readonly BackupRun[],
+  { cause, nowMs }: { cause: string; nowMs: number },
+): Description {
+  const last = lastOf(runs);
+  const failed = failedItemsOf(last);
+  const losses = failed.flatMap((item) => lossOf(view, item) ?? []);
+  const explaining = last?.error === '' && losses.length === failed.length ? losses : [];
+  const causedBy = [
+    `backup-unreachable/${backupConfigId}`,
+    ...explaining.map(({ source }) => `data-missing/${source}`),
+  ];
+  const entry = { object: backupConfigId, title: 'backups are late or failing', cause, causedBy };
+  const host = lostRepositoryHost(view);
+  if (host !== undefined) {
+    const wait = `no backup works until ${nameOf(host)}, which has the backup directory, is back`;
+    return { ...entry, command: tsctl('backup', 'ls'), wait };
+  }
+  const [loss] = explaining;
+  if (loss !== undefined) return { ...entry, ...deletedDataAdvice(view, loss.node, loss.source) };
+  // While data is missing, another backup would fail too, and could displace an older one. The items show each failure instead.
+  const isDataMissing = failedItemsOf(lastOf(view.list('BACKUP_RUN'))).some((item) => lossOf(view, item) !== undefined);
+  const usual =
+    isDataMissing && last !== undefined && cause.startsWith('the last backup')
+      ? { command: tsctl('backup', 'ls', last.id) }
+      : adviceOf(config, runs, nowMs);
+  return { ...entry, ...(fullDirectoryAdvice(view, config, cause) ?? usual) };
+}
+
+/** Describes the backups as if the last one had only the stack's data. A fault of all backups concerns every stack that has data. */
+function describeForStack(
+  view: View,
+  config: BackupConfig,
+  runs: readonly BackupRun[],
+  { stack, nowMs }: { stack: string; nowMs: number },
+): Description | undefined {
+  const last = lastOf(runs);
+  const failed = failedItemsOf(last);
+  const items = failed.filter((item) => isOfStack(view, item, stack));
+  const isByItem = last?.error === '' && failed.length > 0 && isRestorable(last);
+  const state = items.length > 0 ? 'BACKUP_PARTIAL' : 'BACKUP_COMPLETE';
+  const own = runs.map((run): BackupRun => (run === last && isByItem ? { ...run, items, state } : run));
+  const cause = backupProblem(config, own, nowMs);
+  if (cause === undefined) return undefined;
+  const description = describe(view, config, own, { cause, nowMs });
+  if (isByItem && items.length > 0) return { ...description, stack };
+  // The entry gets no stack here, because credentials that are limited to stacks must not see the errors of the repository.
+  return hasStackData(view, stack) ? description : undefined;
+}
+
 export const backupFailed: Check = {
   kind: 'backup-failed',
   // Wait a minute before notifying, because after an outage the new leader needs a moment to start the overdue backup.
@@ -57,25 +128,17 @@ export const backupFailed: Check = {
   judge(view, id, { nowMs }) {
     const config = view.get('BACKUP_CONFIG', id);
     if (config?.target === undefined || config.paused !== '') return { state: 'removed', cause: 'backups are off' };
-    const runs = view.list('BACKUP_RUN');
+    const runs = withLossesLast(view, view.list('BACKUP_RUN'));
     const cause = backupProblem(config, runs, nowMs);
     const expiresAtMs = nowMs + recheckMs;
     if (cause === undefined)
       return { ...(runs.every(isFinished) ? { state: 'ok', cause: 'backups work again' } : unknown), expiresAtMs };
-    const loss = unsavedLossOf(view, runs);
-    const causedBy = [`backup-unreachable/${id}`, ...(loss === undefined ? [] : [`data-missing/${loss.source}`])];
-    const host = lostRepositoryHost(view);
-    const advice =
-      host === undefined
-        ? ((loss && deletedDataAdvice(view, loss.node, loss.source)) ??
-          fullDirectoryAdvice(view, config, cause) ??
-          adviceOf(config, runs, nowMs))
-        : {
-            command: tsctl('backup', 'ls'),
-            wait: `no backup works until ${nameOf(host)}, which has the backup directory, is back`,
-          };
-    const title = 'backups are late or failing';
-    const description = { object: id, title, cause, ...advice, causedBy };
-    return { state: 'failing', description, expiresAtMs };
+    const forStack = (current: View, stack: string): Description | undefined =>
+      describeForStack(current, config, runs, { stack, nowMs });
+    return {
+      state: 'failing',
+      description: { ...describe(view, config, runs, { cause, nowMs }), forStack },
+      expiresAtMs,
+    };
   },
 };

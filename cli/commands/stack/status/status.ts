@@ -5,7 +5,7 @@ import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
 import { readEvidence } from '../../shared/log-evidence.ts';
-import { isOfBackups, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
+import { isOfRepository, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
 import { callIfSupported } from '../../../legacy/managers.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../../output/list.ts';
@@ -128,7 +128,7 @@ export function statusCommand(context: Context): Command {
       await printStatus(io, [...quoted, ...missing], flags);
       noteEntries(context, entriesBelow(rows, [...problems, ...risks]), evidence);
       if (inventory?.data.some(({ newestBackup }) => newestBackup !== undefined))
-        await noteListed(context, isOfBackups);
+        await noteListed(context, isOfRepository);
       const preview = previews.get(stack);
       if (preview) note(io, `preview of ${preview.settings.original}; expires ${describeExpiry(preview)}`);
       for (const text of notes) note(io, `note: ${text}`);

@@ -1,0 +1,25 @@
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
+
+/** Shows a healthy route as degraded if the list has a problem for it, so that the table agrees with `tsctl status`. */
+export function withProblems(routes: readonly RouteStatus[], problems: readonly OpenProblem[]): RouteStatus[] {
+  const titles = new Map<RouteStatus, string>();
+  for (const problem of problems.toReversed())
+    for (const route of routesOf(problem, routes)) titles.set(route, problem.title);
+  return routes.map((route) => {
+    const title = titles.get(route);
+    if (title === undefined || route.health !== 'healthy') return route;
+    return { ...route, health: 'degraded', error: `${title}; see \`tsctl status\`` };
+  });
+}
+
+/** The routes that a problem is about. An entry names only services, but a certificate or a route can fail while their others work. */
+function routesOf({ kind, object, serviceIds }: OpenProblem, routes: readonly RouteStatus[]): RouteStatus[] {
+  const own = routes.filter(({ serviceId }) => serviceIds.includes(serviceId));
+  const narrowed = own.filter(({ host, health, certificate }) => {
+    if (kind === 'certificate-failed') return host === object;
+    if (kind === 'certificate-expiring') return certificate?.state === 'expiring' || certificate?.state === 'expired';
+    return kind === 'domain-failing' && health !== 'healthy' && health !== 'maintenance';
+  });
+  return narrowed.length > 0 ? narrowed : own;
+}

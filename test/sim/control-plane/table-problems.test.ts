@@ -1,0 +1,105 @@
+/** Tables and stacks show their own share of the list of problems. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { backupItem } from '../../../proto/model/backups/backups.ts';
+import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
+import { attachCli } from './cli-cluster.ts';
+import { RestoreCluster } from './restore-cluster.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+test('each stack sees only its own backup failures, and missing data hides no other cause', async (t) => {
+  const restores = await RestoreCluster.start(t);
+  const { data } = restores;
+  const { store, clock } = data.sim;
+  await data.deploy('db', ['data'], { on: 1 });
+  await data.setDisk(1, 'data', 'STORAGE_USED');
+  data.agent(1).disk.rows.set('data', ['a']);
+  await restores.backUp();
+  const notified = await Notified.start(t, store, clock, data.sim);
+  await data.setDisk(1, 'data', 'STORAGE_ABSENT');
+  const { id } = await restores.backUp();
+  const lost =
+    store
+      .view()
+      .get('BACKUP_RUN', id)
+      ?.items.find(({ error }) => error !== '') ?? assert.fail();
+  const dump = backupItem({
+    kind: 'BACKUP_DUMP',
+    name: 'dump of crm_db',
+    error: 'exit 1',
+    services: ['crm_db'],
+    stacks: ['crm'],
+  });
+  const items = [{ ...lost, stacks: ['gone'] }, dump];
+  await store.update((tx) =>
+    tx.patch('BACKUP_RUN', id, { state: 'BACKUP_PARTIAL', manifestId: 'm', error: '', items }),
+  );
+  await clock.advance(90_000);
+  const entryOf = (stack: string): unknown => {
+    const entry = notified.problems(stack).find(({ kind }) => kind === 'backup-failed');
+    return entry && [entry.cause.replace('the last backup is incomplete: ', ''), entry.command, entry.causedBy];
+  };
+  const show = `tsctl backup ls ${id}`;
+  assert.deepEqual(entryOf(''), ['dump of crm_db: exit 1 (and 1 more)', show, undefined]);
+  assert.deepEqual(entryOf('crm'), ['dump of crm_db: exit 1', show, undefined]);
+  assert.deepEqual(entryOf('gone'), [`data: ${lost.error}`, 'tsctl backup restore data', undefined]);
+  assert.equal(entryOf('shop'), undefined);
+  assert.equal(notified.payloads().find(({ kind }) => kind === 'backup-failed')?.command, show);
+  const Backups = { GetBackups: async () => ({ runs: store.view().list('BACKUP_RUN') }) };
+  const cli = await attachCli(data.sim, { Backups } as unknown as Implementations);
+  const { out } = await cli.tsctl(show.replace('tsctl ', ''));
+  await cli.stop();
+  assert.match(out, /dump of crm_db .*failed: exit 1/);
+
+  await store.update((tx) => tx.patch('BACKUP_RUN', id, { state: 'BACKUP_FAILED', error: 'no bucket' }));
+  await clock.advance(1000);
+  assert.deepEqual(entryOf(''), ['the last backup failed: no bucket', show, undefined]);
+});
+
+test('no table seems healthy while the list has a problem for it', async (t) => {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+  const kinds = {
+    'node ls': 'disk-low',
+    'volume ls --cluster': 'data-missing',
+    'backup ls': 'backup-failed',
+    'cluster notify ls': 'notify-failing',
+    'ingress nodes': 'proxy-failed',
+    'ingress cert ls': 'certificate-expiring',
+  };
+  const scopes: Record<string, object> = {
+    'disk-low': { nodeIds: ['n'] },
+    'certificate-expiring': { serviceIds: ['a'] },
+  };
+  const problems = Object.values(kinds).map((kind) => ({ id: kind, kind, title: `title of ${kind}`, ...scopes[kind] }));
+  const routes = [
+    { host: 'expired.test', serviceId: 'a', certificate: { state: 'expired' } },
+    { host: 'valid.test', serviceId: 'a', certificate: { state: 'valid' } },
+    { host: 'restarts.test', serviceId: 'b' },
+    { host: 'other.test', serviceId: 'c' },
+  ].map((route) => decode('RouteStatus', encode('RouteStatus', { ...route, service: 'web', health: 'healthy' })));
+  const restarting = { id: 'r', kind: 'restarting', title: 'it restarts', serviceIds: ['b'] };
+  const services = {
+    Notifications: {
+      ListProblems: async () => ({ problems: [...problems, restarting] }),
+      GetNotifications: async () => ({}),
+    },
+    Ingress: { GetIngress: async () => ({ routes }) },
+    Certificates: { ListCertificates: async () => ({}) },
+    Backups: { GetBackups: async () => ({ repository: '/backups' }) },
+  };
+  const cli = await attachCli(cluster, services as unknown as Implementations);
+  t.after(() => cli.stop().then(() => cluster.stop()));
+  for (const [command, kind] of Object.entries(kinds)) {
+    const { code, err } = await cli.tsctl(command);
+    const titles = [kind, ...(command === 'node ls' ? ['proxy-failed'] : [])].map((one) => `title of ${one}`);
+    assert.deepEqual([code, err.match(/title of \S+/g)], [0, titles], `${command}: ${err}`);
+  }
+  assert.equal((await cli.tsctl('node ls -q')).err, '');
+  const { out } = await cli.tsctl('ingress ls');
+  assert.match(out, /^expired.test +web +degraded .*title of certificate-expiring/m);
+  assert.match(out, /^restarts.test +web +degraded .*it restarts/m);
+  assert.match(out, /^valid.test +web +healthy/m);
+  assert.match(out, /^other.test +web +healthy/m);
+  assert.doesNotMatch((await cli.tsctl('ingress ls -o json')).out, /degraded/);
+});
