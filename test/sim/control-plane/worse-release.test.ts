@@ -15,7 +15,7 @@ const oneByOne = { replicas: 3, update: { parallelism: 1 } };
 
 /**
  * The image `sNNN` answers the probe with that status. `eNN` fails that percentage of requests, and `warming` all of its first 40 seconds.
- * `rNN` answers that percentage of requests with a 4xx status.
+ * `rNN` answers that percentage of requests with a 4xx status. `hNN` leaves that many more requests open for every 100 that it answers.
  */
 function site(image: string, own: object = {}, more: ServiceSpecInput = {}): DesiredStackInput {
   const domain = { 'tallship.domain': route, 'tallship.domain.port': '80', ...own };
@@ -45,15 +45,19 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
     const status = decode('ProxyStatus', encode('ProxyStatus', reported));
     return cluster.agents.map(({ nodeId }) => ({ nodeId, connected, current: connected, status }));
   };
+  const hanging = new Map<string, number>();
   const report = (): void => {
     const counts = tasks().map((task) => {
       const requests = Math.round(traffic.visitors / tasks().length);
       const scans = Math.round(traffic.scanner / tasks().length);
       const rejected = scans + Math.round((requests * numberOf(task, 'r')) / 100);
       const isWarming = task.spec.container.image === 'warming' && clock.now() < task.status.goodSinceMs + 40_000;
+      const opened = Math.round((requests * numberOf(task, 'h')) / 100);
+      hanging.set(task.id, (hanging.get(task.id) ?? 0) + opened);
       return [
         task.id,
         {
+          opened,
           requests: requests + scans,
           rejected,
           errors: isWarming ? requests : Math.round((requests * numberOf(task, 'e')) / 100),
@@ -64,7 +68,10 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
     const [backend] = ProxyFeed.build(cluster.store.view()).feed.list('ingressServices');
     const rejected = counts.reduce((sum, [, one]) => sum + one.rejected, 0);
     const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors - rejected), 0, rejected, errors];
-    const requests = [{ serviceId: web().id, responses, tasks: backend?.canary ? Object.fromEntries(counts) : {} }];
+    const open = counts.reduce((sum, [id]) => sum + (hanging.get(id) ?? 0), 0);
+    const requests = [
+      { serviceId: web().id, responses, open, tasks: backend?.canary ? Object.fromEntries(counts) : {} },
+    ];
     cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
     clock.after(traffic.periodMs, report);
   };
@@ -487,4 +494,17 @@ for (const [name, visitors, scanMs, more] of [
     };
     await stack.mustDeploy(site('v2', {}, more));
     assert.deepEqual(stack.history(), ['deploy healthy', 'deploy healthy']);
+  });
+
+for (const [name, own] of [
+  ['an update', {}],
+  ['a short canary release', { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '30s' }],
+] as const)
+  test(`${name} whose requests hang fails, and the fix passes`, async (t) => {
+    const spec = { replicas: 3, update: { parallelism: 1, order: 'START_FIRST' } } as const;
+    const { stack, images } = await start(t, site('v1', own, spec), 30);
+    const { error } = await stack.deploy(site('h50', own, spec));
+    assert.match(error?.message ?? '', /\d+ of \d+ requests got no complete response from the new version/);
+    assert.ok(images().includes('v1'));
+    await stack.mustDeploy(site('v2', own, spec));
   });
