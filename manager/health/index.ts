@@ -1,5 +1,5 @@
 export { durationText, timeText } from './check.ts';
 export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
-export { recordFindings, worseCause, type Finding } from './record-findings.ts';
+export { recordFindings, type Finding } from './record-findings.ts';
 export { maintenanceNotes, stoppedNotes } from './notes.ts';

@@ -6,9 +6,6 @@ import { clusterVersion, type Transaction } from '../store/index.ts';
 import { asText, weightOf, type Description, type Verdict } from './check.ts';
 import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
-/** The cause in the message that ends a risk or a problem because a worse one takes its place. */
-export const worseCause = 'it has become worse';
-
 export const problemsMax = 1000;
 
 /** A health check's verdict that has held for long enough to be stored and notified. */
@@ -117,10 +114,11 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
     return open.map((start) => endOf(start, end ?? ''));
   }
   const { description } = verdict;
-  const change = description.isRisk === true && stored?.start.isRisk !== true ? 'only a risk remains' : worseCause;
-  const replaced = open.map((previous) =>
-    endOf(previous, stored?.occurrence === occurrence ? change : 'it has happened again'),
-  );
+  const replaced = open.map((previous) => {
+    if (stored?.occurrence !== occurrence) return endOf(previous, 'it has happened again');
+    if (description.isRisk === true && previous.isRisk !== true) return endOf(previous, 'only a risk remains');
+    return { ...endOf(previous, 'it has become worse'), hasWorsened: true };
+  });
   if (audienceOf(tx.view, description).length === 0) {
     if (stored !== undefined) tx.remove('PROBLEM', id);
     return replaced;

@@ -3,7 +3,7 @@ import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { NotifyTargetSpec } from '../../proto/gen/tallship/v1/NotifyTargetSpec.ts';
 import type { Cluster } from '../../proto/model/index.ts';
 import { clusterNameLengthMax } from '../../proto/model/health/notify-target.ts';
-import { durationText, messageId, timeText, worseCause } from '../health/index.ts';
+import { durationText, messageId, timeText } from '../health/index.ts';
 
 export interface WebhookRequest {
   readonly method: 'GET' | 'POST';
@@ -78,7 +78,7 @@ function asNtfy(cluster: Sender, message: Notification): Content {
     'content-type': 'text/plain; charset=utf-8',
     title: encodeHeader(headline(cluster, message)),
     priority: isStart && message.isRisk !== true ? 'high' : 'default',
-    tags: isStart || message.cause === worseCause ? 'warning' : 'white_check_mark',
+    tags: isStart || message.hasWorsened === true ? 'warning' : 'white_check_mark',
   };
   return { headers, body: details(message) };
 }
@@ -89,8 +89,8 @@ function encodeHeader(text: string): string {
   return isPlain ? text : `=?UTF-8?B?${Buffer.from(text).toString('base64')}?=`;
 }
 
-function headline({ name }: Sender, { event, title, cause, isRisk, startedAtMs, atMs }: Notification): string {
-  const outcome = cause === worseCause ? 'Worse' : 'Resolved';
+function headline({ name }: Sender, { event, title, hasWorsened, isRisk, startedAtMs, atMs }: Notification): string {
+  const outcome = hasWorsened === true ? 'Worse' : 'Resolved';
   const prefix = event === 'ended' ? `${outcome} after ${durationText(atMs - startedAtMs)}: ` : '';
   return `[${name}] ${prefix}${isRisk === true ? 'Risk: ' : ''}${title}`;
 }

@@ -36,6 +36,10 @@ export interface NotificationInput {
    * Why waiting is enough, if it is. `command` then only shows the progress.
    */
   'wait'?: (string);
+  /**
+   * True if the message ends a risk or a problem only because a worse one takes its place.
+   */
+  'hasWorsened'?: (boolean);
 }
 
 export interface Notification {
@@ -71,4 +75,8 @@ export interface Notification {
    * Why waiting is enough, if it is. `command` then only shows the progress.
    */
   'wait'?: (string);
+  /**
+   * True if the message ends a risk or a problem only because a worse one takes its place.
+   */
+  'hasWorsened'?: (boolean);
 }
