@@ -65,8 +65,14 @@ export async function reportUrls(
       const problems = [route.error, route.certificate?.error].filter(Boolean);
       for (const problem of problems) note(io, `warning: ${formatRoute(route)}: ${problem}`);
     }
-    if (!options.quiet)
-      for (const route of routes) printMessage(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
+    for (const route of options.quiet ? [] : routes) {
+      printMessage(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
+      if (route.certificate?.expiresAtMs === 0 && hasPassword(route, specs))
+        note(
+          io,
+          `note: ${formatRoute(route)} asks for its password only over HTTPS, so this URL redirects to https://${formatRoute(route)}; until the domain has a certificate, browsers warn of that page, and curl needs -k`,
+        );
+    }
     if (routes.some(isDown)) note(io, `warning: ${describeDown(routes.filter(isDown))}`);
     return routes;
   } catch (error) {
@@ -123,6 +129,12 @@ async function settledRoutes(
     isAnnounced ||= isPending;
     await sleep(systemClock, pollPeriodMs, context.io.signal);
   }
+}
+
+function hasPassword(route: RouteStatus, specs: readonly ServiceSpec[]): boolean {
+  return specs
+    .flatMap((spec) => optionsOf(spec).domain?.routes ?? [])
+    .some((one) => formatRoute(one) === formatRoute(route) && one.passwordSecret !== undefined);
 }
 
 function certificateText(route: RouteStatus): string {

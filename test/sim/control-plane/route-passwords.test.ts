@@ -17,7 +17,7 @@ test('a mistaken password line is refused when it is new, and keeps working with
   const refusal = /^[1-9].*line 1 of secret \S+ has a comment after the password/s;
   assert.match(await deploy({ 'x-command': [process.execPath, '-p', JSON.stringify(commented)] }), refusal);
   assert.match(await run('secret create users -', 'ada:hunter2'), /^0 /);
-  assert.match(await deploy({ external: true }), /^0 /);
+  assert.match(await deploy({ external: true }), /^0 .*\nnote: a.test asks for its password only over HTTPS/s);
   assert.match(await run('secret rotate users', commented), refusal);
   assert.match(await run('secret create other -', commented), /^0 /);
   assert.match(await run('service update -d --label-add tallship.domain.password=other shop_web'), refusal);
