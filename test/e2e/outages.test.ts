@@ -64,7 +64,10 @@ test('a hung agent loses only the task whose lease expires', async () => {
   await onWorker('kill -STOP "$(cat /run/lab/agent.pid)"');
   await eventually('a replacement runs', async () => (await replicasOf(cluster, 'short'))[0]?.host === 'h1');
   assert.equal(await isAlive('short'), false);
-  assert.match(await tsctl(cluster, ['service', 'ps', 'app_db']), /app_data is on h2, which is down.*volume forget/);
+  const waiting = /app_data is on h2, which is down; its host still answers, so run `tsctl [^`]+`$/m;
+  await eventually('the task says how to bring h2 back', async () =>
+    waiting.test(await tsctl(cluster, ['service', 'ps', 'app_db'])),
+  );
   assert.match(await tsctl(cluster, ['service', 'ls']), /app_db +replicated +0\/1/);
 
   await onWorker('kill -CONT "$(cat /run/lab/agent.pid)"');

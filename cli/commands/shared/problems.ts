@@ -8,7 +8,9 @@ import { drawEntries } from './draw-status.ts';
 
 const timeoutMs = 5000;
 
-type Known = Pick<ListProblemsResponse, 'problems' | 'risks' | 'notes'>;
+/** `acknowledged` is absent if the list could not be read. */
+type Known = Pick<ListProblemsResponse, 'problems' | 'risks' | 'notes'> &
+  Partial<Pick<ListProblemsResponse, 'acknowledged'>>;
 
 /**
  * Reads the leader's list for a command that can succeed without it. It asks once and never throws. With older managers, the list is empty.
@@ -62,6 +64,21 @@ export async function noteProblems(
   isWanted: (entry: OpenProblem) => boolean,
 ): Promise<void> {
   if (isForReading(flags)) noteEntries(context, (await problemsIfKnown(context)).filter(isWanted));
+}
+
+/** Prints the problems of services, each under the problem that causes it. */
+export async function noteProblemsOfServices(
+  context: Context,
+  flags: ListFlags,
+  serviceIds: readonly string[],
+): Promise<void> {
+  if (!isForReading(flags)) return;
+  const problems = await problemsIfKnown(context);
+  const own = problems.filter((entry) => entry.serviceIds.some((id) => serviceIds.includes(id)));
+  noteEntries(
+    context,
+    problems.filter((entry) => own.some((one) => one === entry || one.causedBy === entry.id)),
+  );
 }
 
 /** Whether an entry is about nodes themselves, and not about the services on them. */

@@ -21,6 +21,7 @@ import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
 import { requestChecks } from './requests.ts';
 import { restarting } from './restarts.ts';
+import { withRestoreAdvice } from './restore-advice.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
 import { withStaleProxies } from './stale-proxies.ts';
 import { tasksFailing } from './tasks.ts';
@@ -40,6 +41,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
   const denials = new Denials();
   const erring = new Set<string>();
   const ofDomains = domainFailing(proxyReports, denials, erring);
+  const ofData = (check: Check): Check => withRestoreAdvice(check, repositoryProbe);
   const checks: Check[] = [
     withHostAdvice(nodeDown, hostProbes),
     managerUnreachable,
@@ -50,9 +52,9 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     poolLow(),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
-    withHostAdvice(volumeUnavailable, hostProbes),
-    dataMissing,
-    ...[crashLoop, restarting, withHostAdvice(tasksFailing, hostProbes), jobLate].map(withCauses),
+    ofData(withHostAdvice(volumeUnavailable, hostProbes)),
+    ofData(dataMissing),
+    ...[crashLoop, restarting, ofData(withHostAdvice(tasksFailing, hostProbes)), jobLate].map(withCauses),
     withCauses({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
@@ -65,10 +67,10 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     updateFailed,
     deployStuck(),
     moveFailed,
-    restoreFailed,
+    ofData(restoreFailed),
     failover,
     withHostAdvice(copyLate, hostProbes),
-    backupFailed,
+    ofData(backupFailed),
     notifyFailing,
     ...createRiskChecks(repositoryProbe),
   ];

@@ -163,6 +163,15 @@ export function withRejection(row: ServiceStatus, service: Service, problems: re
   return { ...row, health: 'degraded', cause, next: command, ...(wait !== undefined && { wait }) };
 }
 
+/** Pure. Explains why a row counts more replicas than its entry in the list: the row counts those that run, and the list those that are ready. */
+export function withReadyCount(row: ServiceStatus, tasks: readonly Task[]): ServiceStatus {
+  const { running, desired, problems = [] } = row;
+  const ready = tasks.filter(isServing).length;
+  if (ready >= running || !problems.some(({ kind }) => kind === 'tasks-failing')) return row;
+  const count = `${ready} of ${desired} tasks ready, although ${running} ${running === 1 ? 'is' : 'are'} running`;
+  return { ...row, cause: `${row.cause}; ${count}` };
+}
+
 /**
  * Pure. Adds to a `degraded` row that the version which an update or rollback should replace still serves, because the word alone suggests
  * that visitors are affected. If a problem of its requests or domains is listed, the row says only that the version runs.

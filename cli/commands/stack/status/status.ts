@@ -4,6 +4,7 @@ import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
+import { readAdvice } from '../../shared/listed-advice.ts';
 import { readEvidence } from '../../shared/log-evidence.ts';
 import { isOfRepository, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
@@ -26,6 +27,7 @@ import {
   withDeployAdvice,
   withPreviousVersion,
   withProblems,
+  withReadyCount,
   withRejection,
   type ServiceStatus,
 } from './service-status.ts';
@@ -98,19 +100,25 @@ export function statusCommand(context: Context): Command {
       };
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
+      const advise = await readAdvice(context, [
+        ...tasks.map(({ status }) => ({ message: status.error || status.message, fact: status.fact })),
+        ...(inventory?.data ?? []).flatMap((row) => row.problems.map((message) => ({ message }))),
+      ]);
+      const data = inventory?.data.map((row) => ({ ...row, problems: row.problems.map((text) => advise(text)) }));
       const rows = services.map((service) => {
         const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
         const ownTasks = byService.get(service.id) ?? [];
-        const own = withDeployAdvice(statusOf(service, ownTasks, view), problems);
+        const status = statusOf(service, ownTasks, view);
+        const own = withDeployAdvice({ ...status, cause: advise(status.cause, status.fact) }, problems);
         const listed = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
-        const row = withPreviousVersion(listed, service, ownTasks);
+        const row = withPreviousVersion(isForReading ? withReadyCount(listed, ownTasks) : listed, service, ownTasks);
         const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
         const cause = [row.cause, isPortListed ? '' : ports.get(service.id)?.text].filter(Boolean).join('; ');
         return {
           ...row,
           cause,
           risks: risks.filter(isOwn),
-          ...(inventory && { data: inventory.data.filter((one) => one.service === row.service) }),
+          ...(data && { data: data.filter((one) => one.service === row.service) }),
         };
       });
       const missing = missingServices(latest, services, view).map((row) => ({
