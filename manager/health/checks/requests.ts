@@ -4,6 +4,7 @@ import {
   countSlow,
   earlierRelease,
   errorShare,
+  isElevated,
   noRequests,
   requestsMin,
   slowMsMin,
@@ -18,6 +19,7 @@ import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
 import { covered, durationText, flapMs, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { Repairs, stateAfterRepair } from '../repairs.ts';
 import { RequestHistory, type PastReports } from '../request-history.ts';
 import {
   countSince,
@@ -74,6 +76,9 @@ const restartMs = 20_000;
 /** For this long after the proxies' connections to a service have timed out, the timeouts explain its failed requests. */
 const timedOutMs = 60_000;
 
+/** Holds back the message about an incident until the requests after a repair have been judged. */
+const undecidedDelayMs = 120_000;
+
 /** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
 const calmMs = 25_000;
 const expectedErrorsMin = 3;
@@ -89,6 +94,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   /** When the proxies' connections to a service were last found to time out. */
   const timeouts = new Map<string, number>();
   const aftermath = new Aftermath();
+  const repairs = new Repairs();
   let startedAtMs: number | undefined;
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
@@ -109,6 +115,15 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
     const interruptedAt = new Map<string, number>();
     /** Since when a service with an open or suspected incident has had no ready task. */
     const idleSince = new Map<string, number>();
+    /** Whether each service had an open entry when this leader first judged it. */
+    const wasOpen = new Map<string, boolean>();
+    /** Judges an incident that began in an outage. The time before this leader's term counts as one, unless the entry was open then. */
+    const afterRepair = (id: string, incident: Incident, nowMs: number): ReturnType<typeof stateAfterRepair> => {
+      const isBeforeTerm = wasOpen.get(id) === false && incident.startMs < (startedAtMs ?? 0);
+      const repairedAtMs = repairs.repairedAtMs(incident) ?? (isBeforeTerm ? startedAtMs : undefined);
+      if (repairedAtMs === undefined) return 'continues';
+      return stateAfterRepair(history.of(id, nowMs), incident, { repairedAtMs, nowMs });
+    };
     /** Whether requests showed the symptom before the last reports, which may have the errors of a restart that has just begun. */
     const wasFailing = (id: string, nowMs: number): boolean =>
       isSuspected(history.of(id, nowMs), kind.symptom, endedAt.get(id) ?? 0, nowMs - 2 * reportPeriodMs);
@@ -118,7 +133,12 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       listDelayMs: 0,
       subjects: ofDomains.subjects,
       affected: ({ kind: changed, object }) => (changed === 'SERVICE' ? [object.id] : []),
-      observeStats(_, { requests, nodeId }, nowMs) {
+      observeFlows(_, report, nowMs) {
+        if (kind === kinds[0]) repairs.observeLinks(report, nowMs);
+        return [];
+      },
+      observeStats(view, { requests, nodeId }, nowMs) {
+        repairs.observeNodes(view, nowMs);
         // The checks share the history, so only the first one adds to it.
         const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
         if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs, nodeId);
@@ -130,10 +150,12 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const wasErring = kind.symptom === errors && erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
-          for (const map of [incidents, endedAt, interruptedAt, idleSince, excusedUntil, timeouts]) map.delete(id);
+          for (const map of [incidents, endedAt, interruptedAt, idleSince, wasOpen, excusedUntil, timeouts])
+            map.delete(id);
           aftermath.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
+        if (!wasOpen.has(id)) wasOpen.set(id, isOpen);
         const expiresAtMs = nowMs + reportPeriodMs;
         if (Math.abs(nowMs - (interruptedAt.get(id) ?? nowMs)) > relapseMs) interruptedAt.delete(id);
         const isIdle =
@@ -162,7 +184,13 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const buckets = history.of(id, nowMs);
         const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
-        if (incident !== undefined && !isOver(buckets, kind.symptom, incident, nowMs, replacedAtMs(view, id))) {
+        const sequel = incident && afterRepair(id, incident, nowMs);
+        if (sequel === 'undecided' && !incidents.has(id)) return { ...unknown, expiresAtMs };
+        if (
+          incident !== undefined &&
+          sequel !== 'over' &&
+          !isOver(buckets, kind.symptom, incident, nowMs, replacedAtMs(view, id))
+        ) {
           incidents.set(id, incident);
           if (kind.symptom === errors) erring.add(id);
           const releasedMs = releasedAtMs(view, id, incident.startMs);
@@ -175,6 +203,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const isRecent = Math.abs(nowMs - (timeouts.get(id) ?? -Infinity)) < timedOutMs;
           const described = describe(service, kind, incident, counts, durationMs, isRecent);
           const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
+          if (sequel === 'undecided') {
+            const waiting = { ...described, ...calmAdvice(service, 'a node or a link has come back') };
+            return { state: 'failing', description: waiting, delayMs: undecidedDelayMs, expiresAtMs };
+          }
           if (isPast)
             return {
               state: 'failing',
@@ -255,7 +287,9 @@ function describe(
   const { id, spec, update } = service;
   const percent = (one: RequestCounts): string => `${Number((100 * errorShare(one)).toPrecision(2))}%`;
   const what = slowMs === undefined ? 'got a 5xx status or no response' : `took longer than ${slowMs / 1000}s`;
-  const usual = past.requests >= requestsMin ? `, compared with ${percent(past)} before` : '';
+  // A past that was about as bad, or worse, is no evidence of a fault.
+  const usual =
+    past.requests >= requestsMin && isElevated(counts, past) ? `, compared with ${percent(past)} before` : '';
   const endMs = update.state === 'UPDATING' ? Infinity : Math.max(update.startedAtMs, update.completedAtMs);
   const afterUpdate =
     startMs > 0 && startMs + reportPeriodMs >= update.startedAtMs && startMs < endMs + afterUpdateMs

@@ -260,3 +260,40 @@ test('a site whose only task fails every request is not called failing in part w
   assert.equal(await linesAfter(60_000, served, served), '');
   assert.match(await linesAfter(11_000, { faults }, served), /^shop.test is failing in part/);
 });
+
+for (const [outcome, after, messages] of [
+  ['start no alert after its repair', { ok: 6 }, []],
+  ['are reported if they continue after its repair', { ok: 4, failed: 2 }, ['started requests-failing web']],
+] as const) {
+  test(`errors from the time of a broken link ${outcome}`, async (t) => {
+    const { cluster, notified, visit } = await start(t);
+    const [nodeId, peerNodeId] = cluster.agents.map((agent) => agent.nodeId);
+    const setLink = (state: string): void =>
+      notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId, paths: [{ peerNodeId, state }] })));
+    await visit(60, { ok: 6 });
+    await visit(20, { ok: 4, failed: 2 });
+    setLink('down');
+    assert.match((await visit(20, { ok: 4, failed: 2 })).at(-1) ?? '', /requests-failing/);
+    setLink('up');
+    await visit(45, after);
+    await notified.expect(0, [...messages]);
+  });
+}
+
+test('a new leader starts no alert for errors that ended before its term', async (t) => {
+  const { notified, visit } = await start(t);
+  await visit(60, { ok: 6 });
+  await visit(40, { ok: 4, failed: 2 });
+  await notified.elect();
+  assert.deepEqual(await visit(60, { ok: 6 }), ['']);
+  await notified.expect(0, []);
+});
+
+test('an entry does not compare its errors with a past that was worse', async (t) => {
+  const { lines, visit } = await start(t);
+  await visit(15, { failed: 200 });
+  await visit(90, { ok: 5 });
+  await visit(40, { ok: 4, failed: 1 });
+  assert.match(lines(), /is failing many requests/);
+  assert.doesNotMatch(lines(), /compared with/);
+});
