@@ -64,6 +64,11 @@ export class ProblemFinder implements Disposable {
     return list;
   }
 
+  /** The connection to the manager that has answered. */
+  control(): Promise<Control> {
+    return (this.#source ?? this.#cluster).control();
+  }
+
   [Symbol.dispose](): void {
     this.#closed.abort();
   }

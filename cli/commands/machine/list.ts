@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { contactOf } from '../../../proto/model/health/quorum.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
@@ -13,11 +15,14 @@ import { printList, withListFlags, type ListFlags, type Listing } from '../../ou
 import { nodeStates } from '../shared/nodes.ts';
 import { isOfNodes, noteListed } from '../shared/problems.ts';
 import { selectedGroups, withPlaceFlags, type PlaceFlags } from './groups.ts';
+import { listNodes } from './list-nodes.ts';
 
 const fields = ['name', 'status', 'role', 'address', 'version', 'ssh', 'vm'] as const;
 interface Row extends Record<(typeof fields)[number] | 'id', string> {
   /** A node's availability: `active`, `pause` or `drain`. */
   availability?: string;
+  /** Whether the host answers. It is set only while the managers have no quorum. */
+  contact?: 'answering' | 'no contact';
   /** This field and those below it are set only for cloud VMs. */
   driver?: string;
   region?: string;
@@ -51,7 +56,8 @@ const cloudColumns: Listing<Row>['columns'] = [
   })),
 ];
 
-function statusText({ status, availability }: Row): string {
+function statusText({ status: stored, availability, contact }: Row): string {
+  const status = contact === undefined ? stored : { answering: 'Answering', 'no contact': 'No contact' }[contact];
   if (availability === 'drain') return `${status} (drained)`;
   return availability === 'pause' ? `${status} (paused)` : status;
 }
@@ -65,7 +71,7 @@ export function listCommand(context: Context): Command {
       // List the VMs before the nodes, because listing the VMs updates the addresses through which the cluster is reached.
       const places = (flags.driver ?? local) === local ? [undefined, ...groups] : groups;
       const vms = (await Promise.all(places.map((files) => vmRows(context, files)))).flat();
-      const nodes = await clusterRows(context, logins);
+      const { nodes, hasLeader } = await clusterRows(context, logins);
       const rows = flags.driver === undefined ? [...nodes] : [];
       for (const vm of vms) {
         const node =
@@ -77,8 +83,7 @@ export function listCommand(context: Context): Command {
       rows.sort((a, b) => a.name.localeCompare(b.name));
       const shown = groups.length === 0 ? columns : [...columns, ...cloudColumns];
       await printList(context.io, { id: ({ name }) => name, columns: shown, fields: templateFields }, rows, flags);
-      const hasCluster = nodes.length > 0 && nodes.every(({ role }) => role !== '');
-      if (hasCluster && flags.driver === undefined && !flags.quiet) await noteListed(context, isOfNodes);
+      if (hasLeader && flags.driver === undefined && !flags.quiet) await noteListed(context, isOfNodes);
     });
 }
 
@@ -117,22 +122,36 @@ async function vmRows({ io }: Context, files: GroupFiles | undefined): Promise<V
   }
 }
 
-async function clusterRows(context: Context, logins: LoginStore): Promise<Row[]> {
-  if (!context.hasManager) return [];
+/** The rows of the cluster's nodes. Without a leader, this says why, and sets the exit code. */
+async function clusterRows(context: Context, logins: LoginStore): Promise<{ nodes: Row[]; hasLeader: boolean }> {
+  if (!context.hasManager) return { nodes: [], hasLeader: false };
+  const saved = (): Row[] =>
+    logins.inContext(context.target.name).map((login) => ({
+      ...blank,
+      id: login.nodeId,
+      name: login.hostname,
+      status: nodeStates.NODE_UNKNOWN,
+      ssh: destinationOf(login),
+    }));
   try {
-    return (await (await context.control()).list('NODE')).map((node) => rowOf(node, logins));
+    const { nodes, loss } = await listNodes(context);
+    const rows = nodes.map((node) => rowOf(node, logins));
+    if (loss === undefined) return { nodes: rows, hasLeader: true };
+    note(context.io, `tsctl: ${loss.title}; see \`tsctl status\``);
+    context.exitCode = 4;
+    return { nodes: (rows.length > 0 ? rows : saved()).map((row) => withContact(row, loss)), hasLeader: false };
   } catch (error) {
     if (toAppError(error).code !== 'unavailable') throw error;
     note(context.io, `tsctl: ${toAppError(error).message}`);
     context.exitCode = 4;
-    return logins.inContext(context.target.name).map((login) => ({
-      ...blank,
-      id: login.nodeId,
-      name: login.hostname,
-      status: 'Unknown',
-      ssh: destinationOf(login),
-    }));
+    return { nodes: saved(), hasLeader: false };
   }
+}
+
+/** Only a leader can tell that a node is `Ready` or `Down`, so what `tsctl status` knows without one has a field of its own. */
+function withContact(row: Row, loss: OpenProblem): Row {
+  const contact = contactOf(loss, { id: row.id, isManager: row.role === 'manager' });
+  return { ...row, status: nodeStates.NODE_UNKNOWN, ...(contact && { contact }) };
 }
 
 function rowOf({ id, description, status, spec }: Node, logins: LoginStore): Row {

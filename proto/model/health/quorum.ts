@@ -9,3 +9,15 @@ export const quorumAdvice = {
   text: 'Start the managers or repair the network, and the cluster resumes by itself. If they are gone for good, follow "The quorum is lost" in the manual',
   command: 'tsctl doctor',
 } as const;
+
+/**
+ * What the entry about a lost quorum says of a host. The entry names every manager that is silent, so the other managers answer. It names a
+ * worker only with evidence, so the result for any other worker is undefined.
+ */
+export function contactOf(
+  { nodeIds }: { readonly nodeIds: readonly string[] },
+  { id, isManager }: { readonly id: string; readonly isManager: boolean },
+): 'answering' | 'no contact' | undefined {
+  if (nodeIds.includes(id)) return 'no contact';
+  return isManager ? 'answering' : undefined;
+}
