@@ -26,7 +26,7 @@ describe(
     const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
     const column = (index: number): Promise<string[]> => page.locator(`.sheet td:nth-child(${index})`).allInnerTexts();
     const go = async (view: string): Promise<void> => {
-      await page.getByRole('link', { name: view, exact: true }).click();
+      await page.getByRole('link', { name: new RegExp(`^${view}( \\d+)?$`) }).click();
       await page.getByLabel(view, { exact: true }).locator('td').first().waitFor();
     };
     const open = async (services: number, hash: string, more: Partial<Snapshot> = {}): Promise<void> => {

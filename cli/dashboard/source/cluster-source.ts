@@ -14,6 +14,7 @@ import type { Query, Source, Tables } from '../routes.ts';
 import type { Domain, FloatingIp, LogBatch, LogQuery, Resources, Timeline, Volumes } from '../tables-api.ts';
 import { byName } from '../view/text.ts';
 import { describeDomain, describeFloatingIp } from './domains.ts';
+import { isOfBackups, withFailedServices } from './failed-backups.ts';
 import { Feeds } from './feeds.ts';
 import { readLog, searchLog } from './log-search.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
@@ -84,21 +85,23 @@ export class ClusterSource implements Source, Tables {
   async snapshot(query: Query): Promise<Snapshot> {
     const { atMs } = query;
     const warnings: string[] = [];
-    const [objects, flows, stats] = await Promise.all([
+    const [objects, flows, readStats] = await Promise.all([
       atMs === undefined ? this.#presentObjects(warnings) : this.#pastObjects(atMs, warnings),
       this.#readReports('flow', query).catch((error: unknown) => {
         warnings.push(`Traffic and link health are unavailable: ${toAppError(error).message}`);
-        return [];
+        return () => [];
       }),
       // Both kinds of report come from the same history, so the warning about the flows explains this failure too.
-      this.#readReports('stat', query).catch(() => []),
+      this.#readReports('stat', query).catch(() => () => []),
     ]);
+    // Take the reports only now. Without a quorum the objects take many seconds, after which earlier reports would seem out of date.
+    const stats = readStats();
     const shownMs = atMs ?? this.#nowMs();
     const described = describeObjects(objects, shownMs);
     for (const { id, name, stack } of described.services) this.#services.set(id, { id, name, stack });
     const { lacksQuorum } = objects;
     const { hosts, services, tasks } = lacksQuorum ? confirmedOnly(described, stats, shownMs) : described;
-    const traffic = describeTraffic(flows, objects, atMs);
+    const traffic = describeTraffic(flows(), objects, atMs);
     return {
       context: this.#context.isRemote ? (this.#context.target.name ?? '') : '',
       atMs: shownMs,
@@ -116,8 +119,15 @@ export class ClusterSource implements Source, Tables {
     const list = await this.#control.service('Notifications').listProblems({}, problemsOptions).catch(ifTooOld);
     if (list === undefined)
       throw new AppError('unsupported', 'the managers are too old to list problems; upgrade them');
+    const backups = list.problems.some(isOfBackups)
+      ? await this.#control
+          .service('Backups')
+          .getBackups({}, callOptions)
+          .catch(() => undefined)
+      : undefined;
+    const services = [...this.#services.values()];
     return {
-      problems: list.problems.map(describeProblem),
+      problems: list.problems.map((one) => withFailedServices(describeProblem(one), backups?.runs ?? [], services)),
       risks: list.risks.map(describeProblem),
       acknowledged: list.acknowledged.map(describeProblem),
       unchecked: list.unchecked,
@@ -252,10 +262,11 @@ export class ClusterSource implements Source, Tables {
     return topology;
   }
 
-  async #readReports(kind: ReportKind, { atMs, signal }: Query): Promise<NodeReport[]> {
-    if (atMs === undefined) return (await this.#reports[kind].read().catch(this.#explain))();
+  async #readReports(kind: ReportKind, { atMs, signal }: Query): Promise<() => NodeReport[]> {
+    if (atMs === undefined) return this.#reports[kind].read().catch(this.#explain);
     const window = { endMs: atMs, spanMs: spansMs[kind], follow: false };
-    return (await Array.fromAsync(recentReports(this.#control, kind, window, signal))).flatMap((read) => read());
+    const batches = await Array.fromAsync(recentReports(this.#control, kind, window, signal));
+    return () => batches.flatMap((read) => read());
   }
 }
 

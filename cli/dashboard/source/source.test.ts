@@ -139,6 +139,30 @@ test('without a quorum, only what a node has just reported counts as running', a
   assert.deepEqual(await snapshotWith(25_000, 25_000), ['no contact,no contact', 'unknown,unknown', 'unknown']);
 });
 
+test('a report that arrives while the snapshot waits for a leader confirms its host', async () => {
+  const [waited, delivered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const read = async function* (): AsyncGenerator<object> {
+    yield { reports: [], packedReports: [], caughtUp: true };
+    await waited.promise;
+    yield { reports: [report('a', Date.now() - 5000, { stats: {} })], packedReports: [], caughtUp: true };
+    delivered.resolve();
+    await Promise.withResolvers().promise;
+  };
+  const list = async (): Promise<never> => {
+    await setImmediate();
+    waited.resolve();
+    await delivered.promise;
+    throw new AppError('unavailable', 'no leader');
+  };
+  const getTopology = async (): Promise<object> => ({ ...objectsWith(running), atMs: Date.now() });
+  const { signal } = new AbortController();
+  const telemetry = { getTopology, readFlows: read, readStats: read };
+  const control = { signal, reportFailure: () => undefined, api: { list }, telemetry };
+  const source = new ClusterSource({} as Context, control as unknown as Control);
+  const { hosts } = await source.snapshot({ atMs: undefined, signal });
+  assert.equal(hosts.find(({ id }) => id === 'a')?.state, 'reporting');
+});
+
 test('a service has its domains', () => {
   const objects = objectsWith(running);
   for (const { spec } of objects.services) spec.labels['tallship.domain'] = 'A.test,b.test/api';

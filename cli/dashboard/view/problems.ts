@@ -1,12 +1,12 @@
 /** Filters of the leader's list of problems and risks. None of them judges anything. */
-import { quorumLostKind } from '../../../proto/model/health/quorum.ts';
-import type { Flow, Health, Named, Problem, ProblemList, Service } from '../api.ts';
-import { viewOf, type Selection } from './graph.ts';
+import { contactOf, quorumLostKind } from '../../../proto/model/health/quorum.ts';
+import type { Flow, Health, Host, Named, Problem, ProblemList, Service } from '../api.ts';
+import type { Selection } from './graph.ts';
 import { isFaulty, worstHealth } from './health.ts';
 import { counted } from './text.ts';
 
 /**
- * The selection under which the maps show one of the leader's problems. Undefined for a problem that the maps do not show, such as a failed
+ * The selection under which the maps show one of the leader's problems. Undefined for a problem that the maps do not show, such as a late
  * backup.
  */
 export function selectionOf({ kind, serviceIds, nodeIds }: Problem): Selection | undefined {
@@ -87,22 +87,31 @@ export interface Badge {
   readonly health: Health;
 }
 
-/** The badges of the two maps' tabs. The first counts every problem, as the panel does, and the second says which part of them it counts. */
-export function badgesOf(problems: readonly Problem[]): { map?: Badge; links?: Badge } {
-  const total = counted(problems.length, 'problem');
-  const ofHosts = problems.filter((problem) => {
-    const selection = selectionOf(problem);
-    return selection !== undefined && viewOf(selection) === 'hosts';
-  });
-  const links = {
-    text: `${ofHosts.length} of ${problems.length}`,
-    title: `About hosts and their links: ${ofHosts.length} of ${total}`,
-    health: worstHealth(ofHosts),
-  };
-  return {
-    ...(problems.length > 0 && { map: { text: String(problems.length), title: total, health: worstHealth(problems) } }),
-    ...(ofHosts.length > 0 && { links }),
-  };
+/** The badges of the tabs. That of the map counts every problem, as the panel does. The others count the problems of what their tab is named for. */
+export function badgesOf(problems: readonly Problem[]): Partial<Record<string, Badge>> {
+  const about = (kind: Selection['kind']): Problem[] => problems.filter((one) => selectionOf(one)?.kind === kind);
+  const tabs = [
+    ['map', 'problem', problems],
+    ['links', 'link problem', about('tunnels')],
+    ['hosts', 'host problem', about('host')],
+  ] as const;
+  return Object.fromEntries(
+    tabs
+      .filter(([, , own]) => own.length > 0)
+      .map(([tab, noun, own]) => [
+        tab,
+        { text: String(own.length), title: counted(own.length, noun), health: worstHealth(own) },
+      ]),
+  );
+}
+
+/** Without a quorum, gives a host the state that the list has for it, because a host can answer while its reports are missing. */
+export function withContact(host: Host, problems: readonly Problem[] = []): Host {
+  const loss = problems.find(({ kind }) => kind === quorumLostKind);
+  if (loss === undefined) return host;
+  const contact = contactOf(loss, { id: host.id, isManager: host.role !== 'worker' });
+  if (host.state !== 'no contact' || contact === 'no contact') return host;
+  return contact === undefined ? { ...host, state: 'unknown' } : { ...host, state: contact, health: 'ok' };
 }
 
 /** Takes the entry about the lost quorum, and the gap that it causes, out of a list. The page shows that entry in its banner. */

@@ -56,7 +56,7 @@ export function Header(props: HeaderProps): VNode {
   });
   const badges = badgesOf(problems);
   const tab = (name: View): VNode => {
-    const badge = name === 'map' || name === 'links' ? badges[name] : undefined;
+    const badge = badges[name];
     return (
       <a aria-current={view === name ? 'page' : undefined} href={hrefOf({ view: name, stack })}>
         {capitalized(name)}{' '}
