@@ -56,6 +56,8 @@ export class ClusterSource implements Source, Tables {
    * time.
    */
   #clock = { offsetMs: 0, oldestMs: 0, readAtMs: 0 };
+  /** The objects that were read last, from the leader or from a manager's copy. */
+  #lastObjects = noObjects;
 
   constructor(context: Context, control: Control) {
     this.#context = context;
@@ -229,7 +231,7 @@ export class ClusterSource implements Source, Tables {
       const { objects } = await this.#control.api.list({ kind: 'NODE' }, callOptions);
       hasLeader = true;
       const live = await this.#objects.read();
-      return {
+      this.#lastObjects = {
         cluster: [...live.CLUSTER.values()][0],
         nodes: objects.map((stored) => objectOfKind('NODE', stored)),
         networks: [...live.NETWORK.values()],
@@ -237,10 +239,14 @@ export class ClusterSource implements Source, Tables {
         tasks: [...live.TASK.values()],
         endpoints: [...live.ENDPOINT.values()],
       };
+      return this.#lastObjects;
     } catch (error) {
       this.#control.reportFailure(error);
       if (hasLeader) warnings.push(`This page may be incomplete: ${toAppError(error).message}`);
-      const copy = await this.#managersCopy().catch(() => Promise.reject(error));
+      // A manager that reports having no leader has answered, so the connection is not lost. Its copy may still be unreadable for a moment,
+      // because `reportFailure` drops the connection to look for a manager with a leader.
+      const hasAnswered = toAppError(error).reason === 'noLeader';
+      const copy = await this.#managersCopy().catch(() => (hasAnswered ? this.#lastObjects : Promise.reject(error)));
       return { ...copy, isRecorded: true, lacksQuorum: !hasLeader };
     }
   }
@@ -258,6 +264,7 @@ export class ClusterSource implements Source, Tables {
   /** Reads the connected manager's own copy of the cluster state, which needs no quorum, and updates the clock offset. */
   async #managersCopy(): Promise<TopologySnapshot> {
     const topology = await this.#control.telemetry.getTopology({}, callOptions);
+    this.#lastObjects = topology;
     this.#clock = { offsetMs: topology.atMs - Date.now(), oldestMs: topology.oldestMs, readAtMs: Date.now() };
     return topology;
   }
