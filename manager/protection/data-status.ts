@@ -2,6 +2,7 @@ import type { DataStatus } from '../../proto/gen/tallship/v1/DataStatus.ts';
 import { isRestorable, isSaved, itemsBySource, newestFirst } from '../../proto/model/backups/backups.ts';
 import type { Node, Service } from '../../proto/model/index.ts';
 import { divergedAdvice } from '../../proto/model/data/recovery-advice.ts';
+import type { WaitReason } from '../../proto/model/services/wait-reason.ts';
 import { dataCopiesOf, dumpCandidates, type DataCopy } from '../backups/index.ts';
 import { membersOn } from '../scheduler/index.ts';
 import type { View } from '../store/index.ts';
@@ -59,8 +60,9 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
         ...(newestBackup && { newestBackup }),
         exclusion,
         problems: [
-          ...new Set([loss, copy && explainSharedNode(service, copy, view), ...(ofCopies ?? []), ofBackups]),
+          ...new Set([loss?.reason, copy && explainSharedNode(service, copy, view), ...(ofCopies ?? []), ofBackups]),
         ].flatMap((text) => text || []),
+        ...(loss?.fact !== undefined && { fact: loss.fact }),
         otherData: describeOtherData(source, view),
       };
     });
@@ -80,13 +82,11 @@ function exclusionOf(copy: DataCopy, dumps: readonly (readonly DataCopy[])[]): s
  * If the copy's node is lost, returns the same explanation that a task waiting for the copy shows. An anonymous volume without a database
  * gets none, because it follows the service's named data.
  */
-function explainLoss({ source, nodeId }: DataCopy, view: View): string | undefined {
+function explainLoss({ source, nodeId }: DataCopy, view: View): WaitReason | undefined {
   const { claims, anonymous, database } = { ...view.get('VOLUME', source) };
   if (anonymous !== undefined && database === undefined) return undefined;
   const isClaimed = claims?.some((claim) => claim.nodeId === nodeId);
-  return isClaimed && !isReady(nodeId, view)
-    ? explainUnavailable(source, nodeId, new Volumes(view))?.reason
-    : undefined;
+  return isClaimed && !isReady(nodeId, view) ? explainUnavailable(source, nodeId, new Volumes(view)) : undefined;
 }
 
 export function explainSharedNode(service: string, { nodeId, hostname }: DataCopy, view: View): string | undefined {

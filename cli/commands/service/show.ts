@@ -24,7 +24,7 @@ import type { Listing } from '../../output/list.ts';
 import { withoutDigest } from '../image/names.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
-import { readAdvice } from '../shared/listed-advice.ts';
+import { withListedAdvice } from '../shared/listed-advice.ts';
 import { findNode } from '../shared/nodes.ts';
 import { isForReading, noteProblemsOfServices } from '../shared/problems.ts';
 
@@ -268,22 +268,11 @@ export async function showTasks(
     const all = await tasks(requestOf(flags));
     const shown = isForReader && isTable && !asksForHistory ? await withoutHistory(context, all) : all;
     hidden = all.length - shown.length;
-    return taskRows(context, isForReading(flags) ? await withListedAdvice(context, shown) : shown);
+    return taskRows(context, isForReading(flags) ? (await withListedAdvice(context, shown)).tasks : shown);
   };
   await showList(context, { listing: { ...taskListing, columns }, load, from: 'cluster' }, { ...flags, filter });
   if (hidden > 0)
     note(context.io, `${hidden} ended ${hidden === 1 ? 'task' : 'tasks'} of earlier versions not shown; use --all`);
-}
-
-async function withListedAdvice(context: Context, tasks: readonly Task[]): Promise<Task[]> {
-  const advise = await readAdvice(
-    context,
-    tasks.map((task) => ({ message: reasonOf(task), fact: task.status.fact })),
-  );
-  return tasks.map((task) => {
-    const { error, message, fact } = task.status;
-    return { ...task, status: { ...task.status, error: advise(error, fact), message: advise(message, fact) } };
-  });
 }
 
 async function withoutHistory(context: Context, tasks: readonly Task[]): Promise<readonly Task[]> {

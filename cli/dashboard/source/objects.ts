@@ -121,7 +121,7 @@ function taskStatus(
   const { status } = task;
   const state = words(status.state);
   if (status.state === 'COMPLETE') return { state, health: 'ok', message: '' };
-  if (hasFailed(task)) return { state, health: 'failed', message: status.error || status.message };
+  if (hasFailed(task)) return { state, health: 'failed', message: factOf(task) };
   if (downIds.has(task.nodeId)) return { state: 'unreachable', health: 'failed', message: 'its host is down' };
   const loop = describeCrashLoop(task, nowMs);
   // A healthy task is rated `ok` but keeps its crash loop message, because it takes a while to tell whether the task has recovered.
@@ -132,13 +132,17 @@ function taskStatus(
       health: 'failed',
       message: [loop, previous?.status.error].filter(Boolean).join('; '),
     };
-  if (previous && hasFailed(previous))
-    return { state: 'restarting', health: 'failed', message: previous.status.error || previous.status.message };
+  if (previous && hasFailed(previous)) return { state: 'restarting', health: 'failed', message: factOf(previous) };
   const isOverdue = isUnplaced(task) && nowMs - task.createdAtMs > placementMsMax;
   // A task with `stopFirst` does not count as blocked, because it only waits for its predecessor to stop.
   const isBlocked = (status.blocked === true || isOverdue) && !task.storage?.stopFirst;
   const isStuck = status.checkFailure !== undefined || (status.state === 'STARTING' && status.error !== '');
-  return { state, health: isBlocked || isStuck ? 'degraded' : 'unknown', message: status.error || status.message };
+  return { state, health: isBlocked || isStuck ? 'degraded' : 'unknown', message: factOf(task) };
+}
+
+/** A task's message without its stored advice, which may offer more than the list of problems does. */
+function factOf({ status }: Task): string {
+  return status.fact ?? (status.error || status.message);
 }
 
 function describeService(

@@ -139,6 +139,39 @@ test('without a quorum, only what a node has just reported counts as running', a
   assert.deepEqual(await snapshotWith(25_000, 25_000), ['no contact,no contact', 'unknown,unknown', 'unknown']);
 });
 
+test('the connection is not lost while a manager answers that it has no leader', async () => {
+  const read = async function* (): AsyncGenerator<object> {
+    yield { reports: [], packedReports: [], caughtUp: true };
+    await Promise.withResolvers().promise;
+  };
+  const dropped = new AppError('unavailable', 'the connection was closed');
+  const copies = [{ ...objectsWith(running), atMs: Date.now() }];
+  let answer = new AppError('noLeader', 'the managers have no quorum');
+  const control = {
+    signal: new AbortController().signal,
+    reportFailure: () => undefined,
+    api: { list: () => Promise.reject(answer) },
+    telemetry: { getTopology: async () => copies.pop() ?? Promise.reject(dropped), readFlows: read, readStats: read },
+  };
+  const source = new ClusterSource({} as Context, control as unknown as Control);
+  const query = { atMs: undefined, signal: control.signal };
+  await source.connect();
+  const { lacksQuorum, tasks } = await source.snapshot(query);
+  assert.deepEqual([lacksQuorum, tasks.map(({ state }) => state)], [true, ['unknown']]);
+  answer = dropped;
+  await assert.rejects(source.snapshot(query), dropped);
+});
+
+test('a waiting task shows its fact without the stored advice', () => {
+  const fact = 'volume data is on h1, which is down';
+  const status = { ...running.status, state: 'PENDING' as const, blocked: true, message: `${fact}; give it up`, fact };
+  const { tasks } = describeObjects(objectsWith({ ...running, nodeId: '', status }), 0);
+  assert.deepEqual(
+    tasks.map(({ message }) => message),
+    [fact],
+  );
+});
+
 test('a report that arrives while the snapshot waits for a leader confirms its host', async () => {
   const [waited, delivered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const read = async function* (): AsyncGenerator<object> {

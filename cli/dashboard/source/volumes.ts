@@ -144,8 +144,10 @@ function describeVolume(
     const isSound = known.length === 0 && !use?.problems.length;
     return (isSound ? ok : unknown)(hasCopy ? 'Copied, backed up' : 'Backed up');
   };
+  // Leave the advice for lost data to the list of problems, which knows whether the host answers and whether a restore can work.
+  const problems = use?.fact === undefined ? (use?.problems ?? []) : use.problems.with(0, use.fact);
   // Add the leader's problems only if no problem with a copy or a backup is listed, because they would repeat it in other words.
-  const reasons = ofCopies.length > 0 || (hasBackup && backup.problem) ? known : [...known, ...(use?.problems ?? [])];
+  const reasons = ofCopies.length > 0 || (hasBackup && backup.problem) ? known : [...known, ...problems];
   const isReplaced = services.length === 0 && /-before-restore-\d{8}-\d{6}$/.test(source);
   const state = states[status] ?? (isReplaced ? replaced : { verdict: verdict(), reasons });
   return {

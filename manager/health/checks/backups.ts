@@ -27,9 +27,12 @@ interface Loss {
 const lastOf = (runs: readonly BackupRun[]): BackupRun | undefined =>
   newestFirst(runs.filter(isWhole)).find(isFinished);
 
+function hasFailed(run: BackupRun | undefined): run is BackupRun {
+  return run?.state === 'BACKUP_PARTIAL' || run?.state === 'BACKUP_FAILED';
+}
+
 function failedItemsOf(run: BackupRun | undefined): BackupItem[] {
-  const hasFailed = run?.state === 'BACKUP_PARTIAL' || run?.state === 'BACKUP_FAILED';
-  return hasFailed ? run.items.filter(({ error }) => error !== '') : [];
+  return hasFailed(run) ? run.items.filter(({ error }) => error !== '') : [];
 }
 
 /** The data of a failed item that is still missing from its node. */
@@ -77,7 +80,15 @@ function describe(
     `backup-unreachable/${backupConfigId}`,
     ...explaining.map(({ source }) => `data-missing/${source}`),
   ];
-  const entry = { object: backupConfigId, title: 'backups are late or failing', cause, causedBy };
+  // The error of an item whose node was removed lists the ways to recover its data.
+  const isOrphaned = failed.some(({ nodeId }) => nodeId !== '' && view.get('NODE', nodeId) === undefined);
+  const entry = {
+    object: backupConfigId,
+    title: 'backups are late or failing',
+    cause,
+    causedBy,
+    ...(isOrphaned && { withoutRestore: 'the last backup lacks the data of a node that was removed' }),
+  };
   const host = lostRepositoryHost(view);
   if (host !== undefined) {
     const wait = `no backup works until ${nameOf(host)}, which has the backup directory, is back`;
@@ -88,9 +99,7 @@ function describe(
   // While data is missing, another backup would fail too, and could displace an older one. The items show each failure instead.
   const isDataMissing = failedItemsOf(lastOf(view.list('BACKUP_RUN'))).some((item) => lossOf(view, item) !== undefined);
   const usual =
-    isDataMissing && last !== undefined && cause.startsWith('the last backup')
-      ? { command: tsctl('backup', 'ls', last.id) }
-      : adviceOf(config, runs, nowMs);
+    isDataMissing && hasFailed(last) ? { command: tsctl('backup', 'ls', last.id) } : adviceOf(config, runs, nowMs);
   return { ...entry, ...(fullDirectoryAdvice(view, config, cause) ?? usual) };
 }
 

@@ -39,6 +39,12 @@ function canRestore(view: View, source: string): boolean {
   );
 }
 
+/** Whether the advice for a task that waits for its data can name a restore. */
+export function mayOfferRestore(view: View, task: Task): boolean {
+  const anonymous = view.lookup('VOLUME', 'anonymous', task.serviceName).map(({ id }) => id);
+  return [...dataMountsOf(task).map(({ source }) => source), ...anonymous].some((source) => canRestore(view, source));
+}
+
 /** Whether data has been deleted from its node, and a backup is its only other copy. A restore then overwrites nothing. */
 function isRestorableLoss(view: View, node: Node, source: string): boolean {
   return isGone(view, node, source) && !hasStandby(view, source) && canRestore(view, source);

@@ -52,9 +52,9 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     poolLow(),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
-    ofData(withHostAdvice(volumeUnavailable, hostProbes)),
+    withHostAdvice(ofData(volumeUnavailable), hostProbes),
     ofData(dataMissing),
-    ...[crashLoop, restarting, ofData(withHostAdvice(tasksFailing, hostProbes)), jobLate].map(withCauses),
+    ...[crashLoop, restarting, withHostAdvice(ofData(tasksFailing), hostProbes), jobLate].map(withCauses),
     withCauses({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),

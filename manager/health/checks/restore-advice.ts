@@ -1,6 +1,6 @@
 /** Keeps the entries from offering a restore while `backup-unreachable` says that none can work. */
 import { backupConfigId } from '../../../proto/model/backups/backups.ts';
-import { deferRestore, offersRestore } from '../../../proto/model/data/recovery-advice.ts';
+import { restoreDeferred } from '../../../proto/model/data/recovery-advice.ts';
 import { tsctl, type Check, type Description } from '../check.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupUnreachable } from '../risks/backups.ts';
@@ -9,19 +9,18 @@ import { backupUnreachable } from '../risks/backups.ts';
 const recheckMs = 5000;
 
 const isRestore = (command: string): boolean => command.startsWith(tsctl('backup', 'restore'));
+const offersRestore = (one: Description): boolean => isRestore(one.command) || one.withoutRestore !== undefined;
 
-function withoutRestore(description: Description): Description {
+function deferRestore(description: Description): Description {
   const { cause, command, forStack } = description;
-  const deferred = deferRestore(cause);
-  const isUnexplained = isRestore(command) && deferred === cause;
   return {
     ...description,
-    cause: isUnexplained ? `${cause}; no restore works until the backups can be reached` : deferred,
+    cause: offersRestore(description) ? `${description.withoutRestore ?? cause}; ${restoreDeferred}` : cause,
     command: isRestore(command) ? tsctl('backup', 'ls') : command,
     ...(forStack !== undefined && {
       forStack(view, stack) {
         const share = forStack(view, stack);
-        return share && withoutRestore(share);
+        return share && deferRestore(share);
       },
     }),
   };
@@ -35,11 +34,11 @@ export function withRestoreAdvice(check: Check, probe: RepositoryProbe | undefin
       const verdict = check.judge(view, subject, context);
       if (verdict.state !== 'failing') return verdict;
       const { description } = verdict;
-      if (!isRestore(description.command) && !offersRestore(description.cause)) return verdict;
+      if (!offersRestore(description)) return verdict;
       const { state, expiresAtMs = Infinity } = repository.judge(view, backupConfigId, { ...context, isOpen: false });
       return {
         ...verdict,
-        description: state === 'failing' ? withoutRestore(description) : description,
+        description: state === 'failing' ? deferRestore(description) : description,
         expiresAtMs: Math.min(verdict.expiresAtMs ?? Infinity, expiresAtMs, context.nowMs + recheckMs),
       };
     },

@@ -7,7 +7,7 @@ import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.t
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
-import { strandedCommand } from './data-advice.ts';
+import { mayOfferRestore, strandedCommand } from './data-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import {
   allServices,
@@ -57,6 +57,7 @@ export const tasksFailing: Check = {
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
       cause: fault.cause,
       fact: fault.fact ?? fault.cause,
+      ...(mayOfferRestore(view, fault.task) && { withoutRestore: fault.fact }),
       ...adviceOf(view, service, fault),
       causedBy: causesOf(view, fault),
       serviceIds: [id],

@@ -182,7 +182,7 @@ export class DataPreview {
     if (pin.type !== 'data') return [];
     return pin.nodeIds.flatMap((nodeId) => {
       const node = volumes.view.get('NODE', nodeId);
-      const unusable = node === undefined ? undefined : explainUnusable(pin.source, node, volumes);
+      const unusable = node === undefined ? undefined : explainUnusable(pin.source, node, volumes)?.reason;
       return explainUnavailable(pin.source, nodeId, volumes)?.reason ?? unusable ?? [];
     });
   }

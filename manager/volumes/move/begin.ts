@@ -136,7 +136,7 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
   for (const source of sources) {
     const copy = copyOn(volumes.get(source), from.id);
     if (source.includes('{{')) return `${describeData(source, volumes.view)} is named after its node`;
-    if (isRolledBack(copy)) return explainRolledBack(source, from.id, volumes);
+    if (isRolledBack(copy)) return explainRolledBack(source, from.id, volumes)?.reason;
     if (isMissing(volumes.view, from, source, copy) || copy?.state === 'COPY_RESERVED') {
       return `${describeData(source, volumes.view)} does not exist on ${from.description.hostname}`;
     }

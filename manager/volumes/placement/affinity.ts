@@ -163,15 +163,15 @@ function withoutUnusable(
   if (sources.length === 0) return constraint;
   const problems = constraint.nodes.map((node) => {
     const avoided = pins.find(({ type, nodeIds }) => type === 'avoid' && nodeIds.includes(node.id));
-    if (avoided !== undefined) return explainStale(avoided.source, node, volumes);
+    if (avoided !== undefined) return { reason: explainStale(avoided.source, node, volumes) };
     return sources.map((source) => explainUnusable(source, node, volumes)).find(Boolean);
   });
   const first = problems.findIndex(Boolean);
-  const [reason, node] = [problems[first], constraint.nodes[first]];
-  if (reason === undefined || node === undefined) return constraint;
+  const [wait, node] = [problems[first], constraint.nodes[first]];
+  if (wait === undefined || node === undefined) return constraint;
   const isHeld = sources.some((source) => explainBlocked(source, node.id, volumes.view) !== undefined);
   const nodes = constraint.nodes.filter((_, at) => !problems[at]);
-  return { nodes, reason, ...(isHeld && { obstacle: 'OBSTACLE_DATA_HELD' }) };
+  return { nodes, ...wait, ...(isHeld && { obstacle: 'OBSTACLE_DATA_HELD' }) };
 }
 
 /**

@@ -102,7 +102,7 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
   const choices = (): string =>
     [...adoptionsOf(source, volumes), explainChoices(lossOf(source, nodeId, volumes, node?.updatedAtMs))].join(', or ');
   if (node === undefined)
-    return { reason: `${place}, which was removed from the cluster; join it again, or ${choices()}` };
+    return withAdvice(`${place}, which was removed from the cluster`, `join it again, or ${choices()}`);
   if (isShuttingDown(node)) return { reason: `${place}, which is shutting down` };
   if (node.status.state !== 'READY')
     return withAdvice(
@@ -168,28 +168,33 @@ export function explainStopped(task: Task, volumes: Volumes): string | undefined
   return move && `waiting for ${describeAll(move.sources, volumes.view)} to move to ${volumes.hostnameOf(move.toId)}`;
 }
 
-export function explainRolledBack(source: string, nodeId: string, volumes: Volumes): string | undefined {
+export function explainRolledBack(source: string, nodeId: string, volumes: Volumes): WaitReason | undefined {
   if (!isRolledBack(copyOn(volumes.get(source), nodeId))) return undefined;
   const hostname = volumes.hostnameOf(nodeId, source);
   const adopt = `give up the later writes with ${command('volume', 'adopt', source, hostname)}`;
   const choices = explainRecoveries(lossOf(source, nodeId, volumes), [], adopt);
-  return `${describeData(source, volumes.view)} is an older copy, because ${hostname} was restored from a disk snapshot; ${choices}`;
+  return withAdvice(
+    `${describeData(source, volumes.view)} is an older copy, because ${hostname} was restored from a disk snapshot`,
+    choices,
+  );
 }
 
 /** Why a task must not use the data that a node has under this volume name or path; undefined when it may. */
-export function explainUnusable(source: string, node: Node, volumes: Volumes): string | undefined {
+export function explainUnusable(source: string, node: Node, volumes: Volumes): WaitReason | undefined {
   const copy = copyOn(volumes.get(source), node.id);
   const entry = entryOn(volumes.view, node, source);
   const isStale =
     copy === undefined ? entry?.state === 'STORAGE_USED' && entry.mark?.isStale : copy.state === 'COPY_STALE';
-  if (isStale) return explainStale(source, node, volumes);
-  if (!isMissing(volumes.view, node, source, copy))
-    return explainBlocked(source, node.id, volumes.view) ?? explainRolledBack(source, node.id, volumes);
+  if (isStale) return { reason: explainStale(source, node, volumes) };
+  if (!isMissing(volumes.view, node, source, copy)) {
+    const reason = explainBlocked(source, node.id, volumes.view);
+    return reason === undefined ? explainRolledBack(source, node.id, volumes) : { reason };
+  }
   const { hostname } = node.description;
   const forget = `start empty with ${command('volume', 'forget', source, hostname)}`;
   const choices =
     entry?.state === 'STORAGE_UNMOUNTED'
       ? explainUnmounted(lossOf(source, node.id, volumes), forget)
       : explainRecoveries(lossOf(source, node.id, volumes), ['restore it'], forget);
-  return `${describeData(source, volumes.view)} is missing on ${hostname}; ${choices}`;
+  return withAdvice(`${describeData(source, volumes.view)} is missing on ${hostname}`, choices);
 }

@@ -145,7 +145,8 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   if (volume === undefined || (copyOn(volume, nodeId)?.state ?? 'COPY_STALE') === 'COPY_STALE') {
     throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
   }
-  const obstacle = explainBlocked(source, nodeId, tx.view) ?? explainRolledBack(source, nodeId, new Volumes(tx.view));
+  const obstacle =
+    explainBlocked(source, nodeId, tx.view) ?? explainRolledBack(source, nodeId, new Volumes(tx.view))?.reason;
   if (obstacle !== undefined) throw new AppError('conflict', obstacle);
   tx.touch('VOLUME', source);
 }

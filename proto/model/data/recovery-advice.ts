@@ -143,22 +143,8 @@ export function explainUnmounted({ source, runs, volume }: Loss, last: string): 
   return `mount its file system; if that is lost, mount an empty one and then restore its newest backup, or ${last}`;
 }
 
-/** The message without its advice, if that advice is from `explainDown`. */
-export function downFactOf(message: string): string | undefined {
-  return /^(.*, which is down); bring it back/.exec(message)?.[1];
-}
-
-/** Matches the offers of `recoveriesOf` and `explainUnmounted`. */
-const restoreOffer = / with `tsctl backup restore [^`]*`|(?<=then restore its newest backup)(?=,)/;
-
-export function offersRestore(message: string): boolean {
-  return restoreOffer.test(message);
-}
-
-/** Rewords a stored message for a time at which the backup repository cannot be read, so that it names no restore command. */
-export function deferRestore(message: string): string {
-  return message.replace(restoreOffer, ' once the backups can be reached');
-}
+/** The advice that replaces the ways to recover data while the backup repository cannot be read. */
+export const restoreDeferred = 'no restore works until the backups can be reached';
 
 function spanOf(durationMs: number): string {
   const seconds = Math.max(0, Math.round(durationMs / 1000));

@@ -9,7 +9,7 @@ export interface SlotFault {
   /** The kind of fault. `unready` means that the task runs, but is paused, fails its health check or does not listen on its domain's port. */
   readonly kind: 'node-down' | 'unplaced' | 'unready' | 'failed';
   readonly cause: string;
-  /** `cause` without the advice on giving up a node that is down, if it has such advice. */
+  /** `cause` without the advice on restoring or giving up a node or its data, if it has such advice. */
   readonly fact?: string;
   /** The task that `cause` describes. */
   readonly task: Task;

@@ -71,7 +71,7 @@ test('no entry or table offers a restore while the repository cannot be read', a
   backups.password = undefined;
   await notified.expectListed(200_000, ['node-down node2', 'tasks-failing db', 'backup-unreachable backups']);
   assert.doesNotMatch(JSON.stringify(notified.problems()), /backup restore/);
-  await expectTables(/restore the backup .* once the backups can be reached/, /backup restore/);
+  await expectTables(/which is down; no restore works until the backups can be reached/, /backup restore/);
   backups.password = password;
   await cluster.clock.advance(40_000);
   assert.equal(notified.problems()[1]?.command, 'tsctl backup restore --dry-run data');

@@ -4,7 +4,7 @@ import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
-import { readAdvice } from '../../shared/listed-advice.ts';
+import { withListedAdvice } from '../../shared/listed-advice.ts';
 import { readEvidence } from '../../shared/log-evidence.ts';
 import { isOfRepository, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
@@ -98,18 +98,14 @@ export function statusCommand(context: Context): Command {
         avoidsRollback: isRollbackRisky(revisions ?? [], services, tasks),
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
-      const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
+      const advised = await withListedAdvice(context, tasks, inventory?.data);
+      const data = advised.data.map(({ fact: _, ...row }) => row);
+      const byService = Map.groupBy(advised.tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
-      const advise = await readAdvice(context, [
-        ...tasks.map(({ status }) => ({ message: status.error || status.message, fact: status.fact })),
-        ...(inventory?.data ?? []).flatMap((row) => row.problems.map((message) => ({ message }))),
-      ]);
-      const data = inventory?.data.map((row) => ({ ...row, problems: row.problems.map((text) => advise(text)) }));
       const rows = services.map((service) => {
         const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
         const ownTasks = byService.get(service.id) ?? [];
-        const status = statusOf(service, ownTasks, view);
-        const own = withDeployAdvice({ ...status, cause: advise(status.cause, status.fact) }, problems);
+        const own = withDeployAdvice(statusOf(service, ownTasks, view), problems);
         const listed = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
         const row = withPreviousVersion(isForReading ? withReadyCount(listed, ownTasks) : listed, service, ownTasks);
         const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
@@ -118,7 +114,7 @@ export function statusCommand(context: Context): Command {
           ...row,
           cause,
           risks: risks.filter(isOwn),
-          ...(data && { data: data.filter((one) => one.service === row.service) }),
+          ...(inventory && { data: data.filter((one) => one.service === row.service) }),
         };
       });
       const missing = missingServices(latest, services, view).map((row) => ({

@@ -44,6 +44,10 @@ export interface DataStatusInput {
    * For an anonymous volume: the replica that it belongs to.
    */
   'slot'?: (number);
+  /**
+   * If the copy's node is down or was removed, the first of `problems` without the advice on restoring or giving up the data.
+   */
+  'fact'?: (string);
 }
 
 /**
@@ -86,4 +90,8 @@ export interface DataStatus {
    * For an anonymous volume: the replica that it belongs to.
    */
   'slot': (number);
+  /**
+   * If the copy's node is down or was removed, the first of `problems` without the advice on restoring or giving up the data.
+   */
+  'fact'?: (string);
 }

@@ -45,7 +45,7 @@ export interface TaskStatusInput {
    */
   'obstacle'?: (_tallship_v1_TaskObstacleInput);
   /**
-   * If the task waits for a node that is down, `message` or `error` without the advice on the ways to give that node up.
+   * If the task waits for a node that is down or for lost data, `message` or `error` without the advice on restoring or giving that up.
    */
   'fact'?: (string);
   'reload'?: (_tallship_v1_ReloadStatusInput);
@@ -88,7 +88,7 @@ export interface TaskStatus {
    */
   'obstacle'?: (_tallship_v1_TaskObstacle);
   /**
-   * If the task waits for a node that is down, `message` or `error` without the advice on the ways to give that node up.
+   * If the task waits for a node that is down or for lost data, `message` or `error` without the advice on restoring or giving that up.
    */
   'fact'?: (string);
   'reload'?: (_tallship_v1_ReloadStatus);
