@@ -15,7 +15,7 @@ export interface NodeList {
 /** Lists the nodes, but waits for a leader only until `tsctl status` would report that the quorum is lost. */
 export async function listNodes(context: Context): Promise<NodeList> {
   using finder = new ProblemFinder(context);
-  const listed = context.control().then(async (control) => ({ nodes: await control.list('NODE') }));
+  const listed = context.control().then(async (control): Promise<NodeList> => ({ nodes: await control.list('NODE') }));
   const lost = findLoss(finder).catch(() => undefined);
   return await Promise.race([listed, lost.then((found) => found ?? listed)]);
 }

@@ -267,7 +267,7 @@ for (const [outcome, after, messages] of [
 ] as const) {
   test(`errors from the time of a broken link ${outcome}`, async (t) => {
     const { cluster, notified, visit } = await start(t);
-    const [nodeId, peerNodeId] = cluster.agents.map((agent) => agent.nodeId);
+    const [nodeId = '', peerNodeId = ''] = cluster.agents.map((agent) => agent.nodeId);
     const setLink = (state: string): void =>
       notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId, paths: [{ peerNodeId, state }] })));
     await visit(60, { ok: 6 });
