@@ -99,7 +99,7 @@ export function statusCommand(context: Context): Command {
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
       const advised = await withListedAdvice(context, tasks, inventory?.data);
-      const data = advised.data.map(({ fact: _, ...row }) => row);
+      const data = advised.data.map(({ fact: _fact, ...row }) => row);
       const byService = Map.groupBy(advised.tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
       const rows = services.map((service) => {
