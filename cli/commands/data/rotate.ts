@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import { passwordsInForce } from '../../../proto/model/routes/routes.ts';
 import { fieldOfKind, isJob, type Config, type Secret, type Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
@@ -46,16 +47,18 @@ export function rotateCommand(context: Context, kind: Kind): Command {
     const current = await control.get(kind, name);
     print(context.io, current.id);
     if (current.id === before.id) note(context.io, `${noun} ${name} already has this content`);
-    await followUsers(context, current, flags);
+    // A rollback of the services would leave the new content under the name, where the next deploy would find it.
+    const canUndo = !flags.rollback && current.rotation !== undefined;
+    await followUsers(context, current, flags, canUndo ? tsctl(noun, 'rotate', '--rollback', name) : undefined);
   });
 }
 
-async function followUsers(context: Context, data: Data, flags: WaitFlags): Promise<void> {
+async function followUsers(context: Context, data: Data, flags: WaitFlags, undo: string | undefined): Promise<void> {
   const users = (await (await context.control()).list('SERVICE')).filter((service) => uses(service, data));
   const jobs = users.filter(({ spec }) => isJob(spec.mode));
   const services = users.filter(({ spec }) => !isJob(spec.mode));
   for (const { spec } of flags.quiet ? [] : jobs) note(context.io, `${spec.name}: applies from the job's next task`);
-  await follow(context, services, flags);
+  await follow(context, services, flags, { undo });
 }
 
 /** Finds a secret or config by ID or name. The name of a stack's secret or config may be given without its digest suffix. */

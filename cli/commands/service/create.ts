@@ -52,12 +52,17 @@ export function withWaitFlags(command: Command): Command {
     .option('--timeout <duration>', 'maximum time to wait for the tasks', '10m');
 }
 
+interface FollowOptions extends Partial<Pick<WaitOptions, 'settleMs' | 'monitored'>> {
+  /** The command to suggest after a failure, if a rollback of the services would not undo the whole change. */
+  readonly undo?: string | undefined;
+}
+
 /** Waits for the services to converge, unless `--detach` is given. */
 export async function follow(
   context: Context,
   services: readonly Service[],
   flags: WaitFlags,
-  watch: Partial<Pick<WaitOptions, 'settleMs' | 'monitored'>> = {},
+  { undo, ...watch }: FollowOptions = {},
 ): Promise<void> {
   if (flags.detach) return;
   const timeoutMs = take('--timeout', parseDuration(flags.timeout ?? '10m'));
@@ -75,7 +80,7 @@ export async function follow(
     await withPreparedVolumes(context, services, wait);
   } catch (error) {
     if (!(error instanceof AppError) || !['failedPrecondition', 'timeout'].includes(error.code)) throw error;
-    const commands = await rollbackCommands(control, services).catch(() => []);
+    const commands = undo === undefined ? await rollbackCommands(control, services).catch(() => []) : [undo];
     if (commands.length > 0) throw withEnding(error, { next: `to roll back, run: ${commands.join('; ')}` });
     const failed = endingOf(error)?.log?.serviceName;
     if (failed === undefined) throw error;

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { attachCli } from './cli-cluster.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+for (const [kind, noun, action] of [
+  ['SECRET', 'secret', 'pause'],
+  ['SECRET', 'secret', 'rollback'],
+  ['CONFIG', 'config', 'pause'],
+] as const) {
+  test(`a failed ${noun} rotation with the failure action ${action} suggests a command that restores the content`, async (t) => {
+    const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+    await cluster.clock.advance(5000);
+    const cli = await attachCli(cluster);
+    t.after(() => cli.stop().then(() => cluster.stop()));
+    const run = async (line: string, status = 0, content?: object): Promise<string> => {
+      const { code, out, err } = await cli.tsctl(line, content);
+      assert.equal(code, status, `${line}: ${out}${err}`);
+      return err;
+    };
+    const isBad = (id: string): boolean => cluster.store.view().get(kind, id)?.spec.data.includes('bad') === true;
+    cluster.fate = ({ spec: { container } }) =>
+      [...container.secrets, ...container.configs].some(({ source }) => isBad(source)) ? 'FAILED' : 'RUNNING';
+    await run(`${noun} create key -`, 0, { value: 'good' });
+    await run(`service create --no-resolve-image --name web --update-failure-action ${action} --${noun} key v1`);
+
+    const failure = await run(`${noun} rotate key`, 1, { value: 'bad' });
+    const [, advice = assert.fail(failure)] = /^to roll back, run: tsctl (.*)$/m.exec(failure) ?? [];
+    assert.equal(advice, `${noun} rotate --rollback key`);
+    await run(advice);
+    const current = cluster.store.view().byName(kind, 'key') ?? assert.fail();
+    assert.equal(current.spec.data.toString(), '{"value":"good"}');
+    const running = cluster.agents.flatMap((agent) => agent.running());
+    assert.deepEqual(
+      running.map(({ spec }) => spec.container[`${noun}s`][0]?.source),
+      [current.id],
+    );
+  });
+}
