@@ -94,8 +94,11 @@ export function assessRollout(
     isDeploying && policy.failureAction !== 'FAILURE_ROLLBACK' ? Math.max(slowStartMs, monitorOf(policy)) : 0;
   // A pause says nothing about the new version, so the update waits for its end.
   const graceMsOf = (task: Task): number => (isFrozen(task) ? Math.max(slowStartMs, graceMs) : graceMs);
+  // The checks of a service's domains can hold an update for much longer than `monitor`, and a crash in that time is a finding too.
+  const isChecked = update.state === 'UPDATING' && service.baseline !== undefined;
   const failsUpdate = (task: Task): boolean =>
     failedEarly(task, policy) ||
+    (isChecked && hasCrashed(task)) ||
     regression(task)?.isFinal === true ||
     (wasHealthy &&
       isFailingCheck(task) &&
@@ -308,6 +311,11 @@ function attemptOf(slot: Slot, update: UpdateStatus, failsUpdate: (task: Task) =
 export function failedEarly({ status }: Task, policy: UpdatePolicy): boolean {
   if (status.state !== 'FAILED' && status.state !== 'REJECTED') return false;
   return status.goodSinceMs === 0 || status.atMs - status.goodSinceMs < monitorOf(policy);
+}
+
+/** Whether a task has failed by itself while it was meant to run. */
+function hasCrashed(task: Task): boolean {
+  return task.status.state === 'FAILED' && isWanted(task);
 }
 
 /** A slot counts against `parallelism` until its new task is healthy or has failed, and `delay` has passed. */

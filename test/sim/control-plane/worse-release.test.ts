@@ -508,3 +508,27 @@ for (const [name, own] of [
     assert.ok(images().includes('v1'));
     await stack.mustDeploy(site('v2', own, spec));
   });
+
+for (const [event, maxFailureRatio, outcome] of [
+  ['crashes', 0, /^update paused: 1 of 3 tasks failed: .*exit \(3\)/],
+  ['crashes', 0.5, /^completed$/],
+  ['is drained', 0, /^completed$/],
+] as const) {
+  test(`a new task ${event} after its monitor period while requests are sampled, with a failure ratio of ${maxFailureRatio}`, async (t) => {
+    const first = site('v1', {}, { replicas: 3, update: { parallelism: 1, maxFailureRatio } });
+    const { stack, clock, web, update, images } = await start(t, first, 3);
+    const { agents, store } = stack.cluster;
+    const message = await update('v2', {}, async () => {
+      await stack.until(() => images().includes('v2'));
+      await clock.advance(10_000);
+      assert.equal(web().update.state, 'UPDATING');
+      const tasks = store.view().list('TASK');
+      const { nodeId, status } = tasks.find(({ spec }) => spec.container.image === 'v2') ?? assert.fail();
+      const { spec } = store.view().get('NODE', nodeId) ?? assert.fail();
+      if (event === 'crashes') agents.find((one) => one.nodeId === nodeId)?.containers.exit(status.containerId, 3);
+      else await store.update((tx) => void tx.patch('NODE', nodeId, { spec: { ...spec, availability: 'DRAIN' } }));
+    });
+    assert.match(message, outcome);
+    assert.equal(web().update.succeeded === true, event === 'is drained');
+  });
+}
