@@ -1,6 +1,7 @@
 import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { needsLease } from '../../proto/model/cluster/outage.ts';
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
@@ -313,9 +314,14 @@ export function failedEarly({ status }: Task, policy: UpdatePolicy): boolean {
   return status.goodSinceMs === 0 || status.atMs - status.goodSinceMs < monitorOf(policy);
 }
 
-/** Whether a task has failed by itself while it was meant to run. */
+/** The exit codes of a container whose host went down, and of one that was killed, as it is when its lease expires. */
+const exitCodes = { unknown: 255, killed: 137 };
+
+/** Whether a task has failed while it was meant to run, and its node cannot be the cause. */
 function hasCrashed(task: Task): boolean {
-  return task.status.state === 'FAILED' && isWanted(task);
+  const { state, exitCode = exitCodes.unknown } = task.status;
+  const mayBeNode = exitCode === exitCodes.unknown || (exitCode === exitCodes.killed && needsLease(task));
+  return state === 'FAILED' && isWanted(task) && !mayBeNode;
 }
 
 /** A slot counts against `parallelism` until its new task is healthy or has failed, and `delay` has passed. */

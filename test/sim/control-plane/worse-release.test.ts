@@ -513,6 +513,7 @@ for (const [event, maxFailureRatio, outcome] of [
   ['crashes', 0, /^update paused: 1 of 3 tasks failed: .*exit \(3\)/],
   ['crashes', 0.5, /^completed$/],
   ['is drained', 0, /^completed$/],
+  ['loses power', 0, /^completed$/],
 ] as const) {
   test(`a new task ${event} after its monitor period while requests are sampled, with a failure ratio of ${maxFailureRatio}`, async (t) => {
     const first = site('v1', {}, { replicas: 3, update: { parallelism: 1, maxFailureRatio } });
@@ -525,10 +526,11 @@ for (const [event, maxFailureRatio, outcome] of [
       const tasks = store.view().list('TASK');
       const { nodeId, status } = tasks.find(({ spec }) => spec.container.image === 'v2') ?? assert.fail();
       const { spec } = store.view().get('NODE', nodeId) ?? assert.fail();
-      if (event === 'crashes') agents.find((one) => one.nodeId === nodeId)?.containers.exit(status.containerId, 3);
+      const { containers } = agents.find((one) => one.nodeId === nodeId) ?? assert.fail();
+      if (event !== 'is drained') containers.exit(status.containerId, event === 'crashes' ? 3 : 255);
       else await store.update((tx) => void tx.patch('NODE', nodeId, { spec: { ...spec, availability: 'DRAIN' } }));
     });
     assert.match(message, outcome);
-    assert.equal(web().update.succeeded === true, event === 'is drained');
+    assert.equal(web().update.succeeded === true, event !== 'crashes');
   });
 }
