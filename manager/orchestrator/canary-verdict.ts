@@ -9,6 +9,8 @@ interface Trial {
   readonly isOver: boolean;
   /** The share of the requests that the canary must get; 0 if clients stick to their tasks. */
   readonly percent: number;
+  /** Describes the requests that seem to hang. The counts leave them out, because they have no status. */
+  readonly unanswered?: string | undefined;
 }
 
 /**
@@ -26,6 +28,7 @@ export function judgeCanary(canary: RequestCounts, previous: RequestCounts, tria
     const message = `the new version accepted only ${canary.requests} of the ${due} requests that were its share`;
     return { state: 'CANARY_FAILED', message };
   }
+  if (trial.unanswered !== undefined) return { state: 'CANARY_INCONCLUSIVE', message: trial.unanswered };
   if (Math.min(canary.requests, previous.requests) >= requestsMin) return { state: 'CANARY_PASSED', message: counts };
   const sample = `the new version got ${canary.requests} requests and the previous one ${previous.requests}`;
   return { state: 'CANARY_INCONCLUSIVE', message: `${sample}, but each needs ${requestsMin}` };

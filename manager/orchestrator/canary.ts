@@ -16,15 +16,16 @@ import type { Plan, StartAction } from './action.ts';
 import { judgeCanary } from './canary-verdict.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
-import { currentUpdate, isPaused, slowStartMs, type RegressionCheck } from './rollout.ts';
+import { currentUpdate, isPaused, slowStartMs } from './rollout.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import type { VisitorCheck } from './visitor-check.ts';
 
 export interface CanaryContext {
   readonly service: Service;
   readonly findNode: FindNode;
   readonly isDirty: IsDirty;
   readonly requests: Pick<RequestTally, 'startedAtMs' | 'between'> | undefined;
-  readonly regression: RegressionCheck;
+  readonly regression: VisitorCheck;
   /** The slots that only the previous version has. They get no canary, but their requests count. */
   readonly spare: readonly Slot[];
   readonly nowMs: number;
@@ -88,7 +89,8 @@ function assess(
   const counted = count({ ...stored, startedAtMs }, [...slots, ...context.spare], canaries, isOver, context);
   const { percent, durationMs } = policy;
   const isSticky = domainOf(context.service)?.sticky === true;
-  const verdict = judgeCanary(counted.canary, counted.previous, { isOver, percent: isSticky ? 0 : percent });
+  const trial = { isOver, percent: isSticky ? 0 : percent, unanswered: context.regression.unanswered };
+  const verdict = judgeCanary(counted.canary, counted.previous, trial);
   if (verdict !== undefined) return { ...counted, ...verdict };
   plan.wakeAt(nowMs + reportPeriodMs);
   const duration = durationMs % 60_000 === 0 ? `${durationMs / 60_000}m` : `${durationMs / 1000}s`;

@@ -21,7 +21,7 @@ import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
 import { isGood, type Slot } from './slot.ts';
-import { visitorCheck } from './visitor-check.ts';
+import { visitorCheck, type VisitorCheck } from './visitor-check.ts';
 
 export interface RegressionContext {
   readonly service: Service;
@@ -84,7 +84,7 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   return true;
 }
 
-export function regressionCheck(slots: readonly Slot[], context: RegressionContext): RegressionCheck {
+export function regressionCheck(slots: readonly Slot[], context: RegressionContext): VisitorCheck {
   const { service, isDirty, proxies, requests, isDeploying, nowMs, plan } = context;
   if (proxies === undefined || domainOf(service) === undefined) return () => undefined;
   const { state, startedAtMs } = currentUpdate(service, slots, isDirty, nowMs);
@@ -125,5 +125,5 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
     if (found !== undefined) plan.wakeAt(nowMs + pollMs);
     return found;
   };
-  return Object.assign(checkNew, { warning: visitors.warning });
+  return Object.assign(checkNew, { warning: visitors.warning, unanswered: visitors.unanswered });
 }

@@ -6,6 +6,7 @@ import type { Service, Task } from '../../proto/model/index.ts';
 import { latencyBoundsMs } from '../../proto/model/routes/request-stats.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { baselineRequests } from './baseline-requests.ts';
+import { judgeCanary } from './canary-verdict.ts';
 import { RequestTally } from './request-tally.ts';
 import { visitorCheck } from './visitor-check.ts';
 
@@ -18,6 +19,10 @@ interface Release {
   readonly isAborted?: boolean;
   /** Whether their headers arrive at once. */
   readonly sendsHeaders?: boolean;
+  /** The share of these requests, if it is not a half. */
+  readonly share?: number;
+  /** Whether one more of these requests arrives as the release starts. */
+  readonly startsWithOne?: boolean;
 }
 
 interface Options {
@@ -25,10 +30,15 @@ interface Options {
   /** The factor by which the traffic changes when the deploy begins. */
   readonly rise?: number;
   readonly labels?: Record<string, string>;
+  /** The number of further clients, each of which always has a long poll open. */
+  readonly pollers?: number;
+  /** Makes the new task a canary with a trial of this length. */
+  readonly trialMs?: number;
 }
 
-/** Replaces a site's only task, whose open requests all reconnect. Returns the cause of the failure, the warning, or `accepted`. */
-function deploy(seed: number, old: Release, next: Release, { perSecond = 2, rise = 1, labels = {} }: Options): string {
+/** Replaces a site's only task, whose open requests all reconnect. The outcome is the cause of the failure, the warning, or `accepted`. */
+function deploy(seed: number, old: Release, next: Release, options: Options): { outcome: string; tookMs: number } {
+  const { perSecond = 2, rise = 1, labels = {}, pollers = 0, trialMs } = options;
   const random = createRandom(seed);
   let nowMs = 0;
   let pending: { endMs: number; isSlow: boolean }[] = [];
@@ -37,9 +47,10 @@ function deploy(seed: number, old: Release, next: Release, { perSecond = 2, rise
     const before = pending.length;
     const gapMs = (): number => (-Math.log(1 - random()) * 1000) / perSecond / factor;
     const starts = Array.from({ length: reconnects }, () => ({ atMs: 0, isSlow: true }));
-    for (let atMs = gapMs(); atMs < reportPeriodMs; atMs += gapMs()) starts.push({ atMs, isSlow: random() < 0.5 });
+    for (let atMs = gapMs(); atMs < reportPeriodMs; atMs += gapMs())
+      starts.push({ atMs, isSlow: random() < (release.share ?? 0.5) });
     for (const { atMs, isSlow } of starts)
-      pending.push({ endMs: nowMs + atMs + (isSlow ? release.takesMs : 40), isSlow });
+      pending.push({ endMs: nowMs + atMs + (isSlow ? release.takesMs : Math.min(40, release.takesMs)), isSlow });
     nowMs += reportPeriodMs;
     const ended = pending.filter(({ endMs }) => endMs <= nowMs);
     pending = pending.filter(({ endMs }) => endMs > nowMs);
@@ -48,21 +59,34 @@ function deploy(seed: number, old: Release, next: Release, { perSecond = 2, rise
     const slow = release.isAborted || release.sendsHeaders ? 0 : others;
     const bucket = latencyBoundsMs.filter((boundMs) => boundMs <= release.takesMs).length;
     const latencies = [...latencyBoundsMs, 0].map((_, at) => (at === 7 ? fast : 0) + (at === bucket ? slow : 0));
-    const unanswered = { opened: pending.length - before, abandoned: release.isAborted ? others : 0 };
-    const tasks = { [taskId]: { requests: fast + slow, errors: 0, ...unanswered } };
-    const stats = { serviceId: 'web', service: 'web', responses: [0, fast + slow, 0, 0, 0], latencies, tasks };
-    requests.observe({ requests: [{ ...stats, ...unanswered, open: pending.length }] });
+    const hasStarted = nowMs % deployMs === reportPeriodMs;
+    const polled = Array.from({ length: pollers }, (_, at) => at).filter(
+      (at) => (nowMs / reportPeriodMs + at) % 5 === 0,
+    ).length;
+    const pollBucket = latencyBoundsMs.filter((boundMs) => boundMs <= polls.takesMs).length;
+    latencies[pollBucket] = (latencies[pollBucket] ?? 0) + polled;
+    const answered = fast + slow + polled;
+    const unanswered = {
+      opened: pending.length - before + (hasStarted ? pollers : 0),
+      abandoned: release.isAborted ? others : 0,
+    };
+    const tasks = { [taskId]: { requests: answered, errors: 0, ...unanswered } };
+    const stats = { serviceId: 'web', service: 'web', responses: [0, answered, 0, 0, 0], latencies, tasks };
+    requests.observe({ requests: [{ ...stats, ...unanswered, open: pending.length + pollers }] });
   };
   while (nowMs < deployMs) report('old', old, 1);
-  const update = { state: 'UPDATING', specVersion: 2, startedAtMs: deployMs } as const;
+  const update = { state: 'UPDATING', specVersion: 2, startedAtMs: deployMs, ...(trialMs && { canary: {} }) } as const;
   const spec = { name: 'web', labels, task: { container: {} } };
   const base = decode('Service', encode('Service', { id: 'web', spec, specVersion: 2, update })) as Service;
   const { sample } = baselineRequests(base, { old: [], all: [] }, requests, nowMs);
   const service = { ...base, baseline: { workingRoutes: [], answeredRoutes: [], ...sample, specVersion: 2 } };
   const status = { state: 'RUNNING', healthy: true, goodSinceMs: deployMs } as const;
-  const task = decode('Task', encode('Task', { id: 'new', specVersion: 2, status })) as Task;
+  const task = decode(
+    'Task',
+    encode('Task', { id: 'new', specVersion: 2, status, ...(trialMs && { canaryPercent: 50 }) }),
+  ) as Task;
   const slots = [{ number: 1, nodeId: '', tasks: [task], runners: [task], stopping: [], lost: [], ended: [] }];
-  for (let reconnects = pending.splice(0).length; nowMs < 2 * deployMs; reconnects = 0) {
+  for (let reconnects = pending.splice(0).length + (next.startsWithOne ? 1 : 0); nowMs < 2 * deployMs; reconnects = 0) {
     report('new', next, rise, reconnects);
     const context = { service, isDirty: () => false, requests, nowMs };
     const check = visitorCheck(
@@ -72,8 +96,13 @@ function deploy(seed: number, old: Release, next: Release, { perSecond = 2, rise
       () => false,
     );
     const found = check(task);
-    if (found?.isFinal) return `failed: ${found.cause}`;
-    if (found === undefined) return check.warning ?? 'accepted';
+    const tookMs = nowMs - deployMs;
+    if (found?.isFinal) return { outcome: `failed: ${found.cause}`, tookMs };
+    if (found !== undefined || tookMs < (trialMs ?? 0)) continue;
+    if (trialMs === undefined) return { outcome: check.warning ?? 'accepted', tookMs };
+    const counts = { requests: 27, errors: 0 };
+    const verdict = judgeCanary(counts, counts, { isOver: true, percent: 50, unanswered: check.unanswered });
+    return { outcome: `${verdict?.state}: ${verdict?.message}`, tookMs };
   }
   return assert.fail(`seed ${seed} has no verdict`);
 }
@@ -107,5 +136,54 @@ for (const [name, old, next, options, expected] of [
   ['the fix for requests that hang passes', { takesMs: 900_000 }, fast, {}, accepted],
 ] as const)
   test(name, () => {
-    for (let seed = 0; seed < 20; seed++) assert.match(deploy(seed, old, next, options), expected);
+    for (let seed = 0; seed < 20; seed++) assert.match(deploy(seed, old, next, options).outcome, expected);
+  });
+
+const instant = { takesMs: 0, share: 0 };
+const oneHangs = { ...hangs, share: 0, startsWithOne: true };
+const cartHangs = { ...hangs, share: 0.25, startsWithOne: true };
+const canary = {
+  trialMs: 30_000,
+  labels: {
+    'tallship.domain': 'web.example.org',
+    'tallship.domain.port': '80',
+    'tallship.domain.canary': '50',
+    'tallship.domain.canary.duration': '30s',
+  },
+};
+
+for (const [name, next, options, expected, [msMin, msMax]] of [
+  ['requests that hang beside long polls fail a quiet release', cartHangs, { pollers: 8 }, failed, [90_000, 180_000]],
+  [
+    'a backlog that grows too slowly for a verdict gets a warning',
+    { ...cartHangs, share: 0.01 },
+    { pollers: 8, perSecond: 30 },
+    /^\d+ requests are still waiting .* at most \d+ open; the release was accepted/,
+    [180_000, 180_000],
+  ],
+  ['a steady number of long polls does not prolong an update', instant, { pollers: 8 }, accepted, [0, 15_000]],
+  ['a release without open requests is not watched for longer', instant, {}, accepted, [0, 15_000]],
+  [
+    'one request that hangs extends the watch, but fails nothing',
+    oneHangs,
+    {},
+    /^1 .* complete response.* was accepted/,
+    [60_000, 90_000],
+  ],
+  ['the watch ends when the one open request does', { ...oneHangs, takesMs: 22_000 }, {}, accepted, [25_000, 25_000]],
+  [
+    'a request that hangs holds a canary, which then does not pass',
+    oneHangs,
+    canary,
+    /^CANARY_INCONCLUSIVE: 1 request is still waiting/,
+    [90_000, 90_000],
+  ],
+  ['a canary without open requests passes on time', instant, canary, /^CANARY_PASSED/, [30_000, 30_000]],
+] as const)
+  test(name, () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const { outcome, tookMs } = deploy(seed, instant, next, { perSecond: 1.25, ...options });
+      assert.match(outcome, expected, `seed ${seed}, after ${tookMs} ms: ${outcome}`);
+      assert.ok(tookMs >= msMin && tookMs <= msMax, `seed ${seed} took ${tookMs} ms`);
+    }
   });

@@ -20,6 +20,8 @@ export interface Waits {
   readonly latest: RequestCounts;
   /** The number of requests that the new tasks have open. */
   readonly opened: number;
+  /** The same number, one report earlier. */
+  readonly openedBefore: number;
   /** The requests to the tasks of the previous release in the window. */
   readonly old: RequestCounts;
   /** The number of requests that the whole service has open. */
@@ -71,6 +73,32 @@ export function findUnanswered(waits: Waits): Finding | undefined {
   const text = `${all.errors} of ${all.requests} requests got no complete response from the new version, and ${before.errors} of ${before.requests} from the previous one`;
   // A few requests that got stuck while the app was starting do not fail it.
   return { text, isClear: isClearlyWorse(all, before) && (isLarge || isElevated(latest, before)) };
+}
+
+/** The number of open requests may exceed the previous release's peak by this factor without being worth a longer watch. */
+const peakFactor = 1.1;
+
+export interface Backlog {
+  readonly text: string;
+  /** Whether the number of open requests has risen in the second half of the window. */
+  readonly isGrowing: boolean;
+}
+
+/**
+ * Finds open requests that may be too few for a verdict, but that more time would explain: requests that hang accumulate, whereas long polls
+ * level off. If the previous release had none open, one that stays open over two reports is enough. A backlog fails no release.
+ */
+export function findBacklog({ baseline, opened, openedBefore, open, latest }: Waits): Backlog | undefined {
+  const { openRequests = 0 } = baseline;
+  const isGrowing = (latest.opened ?? 0) > 0;
+  if (Math.min(opened, openedBefore) <= 0 || open <= openRequests * peakFactor) return undefined;
+  if (openRequests > 0 && !isGrowing) return undefined;
+  const subject = open === 1 ? '1 request is' : `${open} requests are`;
+  const usual = openRequests === 0 ? 'none' : `at most ${openRequests}`;
+  return {
+    text: `${subject} still waiting for a complete response, and the previous version had ${usual} open`,
+    isGrowing,
+  };
 }
 
 /** Finds a tenth or more of the responses that take several times as long as they did under the previous release. */

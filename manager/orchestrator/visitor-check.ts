@@ -20,7 +20,7 @@ import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
 import { isGood, type Slot } from './slot.ts';
-import { findSlowness, findUnanswered, type Waits } from './unanswered.ts';
+import { findBacklog, findSlowness, findUnanswered, type Waits } from './unanswered.ts';
 
 interface Context {
   readonly service: Service;
@@ -29,13 +29,18 @@ interface Context {
   readonly nowMs: number;
 }
 
+export interface VisitorCheck extends RegressionCheck {
+  /** Describes the requests that got no complete response, if the previous release does not explain them. */
+  readonly unanswered?: string | undefined;
+}
+
 /** The new tasks are judged by their requests of this last period. */
 const windowMs = 60_000;
 /** The last part of the window. It shows whether errors have stopped, as they do when an app has finished starting. */
 const latestMs = 2 * reportPeriodMs;
 /** The update waits for `requests` requests to its new tasks, but only for the time that `sampleMsOf` returns. */
 const sample = { requests: 2 * requestsMin, msMin: 3 * reportPeriodMs, quietRequests: 2 * failedRequestsMin };
-/** How long an update waits at most while its new tasks seem to reject their visitors, but the requests are too few for a verdict. */
+/** How long an update waits at most while its new tasks seem to reject their visitors or to hang, but the requests are too few for a verdict. */
 const doubtMsMax = 3 * windowMs;
 
 /** How long to wait for requests. A quiet service gets the time for `quietRequests`, unless even a whole window would bring too few. */
@@ -80,11 +85,11 @@ export function visitorCheck(
   context: Context,
   startEndOf: (task: Task) => number,
   failsProbe: (task: Task) => boolean,
-): RegressionCheck {
+): VisitorCheck {
   const { service, isDirty, requests, nowMs } = context;
   const { requests: before, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
   if (before === undefined || requests === undefined) return () => undefined;
-  const { startedAtMs } = currentUpdate(service, slots, isDirty, nowMs);
+  const { startedAtMs, canary } = currentUpdate(service, slots, isDirty, nowMs);
   const count = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
     // A task that the update keeps has served other labels before, and its first report may still include those requests.
@@ -137,13 +142,18 @@ export function visitorCheck(
     window: count(tasks),
     latest: count(tasks, nowMs - windowMs / 2),
     opened: count(tasks, 0).opened ?? 0,
+    openedBefore: count(tasks, 0, nowMs - reportPeriodMs + 1).opened ?? 0,
     old,
     open: requests.open.current(service.id, nowMs),
     latencies: requests.latencies(service.id, sinceMs, new Set([...updated, ...previous].map(({ id }) => id))),
     periodMs: nowMs - sinceMs,
   });
   const waits = waitsOf(updated);
-  const [unanswered, slowness] = [findUnanswered(waits), findSlowness(waits)];
+  const [unanswered, slowness, backlog] = [findUnanswered(waits), findSlowness(waits), findBacklog(waits)];
+  // A canary's trial does not use up the time, so that a request that hangs near its end is watched too.
+  const trialMs = canary === undefined ? 0 : (domainOf(service)?.canary?.durationMs ?? 0);
+  const backlogEndMs = Math.max(updatedAtMs, countedSinceMs) + trialMs + (backlog?.isGrowing ? doubtMsMax : windowMs);
+  const awaitsBacklog = backlog !== undefined && nowMs < backlogEndMs;
   const hang = findUnanswered(waitsOf(updated.filter(isStarted)));
   const intendsWaits = readLabel(service.spec.labels, label.expectStatus) === timeoutStatus;
   const checkWaits: RegressionCheck = (task) => {
@@ -151,7 +161,7 @@ export function visitorCheck(
     const remedy = `if these requests are meant to stay open, set the label ${label.expectStatus.key} to ${timeoutStatus}`;
     if (hang?.isClear && isStarted(task) && isWindowFull) return { cause: `${hang.text}; ${remedy}`, isFinal: true };
     const isWatched = nowMs >= Math.max(task.status.goodSinceMs, countedSinceMs) + windowMs;
-    const isOpen = unanswered !== undefined && !(isWatched && isStarted(task));
+    const isOpen = awaitsBacklog || (unanswered !== undefined && !(isWatched && isStarted(task)));
     return isOpen || (slowness?.isClear === false && !isWatched) ? { doubt: waitDoubt, isFinal: false } : undefined;
   };
   const checkCounts: RegressionCheck = (task) => {
@@ -163,9 +173,10 @@ export function visitorCheck(
     const found = checkCounts(task);
     return found?.isFinal ? found : (checkWaits(task) ?? found);
   };
-  const slowText = intendsWaits ? undefined : (unanswered ?? (slowness?.isClear ? slowness : undefined))?.text;
+  const slowText = intendsWaits ? undefined : (unanswered ?? (slowness?.isClear ? slowness : backlog))?.text;
   const slowWarning =
     slowText && `${slowText}; the release was accepted; see \`tsctl service stats --since 1h ${service.spec.name}\``;
+  const notes = { warning: slowWarning, unanswered: intendsWaits ? undefined : (unanswered ?? backlog)?.text };
   const admittedPerMs = Math.max(periodMs > 0 ? countAdmitted(before) / periodMs : 0, countAdmitted(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
@@ -175,7 +186,7 @@ export function visitorCheck(
   const olds = previous.map((task) => countOld([task]));
   const rejection = isExpected ? undefined : findRejection({ updated, olds, reference, usual, count, nowMs });
   // A failed probe is reported instead, because it names the route and the status.
-  if (rejection === undefined || updated.some(failsProbe)) return Object.assign(checkErrors, { warning: slowWarning });
+  if (rejection === undefined || updated.some(failsProbe)) return Object.assign(checkErrors, notes);
   const watchMs = rejection.isDisplacing && !rejection.isCertain ? doubtMsMax : windowMs;
   const isWatched = nowMs >= Math.max(updatedAtMs, countedSinceMs) + watchMs;
   const total = count(updated);
@@ -188,9 +199,9 @@ export function visitorCheck(
     return rejection.isCertain ? { cause: `${finding}; ${advice}; ${remedy}`, isFinal: true } : found;
   };
   if (rejection.isCertain || !isWorse(asErrors(total), asErrors(reference)))
-    return Object.assign(checkRejections, { warning: slowWarning });
+    return Object.assign(checkRejections, notes);
   const warning = `${finding}; the release was accepted, because a scanner or another client may be the cause; ${advice}`;
-  return Object.assign(checkRejections, { warning: slowWarning ? `${warning}; ${slowWarning}` : warning });
+  return Object.assign(checkRejections, notes, { warning: slowWarning ? `${warning}; ${slowWarning}` : warning });
 }
 
 interface Comparison {
