@@ -18,6 +18,8 @@ interface Release {
   readonly rise: number;
   /** The rate of a scanner that begins with the deploy, as a multiple of the visitors' earlier rate. */
   readonly scanner?: number;
+  /** Whether the previous release answered every request, the scanner's included, with a 5xx status. */
+  readonly wasDown?: boolean;
   /** Whether the proxy reports `rejectedKnown`. */
   readonly knowsRequests?: boolean;
 }
@@ -29,7 +31,8 @@ function poisson(random: Random, mean: number): number {
 }
 
 /** Replaces the only task of a site that has 40 to 240 requests a minute, in bursts. Returns the cause if the release fails. */
-function deploy(seed: number, { brokenShare, rise, scanner = 0, knowsRequests = true }: Release): string | undefined {
+function deploy(seed: number, release: Release): string | undefined {
+  const { brokenShare, rise, scanner = 0, knowsRequests = true, wasDown = false } = release;
   const random = createRandom(seed);
   const perReport = ((40 + 200 * random()) * reportPeriodMs) / 60_000;
   // Every release answers 404 for missing pages, and 400 for a few invalid requests of a known kind.
@@ -50,7 +53,9 @@ function deploy(seed: number, { brokenShare, rise, scanner = 0, knowsRequests = 
     requests.observe({ requests: [stats] });
   };
   while (nowMs < deployMs) report('old', 1, 0, 0);
-  const baseline = { ...requests.recent('web', ['old'], 0), specVersion: 2 };
+  const recent = requests.recent('web', ['old'], 0);
+  const failed = Math.round(recent.requests.requests * (1 + scanner));
+  const baseline = { ...recent, ...(wasDown && { requests: { requests: failed, errors: failed } }), specVersion: 2 };
   const update = { state: 'UPDATING', specVersion: 2, startedAtMs: deployMs } as const;
   const service = decode(
     'Service',
@@ -94,6 +99,10 @@ for (const [name, traffic, failuresMax] of [
     );
     assert.ok(failed.length <= failuresMax, `the seeds ${failed.join()} failed`);
   });
+
+test('a scanner does not fail the repair of a release that was down', () => {
+  assert.deepEqual(failedSeeds({ brokenShare: 0, rise: 1, scanner: 3, wasDown: true }, 50), []);
+});
 
 for (const rise of [1, 3])
   test(`a release that rejects 38% of the requests fails, at ${rise} times the earlier traffic`, (t) => {

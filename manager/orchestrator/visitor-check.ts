@@ -50,6 +50,8 @@ function sampleMsOf(requestsPerMs: number): number {
 }
 
 const countAdmitted = ({ requests, rejected = 0 }: RequestCounts): number => requests - rejected;
+/** Leaves out failed requests too, because a release that is down answers a scanner with a 5xx status as well. */
+const countServed = (counts: RequestCounts): number => countAdmitted(counts) - counts.errors;
 
 /** Whether a sample that is too small for a verdict has so many 4xx responses that more requests are worth waiting for. */
 function hintsAtRejection(counts: RequestCounts, reference: RequestCounts): boolean {
@@ -177,7 +179,7 @@ export function visitorCheck(
   const slowWarning =
     slowText && `${slowText}; the release was accepted; see \`tsctl service stats --since 1h ${service.spec.name}\``;
   const notes = { warning: slowWarning, unanswered: intendsWaits ? undefined : (unanswered ?? backlog)?.text };
-  const admittedPerMs = Math.max(periodMs > 0 ? countAdmitted(before) / periodMs : 0, countAdmitted(old) / windowMs);
+  const admittedPerMs = Math.max(periodMs > 0 ? countServed(before) / periodMs : 0, countServed(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
     0,
