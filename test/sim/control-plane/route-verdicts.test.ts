@@ -404,7 +404,8 @@ describe('other commands', { concurrency: 4 }, () => {
   it('a deploy says why it waits for a domain', async (t) => {
     const { deploy } = await start(t);
     await deploy({ web: site('v1') });
-    const { err } = await deploy({ web: site('errors') }, ' --timeout 30s', 1);
+    // The cluster's clock runs fifty times as fast as tsctl's, so a busy machine could miss a shorter wait.
+    const { err } = await deploy({ web: site('errors') }, ' --timeout 80s', 1);
     assert.equal(
       err.match(/^waiting in case the app is still starting: shop_web: shop.test .*HTTP 500/gm)?.length,
       1,
