@@ -56,6 +56,15 @@ function startApp(node: TestNode, id: string): Promise<IngressServer> {
   return node.listen('web', id, app);
 }
 
+/** Reads the counters once no request is open. The proxy ends a request a moment after the client has its response. */
+async function readIdle(reports: Reports): ReturnType<Reports['read']> {
+  for (;;) {
+    const reading = await reports.read();
+    if (reading.servers.values().every(({ inFlight }) => inFlight === 0)) return reading;
+    await setTimeout(10);
+  }
+}
+
 async function checkCounts(firstReloadMs: number): Promise<void> {
   await using node = await TestNode.create();
   await using reports = new Reports(node);
@@ -67,9 +76,9 @@ async function checkCounts(firstReloadMs: number): Promise<void> {
   // Replace the task, which must not make the proxy forget the requests.
   await node.proxy.apply(configOf({ services: [service], servers: [b] }));
   for (const [request, status, isKnown] of cases) {
-    const before = await reports.read();
+    const before = await readIdle(reports);
     await ask(request, status);
-    const [stats] = requestsBetween(before, await reports.read(), [service]);
+    const [stats] = requestsBetween(before, await readIdle(reports), [service]);
     const b = { requests: 1, errors: 0, ...(status >= 400 && { rejected: 1 }), ...(isKnown && { rejectedKnown: 1 }) };
     assert.deepEqual(stats?.tasks, { b }, `${request.slice(0, 60)} ${status}`);
   }
@@ -87,7 +96,7 @@ async function checkCounts(firstReloadMs: number): Promise<void> {
   // The tasks take turns. One serves the route, which does not excuse the other, and the new worker's counts start at zero.
   for (let round = 0; round < 3; round++)
     for (const status of [201, 404]) await ask('POST shop.test/hives/9/readings', status);
-  const [stats] = requestsBetween(undefined, await reports.read(), [service]);
+  const [stats] = requestsBetween(undefined, await readIdle(reports), [service]);
   assert.deepEqual(
     new Set(Object.values(stats?.tasks ?? {})),
     new Set([
@@ -96,9 +105,9 @@ async function checkCounts(firstReloadMs: number): Promise<void> {
     ]),
   );
   // No task has served this kind since the reloads.
-  const before = await reports.read();
+  const before = await readIdle(reports);
   await ask('GET shop.test/cart', 404);
-  const [later] = requestsBetween(before, await reports.read(), [service]);
+  const [later] = requestsBetween(before, await readIdle(reports), [service]);
   assert.deepEqual(Object.values(later?.tasks ?? {}), [{ requests: 1, errors: 0, rejected: 1, rejectedKnown: 1 }]);
 }
 

@@ -153,7 +153,9 @@ test(
     assert.ok((latencyBoundsMs[at] ?? 0) > 120 && (latencyBoundsMs[at - 1] ?? 0) <= tookMs, `bucket ${at}`);
     assert.deepEqual(shop?.tasks, {});
     assert.deepEqual(trial?.responses, [0, 3, 0, 2, 1]);
-    assert.deepEqual(trial.tasks['old'], { requests: 6, errors: 1, rejected: 2 });
+    // The proxy may not have ended the last request yet.
+    const { opened: _opened, ...old } = trial.tasks['old'] ?? assert.fail();
+    assert.deepEqual(old, { requests: 6, errors: 1, rejected: 2 });
     const { requests = 0, errors } = trial.tasks['dead'] ?? {};
     assert.ok(requests > 0 && errors === requests);
   },
