@@ -98,8 +98,9 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   let startedAtMs: number | undefined;
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
-    const isTimingOut = verdict.state === 'failing' && isConnectTimeout(verdict.description.cause);
-    if (isTimingOut) timeouts.set(service.id, nowMs);
+    if (verdict.state === 'failing' && isConnectTimeout(verdict.description.cause)) timeouts.set(service.id, nowMs);
+    // If tasks fail in other ways too, the domain's entry names the timeouts only part of the time.
+    const isTimingOut = verdict.state === 'failing' && nowMs - (timeouts.get(service.id) ?? -Infinity) < timedOutMs;
     return (
       isTimingOut ||
       (verdict.state === 'failing' && verdict.description.isCritical === true) ||
