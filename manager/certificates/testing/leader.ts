@@ -84,7 +84,10 @@ export class Leader {
     response.writeHead(challenge === undefined ? 404 : 200).end(challenge?.response);
   };
 
+  /** Waits for the next millisecond first, because only settings that are newer than a failure end its backoff. */
   async configure(fields: Partial<IngressSpec>): Promise<void> {
+    const calledAtMs = this.clock.now();
+    await until('the next millisecond', () => this.clock.now() > calledAtMs);
     const spec = { ...ingressSettingsOf(this.store.view()), ...fields };
     await this.store.update((tx) => tx.put('INGRESS_SETTINGS', { id: ingressSettingsId, spec }));
   }
