@@ -16,6 +16,7 @@ import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { localNodeId } from '../shared/nodes.ts';
 import { isOfNodes, noteListed } from '../shared/problems.ts';
+import { listNodes } from './list-nodes.ts';
 import { identityOption } from './options.ts';
 
 interface Row extends Finding {
@@ -58,7 +59,7 @@ async function diagnose(
   const rows: Row[] = [];
   let layout = emptyLayout;
   try {
-    if (context.hasManager) layout = await loadLayout(await context.control());
+    if (context.hasManager) layout = await readLayout(context);
   } catch (error) {
     rows.push({ machine: '-', check: 'cluster', status: 'error', detail: toAppError(error).message });
   }
@@ -87,6 +88,13 @@ async function diagnose(
   const nodes = layout.nodes.filter(({ id }) => named.length === 0 || examined.has(id));
   rows.push(...(await Promise.all(nodes.map((node) => domainRows(context, layout, node)))).flat());
   return { rows: rows.toSorted((a, b) => a.machine.localeCompare(b.machine)), nodeIds: nodes.map(({ id }) => id) };
+}
+
+/** Reads the cluster's layout. Without a quorum it fails as soon as `tsctl status` would answer, because that command suggests this one. */
+async function readLayout(context: Context): Promise<Layout> {
+  const { loss } = await listNodes(context);
+  if (loss !== undefined) throw new AppError('unavailable', `${loss.title}; see \`tsctl status\``);
+  return loadLayout(await context.control());
 }
 
 async function domainRows(context: Context, layout: Layout, { id, description }: Node): Promise<Row[]> {
