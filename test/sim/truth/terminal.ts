@@ -12,6 +12,7 @@ import { operationsService } from '../../../manager/api/data/operations.ts';
 import { createControl, notificationsService } from '../../../manager/api/index.ts';
 import { jobsService } from '../../../manager/api/services/run-job.ts';
 import { ingressOverview } from '../../../manager/routes/index.ts';
+import type { View } from '../../../manager/store/index.ts';
 import { guarded } from '../../../manager/testing/guarded.ts';
 import { sumUsage } from '../../../proto/model/health/usage.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
@@ -27,12 +28,16 @@ const needsHosts = /^tsctl (--node \S+ )?(doctor|machine|network (trace|check))\
 const restartsAgent = /^tsctl machine ssh (\S+) sudo systemctl restart tsagent$/;
 /** The simulated time that a command gets to follow what it has started. */
 const followMs = 60_000;
-/** The real time after which a command that still runs is interrupted. */
+/** The limit of that time for a command that has started an update or a deploy. An update may watch the requests for three minutes. */
+const releaseMsMax = 300_000;
+const releasePollMs = 5000;
+/** How long the world stands still for a command, in real time, before the command is interrupted. */
 const realMsMax = 90_000;
 
 /**
  * `tsctl` runs in real time. To keep a run reproducible, the world stands still until the command has ended or changed the store. After a
- * change, the world runs for `followMs`, and then stands still again until the command ends.
+ * change, the world runs for `followMs`, and on until any update or deploy that the command has started is over. It then stands still again
+ * until the command ends.
  */
 export class Terminal {
   readonly #shop: Shop;
@@ -58,20 +63,32 @@ export class Terminal {
     const { store, clock } = this.#shop.sim;
     const { version } = store.view();
     const progress = { hasEnded: false };
-    const typed = this.#run(command).finally(() => (progress.hasEnded = true));
-    this.#pause = (async () => {
+    const typedAtMs = clock.now();
+    const interrupt = new AbortController();
+    const typed = this.#run(command, interrupt.signal).finally(() => (progress.hasEnded = true));
+    const standStill = (until: Promise<unknown>): Promise<unknown> => {
+      const timer = setTimeout(() => interrupt.abort(), realMsMax);
+      return (this.#pause = until.finally(() => clearTimeout(timer)));
+    };
+    const untilChanged = async (): Promise<void> => {
       while (!progress.hasEnded && store.view().version === version) await sleep(10);
       // A command may write several times before it waits.
       await Promise.race([typed, sleep(300)]);
-    })();
-    await this.#pause;
+    };
+    await standStill(untilChanged());
     if (store.view().version === version) return typed;
-    await new Promise<void>((resolve) => void clock.after(followMs, resolve));
-    this.#pause = typed;
+    const letRun = (durationMs: number): Promise<void> =>
+      new Promise((resolve) => void clock.after(durationMs, resolve));
+    const isReleasing = (): boolean => hasReleaseSince(store.view(), typedAtMs);
+    await letRun(followMs);
+    while (isReleasing() && clock.now() < typedAtMs + releaseMsMax) await letRun(releasePollMs);
+    // The command would wait in vain, because its release cannot end while the world stands still.
+    if (isReleasing()) interrupt.abort();
+    await standStill(typed);
     return typed;
   }
 
-  async #run(command: string): Promise<Typed> {
+  async #run(command: string, signal: AbortSignal): Promise<Typed> {
     const { agents, store } = this.#shop.sim;
     const directory = await mkdtemp(join(tmpdir(), 'tallship-truth-'));
     const engines: Record<string, FakeEngine> = {};
@@ -81,7 +98,7 @@ export class Terminal {
     const services = guarded(this.#services(engines), store);
     const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });
     const env = { HOME: directory, TALLSHIP_MANAGER_SOCKET: socket, TALLSHIP_AGENT_SOCKET: `${directory}/none` };
-    const options = { env, cwd: directory, signal: AbortSignal.timeout(realMsMax) };
+    const options = { env, cwd: directory, signal };
     const { code, out, err } = await runTsctl(command.replace(/^tsctl /, ''), options);
     await Promise.all([server.stop(100), ...Object.values(engines).map((engine) => engine.stop())]);
     await rm(directory, { recursive: true });
@@ -152,4 +169,13 @@ export class Terminal {
       },
     };
   }
+}
+
+/** Whether an update or a deploy that began at `sinceMs` or later is still running. */
+function hasReleaseSince(view: View, sinceMs: number): boolean {
+  const updates = view.list('SERVICE').map(({ update }) => update);
+  return (
+    updates.some(({ state, startedAtMs }) => ['UPDATING', 'ROLLING_BACK'].includes(state) && startedAtMs >= sinceMs) ||
+    view.lookup('DEPLOYMENT', 'running').some(({ createdAtMs }) => createdAtMs >= sinceMs)
+  );
 }
