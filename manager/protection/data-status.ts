@@ -1,5 +1,12 @@
 import type { DataStatus } from '../../proto/gen/tallship/v1/DataStatus.ts';
-import { isRestorable, isSaved, itemsBySource, newestFirst } from '../../proto/model/backups/backups.ts';
+import {
+  isFinished,
+  isRestorable,
+  isSaved,
+  itemsBySource,
+  newestFirst,
+  type BackupRun,
+} from '../../proto/model/backups/backups.ts';
 import type { Node, Service } from '../../proto/model/index.ts';
 import { divergedAdvice } from '../../proto/model/data/recovery-advice.ts';
 import type { WaitReason } from '../../proto/model/services/wait-reason.ts';
@@ -13,7 +20,7 @@ import { explainUnavailable } from '../volumes/placement/pin-messages.ts';
 import { isReady } from '../volumes/move/state.ts';
 import { protectionOf, shortfallsByVolume } from '../volumes/settings/index.ts';
 import { Volumes } from '../volumes/volumes.ts';
-import { explainNoBackups, explainUnreachable } from './shortfalls.ts';
+import { explainNoBackups, explainUnreachable, hasBackups } from './shortfalls.ts';
 
 /**
  * The protection status of the services' data: one row for each copy of each volume or directory. Data without a copy gets one row without
@@ -29,6 +36,7 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
   const dumps = dumpCandidates(view, all);
   const shortfalls = shortfallsByVolume(view);
   const noBackups = explainNoBackups(view);
+  const runs = hasBackups(view) ? newestFirst(view.list('BACKUP_RUN')).filter(isFinished) : [];
   return entries.flatMap(({ service, entry }) => {
     const { source, target, anonymous } = entry;
     const found = copiesOfEntry(entry, copies.get(source) ?? [], view);
@@ -47,6 +55,7 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
       // Show the replication errors only if there is no shortfall, because they would repeat it in other words.
       const ofCopies = shortfalls.get(source)?.length ? shortfalls.get(source) : [error, ...ofStandbys];
       const ofBackups = exclusion === '' && (noBackups ?? (copy && (copy.error || explainUnreachable(copy, view))));
+      const unsaved = exclusion === '' && copy && explainUnsaved(service, copy, runs);
       const loss = copy && explainLoss(copy, view);
       return {
         service,
@@ -60,13 +69,35 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
         ...(newestBackup && { newestBackup }),
         exclusion,
         problems: [
-          ...new Set([loss?.reason, copy && explainSharedNode(service, copy, view), ...(ofCopies ?? []), ofBackups]),
+          ...new Set([
+            loss?.reason,
+            copy && explainSharedNode(service, copy, view),
+            ...(ofCopies ?? []),
+            ofBackups || unsaved,
+          ]),
         ].flatMap((text) => text || []),
         ...(loss?.fact !== undefined && { fact: loss.fact }),
         otherData: describeOtherData(source, view),
       };
     });
   });
+}
+
+/**
+ * Says which part of a copy the newest backup that tried to save it lacks. The age of the newest backup hides that if the other part was
+ * saved. The error itself is in the entry `backup-failed`.
+ */
+function explainUnsaved(service: string, { source, nodeId }: DataCopy, runs: readonly BackupRun[]): string | undefined {
+  // A dump that can be loaded into no particular volume belongs to all data of its service.
+  const isOwn = ({ kind, sources, services, nodeId: itemNodeId }: BackupRun['items'][number]): boolean =>
+    itemNodeId === nodeId &&
+    (sources.length > 0
+      ? sources.some((one) => one.source === source)
+      : kind === 'BACKUP_DUMP' && services.includes(service));
+  const items = runs.find((run) => run.items.some(isOwn))?.items ?? [];
+  const failed = items.filter((item) => item.error !== '' && isOwn(item));
+  const parts = new Set(failed.map(({ kind }) => (kind === 'BACKUP_DUMP' ? 'dump' : 'files')));
+  return parts.size === 0 ? undefined : `the last backup failed to save its ${[...parts].join(' and ')}`;
 }
 
 /**

@@ -27,7 +27,7 @@ export function shortfallsOfLeaving(view: View, nodeId: string): string[] {
   return listShortfalls(view, nodeId).shortfalls.filter((text) => !before.has(text));
 }
 
-function hasBackups(view: View): boolean {
+export function hasBackups(view: View): boolean {
   return view.get('BACKUP_CONFIG', backupConfigId)?.target !== undefined;
 }
 

@@ -56,7 +56,7 @@ function adviceOf(
     : { command: tsctl('backup', 'ls'), wait: 'another backup is running' };
 }
 
-/** Reorders the last backup's items so that its error names a failure which missing data does not explain, if it has one. */
+/** Reorders the last backup's items so that its error begins with the failures which missing data does not explain. */
 function withLossesLast(view: View, runs: readonly BackupRun[]): BackupRun[] {
   const last = lastOf(runs);
   const lost = new Set(failedItemsOf(last).filter((item) => lossOf(view, item) !== undefined));

@@ -1,4 +1,5 @@
 /** What managers, agents and the CLI share about backups. manager/backups/README.md describes the repository's layout. */
+import { listSome } from '../../base/text/list-some.ts';
 import type { BackupConfig } from '../../gen/tallship/v1/BackupConfig.ts';
 import type { BackupItem } from '../../gen/tallship/v1/BackupItem.ts';
 import type { BackupRun } from '../../gen/tallship/v1/BackupRun.ts';
@@ -118,6 +119,20 @@ export function problemOf({ error, items }: BackupRun): string {
   return `${labelOf(first)}: ${first.error}${failed.length > 1 ? ` (and ${failed.length - 1} more)` : ''}`;
 }
 
+const failuresShownMax = 3;
+
+/** Why a finished run is not complete. Unlike `problemOf`, it names several errors, each once, with the items that have it. */
+function failuresOf({ error, items }: BackupRun): string {
+  if (error !== '') return error;
+  const failed = items.filter((item) => item.error !== '');
+  const groups = [...Map.groupBy(failed, (item) => item.error)];
+  const shown = groups
+    .slice(0, failuresShownMax)
+    .map(([text, own]) => `${listSome(own.map(labelOf), failuresShownMax)}: ${text}`);
+  const hidden = groups.slice(failuresShownMax).flatMap(([, own]) => own).length;
+  return shown.join('; ') + (hidden > 0 ? ` (and ${hidden} more)` : '');
+}
+
 export const overdueMs = 3_600_000;
 
 /** Describes in one sentence what is wrong with the backups. Undefined if nothing is wrong, or if backups are off or paused. */
@@ -128,8 +143,8 @@ export function backupProblem(
 ): string | undefined {
   if (config?.target === undefined || config.paused !== '') return undefined;
   const last = newestFirst(runs.filter(isWhole)).find(isFinished);
-  if (last?.state === 'BACKUP_FAILED') return `the last backup failed: ${problemOf(last)}`;
-  if (last?.state === 'BACKUP_PARTIAL') return `the last backup is incomplete: ${problemOf(last)}`;
+  if (last?.state === 'BACKUP_FAILED') return `the last backup failed: ${failuresOf(last)}`;
+  if (last?.state === 'BACKUP_PARTIAL') return `the last backup is incomplete: ${failuresOf(last)}`;
   if (config.nextRunAtMs > 0 && nowMs - config.nextRunAtMs > overdueMs)
     return 'a scheduled backup is more than an hour late';
   if (last?.retentionError) return `old backups could not be removed: ${last.retentionError}`;

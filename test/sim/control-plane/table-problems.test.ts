@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { listData } from '../../../manager/protection/data-status.ts';
 import { backupItem } from '../../../proto/model/backups/backups.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
@@ -41,7 +42,7 @@ test('each stack sees only its own backup failures, and missing data hides no ot
     return entry && [entry.cause.replace('the last backup is incomplete: ', ''), entry.command, entry.causedBy];
   };
   const show = `tsctl backup ls ${id}`;
-  assert.deepEqual(entryOf(''), ['dump of crm_db: exit 1 (and 1 more)', show, undefined]);
+  assert.deepEqual(entryOf(''), [`dump of crm_db: exit 1; data: ${lost.error}`, show, undefined]);
   assert.deepEqual(entryOf('crm'), ['dump of crm_db: exit 1', show, undefined]);
   assert.deepEqual(entryOf('gone'), [`data: ${lost.error}`, 'tsctl backup restore data', undefined]);
   assert.equal(entryOf('shop'), undefined);
@@ -55,6 +56,26 @@ test('each stack sees only its own backup failures, and missing data hides no ot
   await store.update((tx) => tx.patch('BACKUP_RUN', id, { state: 'BACKUP_FAILED', error: 'no bucket' }));
   await clock.advance(1000);
   assert.deepEqual(entryOf(''), ['the last backup failed: no bucket', show, undefined]);
+});
+
+test('the row of a volume says that its dump failed, until a backup saves it', async (t) => {
+  const restores = await RestoreCluster.start(t);
+  const { data } = restores;
+  const { store } = data.sim;
+  await data.deploy('db', ['data'], { on: 1 });
+  await data.setDisk(1, 'data', 'STORAGE_USED');
+  data.agent(1).disk.rows.set('data', ['a']);
+  const { id } = await restores.backUp();
+  const notes = (): unknown => listData(store.view(), [], 0).map(({ problems }) => problems);
+  assert.deepEqual(notes(), [[]]);
+  const { items } = store.view().get('BACKUP_RUN', id) ?? assert.fail();
+  const { nodeId, sources } = items.find(({ kind }) => kind === 'BACKUP_DATA') ?? assert.fail();
+  const dump = backupItem({ kind: 'BACKUP_DUMP', name: 'dump of db', error: 'exit 1', nodeId, sources });
+  await store.update((tx) => tx.patch('BACKUP_RUN', id, { state: 'BACKUP_PARTIAL', items: [...items, dump] }));
+  assert.deepEqual(notes(), [['the last backup failed to save its dump']]);
+  await data.sim.clock.advance(1000);
+  await restores.backUp();
+  assert.deepEqual(notes(), [[]]);
 });
 
 test('no table seems healthy while the list has a problem for it', async (t) => {
