@@ -3,6 +3,7 @@
  * run next.
  */
 import { optionsOf, type Task } from '../../proto/model/index.ts';
+import { isCheckTimeout } from '../../proto/model/legacy/error-kinds.ts';
 import type { HealthProbe } from '../runtime/container.ts';
 
 /** How much of a health check's output is kept. It is limited, because it ends up in the Raft log and in every manager's memory. */
@@ -36,10 +37,13 @@ export function unhealthyCause(task: Task, probe: HealthProbe | undefined, isOut
       task,
       `a child process was killed, and the container is unhealthy: ${summarizeProbe(probe)}`,
     );
-  const next = cannotRun(probe)
-    ? `the health check cannot run, so fix the image or the check: ${changeCommand(task, '--health-cmd COMMAND')}`
-    : logs;
-  return `the container is unhealthy: ${summarizeProbe(probe)}; ${next}`;
+  const error = `the container is unhealthy: ${summarizeProbe(probe)}`;
+  if (cannotRun(probe))
+    return `${error}; the health check cannot run, so fix the image or the check: ${changeCommand(task, '--health-cmd COMMAND')}`;
+  // An application that hangs seldom logs anything.
+  return isCheckTimeout({ error })
+    ? `${error}; the application hangs, waits for another service, or is too slow for the check's timeout`
+    : `${error}; ${logs}`;
 }
 
 /**

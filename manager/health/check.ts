@@ -51,6 +51,8 @@ export interface Description extends Text {
   readonly sinceMs?: number;
   /** The ID of the task, or else of the service, whose log probably has the cause. `tsctl` quotes a line of that log. */
   readonly logSource?: string;
+  /** For an application that hangs, and so seldom logs anything: the command that replaces `service logs` if no dependency is the cause. */
+  readonly insteadOfLog?: string;
 }
 
 /** A health check's current result for one subject, such as a node or a service. */

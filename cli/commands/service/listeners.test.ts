@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withDefaults } from '../../client/defaults.ts';
-import { portProblemOf } from '../../../proto/model/health/port-problem.ts';
+import { isStatedIn, portProblemOf } from '../../../proto/model/health/port-problem.ts';
 
 const ports = [{ targetPort: 80 }, { targetPort: 53, protocol: 'UDP' as const }];
 const web = { spec: withDefaults('ServiceSpec', { name: 'shop_web', ports }) };
@@ -21,10 +21,12 @@ test('a server on localhost is reported at once', () => {
 test('a closed port is certain only once the server has had time to start', () => {
   assert.deepEqual(portProblemOf(web, [], 3000), {
     text: `nothing listens on container port 80 yet; unless it is still starting, ${logs}`,
+    ports: [80],
     isCertain: false,
   });
   assert.deepEqual(portProblemOf(web, [{ port: 8080, loopback: false }], 90_000), {
     text: `nothing listens on container port 80; it listens on port 8080; correct the container port in \`ports\`, or ${logs}`,
+    ports: [80],
     isCertain: true,
   });
 });
@@ -39,4 +41,13 @@ test('the advice names each place that states the closed port', () => {
   for (const value of ['80', '80,api.shop.test=8080']) assert.equal(placesOf({ 'tallship.domain.port': value }), label);
   assert.equal(placesOf({ 'tallship.domain.port': '80' }, ports), `${label} and ${inPorts}`);
   assert.equal(placesOf({}, ports), inPorts);
+});
+
+test('a closed port is not stated again after a cause that names it', () => {
+  const problem = portProblemOf(web, [{ port: 8080, loopback: false }], 90_000) ?? assert.fail();
+  const causes = ['the proxy cannot connect to port 80: connection refused', 'nothing listens on port 8000', ''];
+  assert.deepEqual(
+    causes.map((cause) => isStatedIn(cause, problem)),
+    [true, false, false],
+  );
 });

@@ -30,7 +30,8 @@ export function withCauses(check: Check): Check {
         logSource: id,
         writerIds: [id, ...neededServices(view, service).map((one) => one.id)],
       };
-      return { ...verdict, description: { ...ofLog, ...description, causedBy } };
+      const command = (isInLog ? description.insteadOfLog : undefined) ?? description.command;
+      return { ...verdict, description: { ...ofLog, ...description, command, causedBy } };
     },
   };
 }

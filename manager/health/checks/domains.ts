@@ -1,5 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { traceCommand } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEqual, isGlobal, type Node, type Service } from '../../../proto/model/index.ts';
@@ -27,7 +28,7 @@ import type { Denials } from './denials.ts';
 import { hangCommand } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
-import { faultOf, isCrashing, logsCommand, routesText, traceCommand } from './services.ts';
+import { faultOf, isCrashing, logsCommand, routesText } from './services.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
 const anyNode = 'any';
@@ -163,10 +164,14 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         ...failing(service, affected, { ...fault, error }, command),
         listDelayMs: 0,
       });
+      const hanging = (error: string): Failing => {
+        const { description, ...verdict } = confirmed(error, hangCommand(view, service, fault));
+        return { ...verdict, description: { ...description, insteadOfLog: traceCommand(service, fault.route) } };
+      };
       if (fault.hungNodeId !== undefined) {
         const node = view.get('NODE', fault.hungNodeId);
         const finding = `the task on ${node ? nameOf(node) : fault.hungNodeId} accepts no connection even from its own node, so it probably hangs`;
-        return confirmed(`${fault.error}; ${finding}`, hangCommand(view, service, fault));
+        return hanging(`${fault.error}; ${finding}`);
       }
       const port = fault.kind === 'ROUTE_FAULT_REFUSED' ? portAdvice(view, service) : undefined;
       if (port !== undefined) return confirmed(`${fault.error}; ${port.finding}`, port.command);
@@ -178,7 +183,7 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
         if (!hangs && fault.health === 'degraded' && erring.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
-        const verdict = confirmed(fault.error, hangs ? hangCommand(view, service, fault) : logsCommand(name));
+        const verdict = hangs ? hanging(fault.error) : confirmed(fault.error, logsCommand(name));
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
         const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;
         return mayBeDown ? { ...verdict, listDelayMs: proxyLagMs } : verdict;

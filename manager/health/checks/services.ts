@@ -1,5 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
+import { hungCheckCommand, wrongPortCommand } from '../../../proto/model/health/task-advice.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isGlobal, isJob, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
@@ -60,12 +61,6 @@ export function outageText(view: View, service: Service): string {
     : `, so ${routesText(routes)} down`;
 }
 
-/** The command to suggest for a wrong port or protocol. The service's log would not help, because no request reaches the application. */
-export function traceCommand(service: Service, route: DomainRoute): string {
-  const scheme = domainOf(service)?.https === 'HTTPS_OFF' ? 'http' : 'https';
-  return tsctl('network', 'trace', `${scheme}://${formatRoute(route).replace(/^\*/, 'any')}`);
-}
-
 /** Whether a task was rejected, or failed before it had a container, as when its image cannot be pulled. */
 function failedToStart({ status: { state, containerId, exitCode } }: Task): boolean {
   return state === 'REJECTED' || (state === 'FAILED' && containerId === '' && exitCode === undefined);
@@ -90,9 +85,14 @@ export function failureCommand({ spec }: Service, task: Task | undefined): strin
 }
 
 /** `failureCommand`, and the task whose log has the cause. */
-export function failureAdvice(service: Service, task: Task | undefined): Pick<Description, 'command' | 'logSource'> {
-  const command = failureCommand(service, task);
-  return { command, ...(task !== undefined && command === logsCommand(service.spec.name) && { logSource: task.id }) };
+export function failureAdvice(
+  service: Service,
+  task: Task | undefined,
+): Pick<Description, 'command' | 'logSource' | 'insteadOfLog'> {
+  const command = (task && wrongPortCommand(service, task)) ?? failureCommand(service, task);
+  if (task === undefined || command !== logsCommand(service.spec.name)) return { command };
+  const insteadOfLog = hungCheckCommand(service, task);
+  return { command, logSource: task.id, ...(insteadOfLog !== undefined && { insteadOfLog }) };
 }
 
 export const crashLoop: Check = {
@@ -213,6 +213,13 @@ function isRepaired({ update }: Service): boolean {
   );
 }
 
+/** A task of the service that runs, but is not ready for a reason that its log does not show. */
+function unreadyTaskOf(view: View, service: Service): Task | undefined {
+  const { kind, task } = faultOf(view, service, 0) ?? {};
+  if (kind !== 'unready' || task === undefined) return undefined;
+  return (wrongPortCommand(service, task) ?? hungCheckCommand(service, task)) === undefined ? undefined : task;
+}
+
 /** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
 function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<Description, 'command' | 'logSource'> {
   const { taskId = '', serviceName = '', code } = { ...(status.rollback?.error ?? status.error) };
@@ -221,7 +228,12 @@ function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<De
   const logSource = taskId === '' ? {} : { logSource: taskId };
   if (service === undefined) return { command: tsctl('stack', 'history', '--no-trunc', status.stack), ...logSource };
   const task = view.get('TASK', taskId);
-  if (task !== undefined && hasFailed(task)) return failureAdvice(service, task);
+  // Give the advice of the service's own entry, so that one incident has one command.
+  const faulty = task !== undefined && hasFailed(task) ? task : unreadyTaskOf(view, service);
+  if (faulty !== undefined) {
+    const { insteadOfLog, ...advice } = failureAdvice(service, faulty);
+    return { ...advice, command: insteadOfLog ?? advice.command };
+  }
   const hasNoLog = view.tasksOfService(service.id).some((one) => isActive(one) && one.status.containerId === '');
   // A task that was only late, as when it waited for a node, has logged nothing about that. `stack wait` repeats the deploy's report.
   if (!hasNoLog && taskId === '' && code === 'timeout') return { command: tsctl('stack', 'wait', status.stack) };

@@ -1,7 +1,6 @@
 import { isJob, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
-import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { countTasks } from '../../routes/index.ts';
@@ -9,16 +8,7 @@ import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
 import { mayOfferRestore, strandedCommand } from './data-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
-import {
-  allServices,
-  failureAdvice,
-  faultOf,
-  isCrashing,
-  outageText,
-  serviceOf,
-  serviceRemoved,
-  traceCommand,
-} from './services.ts';
+import { allServices, failureAdvice, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
 
 /**
  * How soon a task that is not ready is listed as a problem. The delay is short, because the agent has already given the task time to start.
@@ -99,11 +89,9 @@ function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Descript
 function repairOf(
   view: View,
   service: Service,
-  { kind, task, isPortWrong, unpause }: SlotFault,
+  { kind, task, unpause }: SlotFault,
 ): Pick<Description, 'command' | 'logSource'> {
   if (unpause !== undefined) return { command: unpause };
-  const [route] = domainOf(service)?.routes ?? [];
-  if (isPortWrong && route !== undefined) return { command: traceCommand(service, route) };
   return kind === 'unplaced' || kind === 'node-down'
     ? { command: strandedCommand(view, task) ?? tsctl('service', 'ps', '--no-trunc', task.serviceName) }
     : failureAdvice(service, task);

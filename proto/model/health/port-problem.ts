@@ -5,6 +5,8 @@ import { portOfSpec } from '../routes/routes.ts';
 
 export interface PortProblem {
   readonly text: string;
+  /** The container ports that cannot be reached. */
+  readonly ports: readonly number[];
   /** Whether the problem is certain. It is false while the server may simply not have opened the port yet. */
   readonly isCertain: boolean;
 }
@@ -33,7 +35,7 @@ export function portProblemOf(
   const local = closed.filter((target) => listeners.some(({ port }) => port === target));
   if (local.length > 0) {
     const text = `it listens on ${portsText(local)} only at localhost in the container, which a published port cannot reach; make it listen on 0.0.0.0`;
-    return { text, isCertain: true };
+    return { text, ports: closed, isCertain: true };
   }
   const isCertain = ageMs >= startMsMax;
   const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
@@ -51,8 +53,14 @@ export function portProblemOf(
     text: isCertain
       ? `${subject}${others}; ${advice}`
       : `${subject} yet${others}; unless it is still starting, ${advice}`,
+    ports: closed,
     isCertain,
   };
+}
+
+/** Whether a text, such as the cause in a service's row, already speaks of every port that a problem is about. */
+export function isStatedIn(text: string, { ports }: PortProblem): boolean {
+  return ports.every((port) => new RegExp(`\\bport ${port}\\b`).test(text));
 }
 
 function portsText(ports: readonly number[]): string {

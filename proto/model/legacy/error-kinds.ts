@@ -42,6 +42,11 @@ export function ranOutOfMemory({ error }: { readonly error: string }): boolean {
   return error.startsWith('out of memory');
 }
 
+/** Whether a task's health check, or the client that it runs, gave up waiting. Agents report that only in the check's output. */
+export function isCheckTimeout({ error }: { readonly error: string }): boolean {
+  return /^the container is unhealthy: .*(?:exceeded timeout|timed out)/.test(error);
+}
+
 /** Whether a failed release's error has the text of `compareErrors`, which means that the new version failed too many requests. */
 export function comparesErrors(message: string): boolean {
   return message.includes('failed on the new version');

@@ -241,7 +241,7 @@ describe('domains', { concurrency: 4 }, () => {
     await report({ error: reason });
     assert.ok((await deploy('--timeout 20s shop', { web: site('a.test') })).includes(`warning: shop_web: ${reason}`));
     await report({ state: 'RUNNING', error: reason, checkFailure: 'CHECK_FAILS' });
-    assert.match(await run('stack status shop'), /tsctl stack deploy/);
+    assert.match(await run('stack status shop'), /run: tsctl network trace https?:\/\/a.test$/m);
     const late = await deploy('--timeout 20s shop', { web: site('a.test') });
     assert.match(late, /shop_web does not listen on port 8000 or fails its health check/);
     assert.match(await run('service update --label-add tallship.domain.port=80 shop_web'), /^0 .*1\/1 running/s);

@@ -355,6 +355,52 @@ test('a task that its own node cannot connect to hangs, and one that only others
   assert.equal(entry('domain-failing').command, 'tsctl service update --force web');
 });
 
+test('a site whose only task hangs is not referred to its log, unless its database is the cause', async (t) => {
+  const { cluster, notified, type, entry, tasksOf } = await startSite(t);
+  const { id: taskId } = tasksOf('web').find(isServing) ?? assert.fail();
+  const hang = { kind: 'ROUTE_FAULT_STALLED', reason: 'the task does not respond within 10 s' } as const;
+  const faults = [{ taskId, routes: ['shop.test'], ...hang, isUnreachable: false, failedRequests: 0 }];
+  const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
+  for (const { nodeId } of cluster.agents) notified.reportProxy(nodeId, { tasks });
+  await cluster.clock.advance(1000);
+  assert.equal(entry('domain-failing').command, 'tsctl network trace http://shop.test');
+  await type('service scale -d db=0');
+  await cluster.clock.advance(5000);
+  assert.equal(entry('domain-failing').command, 'tsctl service scale db=1');
+});
+
+for (const [name, error, command] of [
+  [
+    'a wrong port',
+    'nothing listens on port 80; it listens on 81, so check tallship.domain.port',
+    'network trace http://shop.test',
+  ],
+  [
+    'a health check without an answer',
+    'the container is unhealthy: exceeded timeout (2s)',
+    'service ps --no-trunc web',
+  ],
+] as const)
+  test(`${name} has one command in every view, before and after it is listed`, async (t) => {
+    const { cluster, type, entry, tasksOf } = await startSite(t);
+    const { id, status } = tasksOf('web').find(isServing) ?? assert.fail();
+    const unready = { ...status, error, healthy: false, checkFailure: 'CHECK_FAILS' } as const;
+    await cluster.store.update((tx) => tx.patch('TASK', id, { status: unready }));
+    const commands = async (): Promise<unknown> => (await type('stack status s')).out.match(/(?<=run: tsctl ).*/g);
+    assert.deepEqual(await commands(), [command]);
+    await cluster.clock.advance(5000);
+    assert.deepEqual([entry('tasks-failing').command, await commands()], [`tsctl ${command}`, [command]]);
+    const [deployment = assert.fail()] = cluster.store.view().list('DEPLOYMENT');
+    const failure = decode(
+      'DeploymentStatus',
+      encode('DeploymentStatus', { error: { message: 'late', serviceName: 'web' } }),
+    );
+    const failed = { ...deployment.status, state: 'DEPLOYMENT_FAILED', error: failure.error ?? assert.fail() } as const;
+    await cluster.store.update((tx) => tx.patch('DEPLOYMENT', deployment.id, { status: failed }));
+    await cluster.clock.advance(5000);
+    assert.equal(entry('deploy-failed').command, `tsctl ${command}`);
+  });
+
 test('another backup is suggested only while the node of the backup directory is up', async (t) => {
   const backups = await BackupCluster.start(t);
   const { cluster, entry } = await watch(t, backups.data.sim);

@@ -17,6 +17,7 @@ import { judge, restartWarning } from '../../../../proto/model/services/converge
 import { successorOf } from '../../../../proto/model/services/rollback-hazard.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
 import { slotFaults, type SlotFault } from '../../../../proto/model/health/slot-fault.ts';
+import { hungCheckCommand, wrongPortCommand } from '../../../../proto/model/health/task-advice.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { ago } from '../../../output/units.ts';
@@ -257,7 +258,7 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
       health: impaired(healthOf(fault)),
       cause: fault.cause,
       fact: fault.fact,
-      next: nextOf(fault, command),
+      next: nextOf(service, fault, command),
     };
   const wait = tasks.find(({ waitsFor }) => waitsFor !== undefined)?.waitsFor;
   if (wait !== undefined) return { health: 'updating', cause: wait, next: command('ps', '') };
@@ -302,7 +303,8 @@ function healthOf({ kind, task }: SlotFault): Verdict['health'] {
 }
 
 function nextOf(
-  { kind, task, isPortWrong, unpause }: SlotFault,
+  service: Service,
+  { kind, task, unpause }: SlotFault,
   command: (verb: string, rest?: string) => string,
 ): string {
   if (unpause !== undefined) return unpause;
@@ -310,8 +312,9 @@ function nextOf(
   if (obstacle === 'OBSTACLE_DATA_HELD') return 'tsctl operation ls';
   if (obstacle === 'OBSTACLE_MISSING_ON_HOST') return '';
   if (kind === 'node-down' || kind === 'unplaced') return 'tsctl node ls';
-  const isMisconfigured = task.status.checkFailure === 'CHECK_CANNOT_RUN' || isPortWrong;
-  if (kind === 'unready' && isMisconfigured) return command('deploy', '');
+  const listed = wrongPortCommand(service, task) ?? hungCheckCommand(service, task);
+  if (listed !== undefined) return listed;
+  if (kind === 'unready' && task.status.checkFailure === 'CHECK_CANNOT_RUN') return command('deploy', '');
   // Suggest `service ps` instead of the log for a rejected task, which has never run and so has no log.
   return task.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs');
 }

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { isStatedIn } from '../../../../proto/model/health/port-problem.ts';
 import { isRollbackRisky } from '../../../../proto/model/services/rollback-hazard.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { ifFound } from '../../../base/if-found.ts';
@@ -109,7 +110,8 @@ export function statusCommand(context: Context): Command {
         const listed = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
         const row = withPreviousVersion(isForReading ? withReadyCount(listed, ownTasks) : listed, service, ownTasks);
         const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
-        const cause = [row.cause, isPortListed ? '' : ports.get(service.id)?.text].filter(Boolean).join('; ');
+        const port = isPortListed ? undefined : ports.get(service.id);
+        const cause = [row.cause, port && !isStatedIn(row.cause, port) && port.text].filter(Boolean).join('; ');
         return {
           ...row,
           cause,
