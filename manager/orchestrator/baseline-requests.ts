@@ -11,6 +11,8 @@ import { isClearlyBetter, sampleRequests, type RequestSample, type RequestTally 
 const releasesMax = 5;
 /** For this long after a rollback, worse responses of the restored release are put down to its start. */
 const warmUpMs = 120_000;
+/** How long the clients with long requests take to reconnect after a switch of releases or an election. */
+const reconnectMs = 30_000;
 
 function isSameRelease(a: TaskSpec, b: TaskSpec): boolean {
   return isEqual({ ...a.container, registryAuth: '' }, { ...b.container, registryAuth: '' });
@@ -54,11 +56,11 @@ export function baselineRequests(
   const latencies = isAlone ? tally.latencies(id, sinceMs) : [];
   const open = isAlone ? tally.open.peak(id, Math.max(sinceMs, nowMs - warmUpMs)) : 0;
   // Soon after a switch or an election, not all clients have reconnected, and the requests of a rolled-back release may still be open.
-  const isEarly = !isAlone || nowMs < Math.max(sinceMs, tally.startedAtMs) + warmUpMs;
+  const isEarly = !isAlone || nowMs < Math.max(sinceMs, tally.startedAtMs) + reconnectMs;
   const isRestored = same !== undefined && nowMs < sinceMs + warmUpMs;
   const sample = {
     ...counts,
-    openRequests: Math.max(isRestored ? 0 : open, isEarly ? (stored?.openRequests ?? 0) : 0),
+    openRequests: Math.max(isRestored ? 0 : open, isEarly || isRestored ? (stored?.openRequests ?? 0) : 0),
     latencies:
       isRestored || countSlow(latencies, 0).requests < requestsMin ? (stored?.latencies ?? latencies) : latencies,
   };

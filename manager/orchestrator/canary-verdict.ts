@@ -30,6 +30,9 @@ export function judgeCanary(canary: RequestCounts, previous: RequestCounts, tria
   }
   if (trial.unanswered !== undefined) return { state: 'CANARY_INCONCLUSIVE', message: trial.unanswered };
   if (Math.min(canary.requests, previous.requests) >= requestsMin) return { state: 'CANARY_PASSED', message: counts };
-  const sample = `the new version got ${canary.requests} requests and the previous one ${previous.requests}`;
+  const sample =
+    canary.errors > 0
+      ? counts
+      : `the new version got ${canary.requests} requests and the previous one ${previous.requests}`;
   return { state: 'CANARY_INCONCLUSIVE', message: `${sample}, but each needs ${requestsMin}` };
 }

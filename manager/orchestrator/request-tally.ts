@@ -5,6 +5,8 @@ import { reportPeriodMs, type NodeReport } from '../../proto/model/health/teleme
 import { OpenRequests } from '../../proto/model/routes/open-requests.ts';
 import { addLatencies, addUnanswered, statusClasses } from '../../proto/model/routes/request-stats.ts';
 
+/** The new tasks of an update are judged by their requests of this last period. */
+export const windowMs = 60_000;
 /** A service's request counts are kept for this period before its newest request. */
 const retentionMs = 120_000;
 /** Older counts are kept too while the service has fewer requests than this, so that a quiet service has a baseline. */

@@ -160,14 +160,21 @@ const canary = {
 for (const [name, next, options, expected, [msMin, msMax]] of [
   ['requests that hang beside long polls fail a quiet release', cartHangs, { pollers: 8 }, failed, [90_000, 180_000]],
   [
+    'requests that hang beside few long polls fail a release',
+    { ...hangs, share: 0.25 },
+    { pollers: 4, perSecond: 0.7 },
+    failed,
+    [90_000, 180_000],
+  ],
+  [
     'a number of long polls that keeps growing is watched for three minutes, and gets a warning',
     instant,
     { pollers: 8, gainsPollers: true },
     /; the release was accepted/,
     [180_000, 180_000],
   ],
-  ['a steady number of long polls does not prolong an update', instant, { pollers: 8 }, accepted, [0, 15_000]],
-  ['a release without open requests is not watched for longer', instant, {}, accepted, [0, 15_000]],
+  ['a steady number of long polls is watched for one minute', instant, { pollers: 8 }, accepted, [60_000, 60_000]],
+  ['a release without open requests is watched only for its sample', instant, { perSecond: 4 }, accepted, [0, 15_000]],
   [
     'one request that hangs extends the watch, but fails nothing',
     oneHangs,
@@ -175,7 +182,13 @@ for (const [name, next, options, expected, [msMin, msMax]] of [
     /^1 .* complete response.* was accepted/,
     [60_000, 90_000],
   ],
-  ['the watch ends when the one open request does', { ...oneHangs, takesMs: 22_000 }, {}, accepted, [25_000, 30_000]],
+  [
+    'the watch ends when the one open request does',
+    { ...oneHangs, takesMs: 22_000 },
+    { perSecond: 4 },
+    accepted,
+    [25_000, 35_000],
+  ],
   [
     'a request that hangs holds a canary, which then does not pass',
     oneHangs,

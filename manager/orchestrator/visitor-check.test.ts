@@ -22,6 +22,10 @@ interface Release {
   readonly wasDown?: boolean;
   /** Whether the proxy reports `rejectedKnown`. */
   readonly knowsRequests?: boolean;
+  /** The share of the requests that the new release answers with a 5xx status, and for how long it does. */
+  readonly errors?: { readonly share: number; readonly forMs?: number };
+  /** The site's requests in a minute, if they are not random. */
+  readonly perMinute?: number;
 }
 
 function poisson(random: Random, mean: number): number {
@@ -30,11 +34,11 @@ function poisson(random: Random, mean: number): number {
   return count;
 }
 
-/** Replaces the only task of a site that has 40 to 240 requests a minute, in bursts. Returns the cause if the release fails. */
-function deploy(seed: number, release: Release): string | undefined {
+/** Replaces the only task of a site that has 40 to 240 requests a minute, in bursts. */
+function deploy(seed: number, release: Release): { cause: string | undefined; warning: string | undefined } {
   const { brokenShare, rise, scanner = 0, knowsRequests = true, wasDown = false } = release;
   const random = createRandom(seed);
-  const perReport = ((40 + 200 * random()) * reportPeriodMs) / 60_000;
+  const perReport = ((release.perMinute ?? 40 + 200 * random()) * reportPeriodMs) / 60_000;
   // Every release answers 404 for missing pages, and 400 for a few invalid requests of a known kind.
   const [missingShare, invalidShare] = [0.1 * random(), 0.03 * random()];
   let nowMs = 0;
@@ -46,9 +50,17 @@ function deploy(seed: number, release: Release): string | undefined {
     const draw = (share: number): number => poisson(random, perReport * burst * factor * share);
     const known = draw(invalidShare + broken);
     const rejected = known + draw(missingShare) + poisson(random, perReport * scans);
-    const served = draw(1 - missingShare - invalidShare - broken);
-    const counts = { requests: served + rejected, errors: 0, rejected, ...(knowsRequests && { rejectedKnown: known }) };
-    const responses = [0, served, 0, rejected, 0];
+    const { share = 0, forMs = Infinity } = release.errors ?? {};
+    const failing = taskId === 'new' && nowMs <= deployMs + forMs ? share : 0;
+    const served = draw(1 - missingShare - invalidShare - broken - failing);
+    const errors = failing > 0 ? draw(failing) : 0;
+    const counts = {
+      requests: served + rejected + errors,
+      errors,
+      rejected,
+      ...(knowsRequests && { rejectedKnown: known }),
+    };
+    const responses = [0, served, 0, rejected, errors];
     const stats = { serviceId: 'web', service: 'web', responses, latencies: [], tasks: { [taskId]: counts } };
     requests.observe({ requests: [stats] });
   };
@@ -67,19 +79,20 @@ function deploy(seed: number, release: Release): string | undefined {
   while (nowMs < 2 * deployMs) {
     report('new', rise, brokenShare, scanner);
     const context = { service, isDirty: () => false, requests, nowMs };
-    const found = visitorCheck(
+    const check = visitorCheck(
       slots,
       context,
       () => deployMs + startMs,
       () => false,
-    )(task);
-    if (found === undefined || found.isFinal) return found?.cause;
+    );
+    const found = check(task);
+    if (found === undefined || found.isFinal) return { cause: found?.cause, warning: check.warning };
   }
   return assert.fail(`seed ${seed} has no verdict`);
 }
 
 function failedSeeds(release: Release, count = seeds): number[] {
-  return Array.from({ length: count }, (_, seed) => seed).filter((seed) => deploy(seed, release) !== undefined);
+  return Array.from({ length: count }, (_, seed) => seed).filter((seed) => deploy(seed, release).cause !== undefined);
 }
 
 // The request rates alone can fail a good release when a lull coincides with 404 responses. `failuresMax` bounds how often they do.
@@ -94,7 +107,7 @@ for (const [name, traffic, failuresMax] of [
     const release = { brokenShare: 0, ...traffic };
     const failed = failedSeeds(release);
     assert.deepEqual(
-      failed.filter((seed) => deploy(seed, { ...release, knowsRequests: false }) === undefined),
+      failed.filter((seed) => deploy(seed, { ...release, knowsRequests: false }).cause === undefined),
       [],
     );
     assert.ok(failed.length <= failuresMax, `the seeds ${failed.join()} failed`);
@@ -111,3 +124,34 @@ for (const rise of [1, 3])
     t.diagnostic(`${caught} of 100 caught, and ${byRates} by the request rates alone`);
     assert.ok(caught >= 90 && caught > byRates);
   });
+
+const quiet = { brokenShare: 0, rise: 1 };
+
+// On the quietest site, the errors can by chance all fall into the first seconds, as those of a start do.
+for (const [perMinute, failedMin, silentMax] of [
+  [60, 97, 0],
+  [20, 85, 0],
+  [10, 50, 1],
+] as const)
+  test(`a release that fails a quarter of ${perMinute} requests a minute fails or gets a warning`, (t) => {
+    const results = Array.from({ length: 100 }, (_, seed) =>
+      deploy(seed, { ...quiet, perMinute, errors: { share: 0.25 } }),
+    );
+    const failed = results.filter(({ cause }) => /failed on the new version/.test(cause ?? '')).length;
+    const silent = results.filter(({ cause, warning }) => (cause ?? warning) === undefined).length;
+    t.diagnostic(`${failed} of 100 failed, and ${silent} passed without a warning`);
+    assert.ok(failed >= failedMin && silent <= silentMax, `${failed} failed, and ${silent} passed without a warning`);
+  });
+
+for (const perMinute of [10, 60, 600])
+  test(`errors while the app starts fail no release with ${perMinute} requests a minute`, () => {
+    assert.deepEqual(failedSeeds({ ...quiet, perMinute, errors: { share: 0.8, forMs: 20_000 } }, 100), []);
+  });
+
+test('a release that got too few requests for a comparison says so', () => {
+  for (let seed = 0; seed < 20; seed++) {
+    const { cause, warning = '' } = deploy(seed, { ...quiet, perMinute: 10 });
+    assert.equal(cause, undefined);
+    assert.match(warning, /the new version got too few requests to compare it with the previous one: \d+ of the 20/);
+  }
+});

@@ -534,3 +534,21 @@ for (const [event, maxFailureRatio, outcome] of [
     assert.equal(web().update.succeeded === true, event !== 'crashes');
   });
 }
+
+test('errors on a quiet site extend a short canary until they fail it, and the old task keeps serving', async (t) => {
+  const canary = { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '15s' };
+  const { stack, images } = await start(t, site('v1', canary), 4);
+  const { error } = await stack.deploy(site('e30', canary));
+  assert.match(error?.message ?? '', /canary failed: .*failed on the new version/);
+  await stack.until(() => images().join() === 'v1');
+});
+
+test('a release that repairs hanging requests does not pass their number on as its own standard', async (t) => {
+  const { clock, web, update } = await start(t, site('v1'), 20);
+  assert.equal(await update('h25', { 'tallship.domain.expect-status': '408' }), 'completed');
+  await clock.advance(60_000);
+  assert.equal(await update('v2'), 'completed');
+  await clock.advance(45_000);
+  await update('v3');
+  assert.equal(web().lastBaseline?.releases[0]?.openRequests, 0);
+});
