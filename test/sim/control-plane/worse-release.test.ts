@@ -537,8 +537,9 @@ for (const [event, maxFailureRatio, outcome] of [
 
 test('errors on a quiet site extend a short canary until they fail it, and the old task keeps serving', async (t) => {
   const canary = { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '15s' };
-  const { stack, images } = await start(t, site('v1', canary), 4);
-  const { error } = await stack.deploy(site('e30', canary));
+  const startFirst = { update: { order: 'START_FIRST' } } as const;
+  const { stack, images } = await start(t, site('v1', canary, startFirst), 4);
+  const { error } = await stack.deploy(site('e30', canary, startFirst));
   assert.match(error?.message ?? '', /canary failed: .*failed on the new version/);
   await stack.until(() => images().join() === 'v1');
 });
