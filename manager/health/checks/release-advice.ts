@@ -91,10 +91,30 @@ function loggingService(
 export function updateAdvice(view: View, service: Service, cause: string): Advice {
   const { spec, previousSpec, update } = service;
   const inspect = { cause, command: tsctl('service', 'ps', '--no-trunc', spec.name) };
+  const undo = undoRotation(view, service);
+  if (undo !== undefined) return { cause, command: undo };
   if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined) return inspect;
   return mayHaveChangedData(view, service, previousSpec.task.container.image)
     ? { ...inspect, cause: `${cause}; ${describeRollbackHazard(spec.name)}` }
     : { cause, command: tsctl('service', 'rollback', spec.name) };
+}
+
+/**
+ * The command that undoes the rotation on which a service's update has failed, if there is one. A rollback of the service would leave the
+ * new content under the name, where the next deploy would find it.
+ */
+function undoRotation(view: View, { spec, previousSpec, update }: Service): string | undefined {
+  const working = update.state === 'UPDATE_PAUSED' ? previousSpec : spec;
+  for (const [kind, noun] of [
+    ['SECRET', 'secret'],
+    ['CONFIG', 'config'],
+  ] as const)
+    for (const { source } of working?.task.container[`${noun}s`] ?? []) {
+      const { rotation } = { ...view.get(kind, source) };
+      if (rotation !== undefined && view.byName(kind, rotation.name)?.rotation?.number === rotation.number + 1)
+        return tsctl(noun, 'rotate', '--rollback', rotation.name);
+    }
+  return undefined;
 }
 
 function mayHaveChangedData(view: View, service: Service, oldImage: string | undefined): boolean {

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { notificationsService } from '../../../manager/api/health/notifications.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { attachCli } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
 
@@ -10,23 +13,32 @@ for (const [kind, noun, action] of [
 ] as const) {
   test(`a failed ${noun} rotation with the failure action ${action} suggests a command that restores the content`, async (t) => {
     const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
     await cluster.clock.advance(5000);
-    const cli = await attachCli(cluster);
+    const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+    const cli = await attachCli(cluster, {
+      Notifications: notificationsService(cluster.store, () => notified.detector),
+    });
     t.after(() => cli.stop().then(() => cluster.stop()));
     const run = async (line: string, status = 0, content?: object): Promise<string> => {
       const { code, out, err } = await cli.tsctl(line, content);
       assert.equal(code, status, `${line}: ${out}${err}`);
-      return err;
+      return out + err;
     };
     const isBad = (id: string): boolean => cluster.store.view().get(kind, id)?.spec.data.includes('bad') === true;
     cluster.fate = ({ spec: { container } }) =>
       [...container.secrets, ...container.configs].some(({ source }) => isBad(source)) ? 'FAILED' : 'RUNNING';
     await run(`${noun} create key -`, 0, { value: 'good' });
-    await run(`service create --no-resolve-image --name web --update-failure-action ${action} --${noun} key v1`);
+    await run(
+      `service create --no-resolve-image --name s_web --label com.docker.stack.namespace=s --update-failure-action ${action} --${noun} key v1`,
+    );
 
     const failure = await run(`${noun} rotate key`, 1, { value: 'bad' });
     const [, advice = assert.fail(failure)] = /^to roll back, run: tsctl (.*)$/m.exec(failure) ?? [];
     assert.equal(advice, `${noun} rotate --rollback key`);
+    const status = await cli.tsctl('stack status s');
+    assert.ok(status.out.includes(`tsctl ${advice}\n`), status.out + status.err);
+    assert.doesNotMatch(status.out + status.err, /(service|stack) rollback/);
     await run(advice);
     const current = cluster.store.view().byName(kind, 'key') ?? assert.fail();
     assert.equal(current.spec.data.toString(), '{"value":"good"}');
