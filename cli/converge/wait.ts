@@ -2,6 +2,7 @@ import { systemClock } from '../../proto/base/clock.ts';
 import { parseCanary } from '../../proto/model/services/canary.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
+import { crashHold, type CrashHold } from '../../proto/model/services/release-crashes.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/watch-live.ts';
@@ -64,6 +65,10 @@ export async function waitForServices(
         if (warnOfRestart(io, service, recent)) lines = new LiveLines(io);
       }
       if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
+      const watched = services.filter((service) => goalOf(service) !== 'completed');
+      outcome.watchCrashes(
+        watched.flatMap((service) => crashWatchOf(live, service, tasks.get(service.id) ?? []) ?? []),
+      );
       outcome.consider(services, progress, options.settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));
     }
     outcome.throwIfFailed(outcome.failedTask && (await fetchTaskLog(io, control, outcome.failedTask)));
@@ -90,7 +95,28 @@ function judgeIn(live: Live, before: Service, tasks: readonly Task[], goal?: Goa
   if (service === undefined) {
     return { state: 'failed', running: 0, wanted: before.spec.replicas, detail: 'it was removed' };
   }
-  return judge(service, tasks, before, goal);
+  const progress = judge(service, tasks, before, goal);
+  const hold = progress.state === 'failed' ? undefined : holdOf(service, before, tasks);
+  return hold?.isFatal ? { ...progress, state: 'failed', detail: hold.detail, failedTask: hold.task } : progress;
+}
+
+function holdOf(service: Service, { update, updatedAtMs }: Service, tasks: readonly Task[]): CrashHold | undefined {
+  // The update may have started before the command read the service.
+  const isUnderWay = ['UPDATING', 'ROLLING_BACK'].includes(update.state) && update.startedAtMs !== 0;
+  return crashHold(service, tasks, isUnderWay ? update.startedAtMs : updatedAtMs);
+}
+
+/** A crash whose replacement is ready, and for how long the replacement must still run, going by the leader's times. */
+interface CrashWatch extends CrashHold {
+  readonly remainingMs: number;
+}
+
+function crashWatchOf(live: Live, before: Service, tasks: readonly Task[]): CrashWatch | undefined {
+  const service = live.SERVICE.get(before.id);
+  const hold = service && holdOf(service, before, tasks);
+  if (service === undefined || hold === undefined || hold.untilMs === Infinity) return undefined;
+  const leaderMs = tasks.reduce((latest, task) => Math.max(latest, task.updatedAtMs), service.updatedAtMs);
+  return hold.untilMs > leaderMs ? { ...hold, remainingMs: hold.untilMs - leaderMs } : undefined;
 }
 
 /**
@@ -132,6 +158,8 @@ class Outcome {
   #summary = '';
   #monitoredUntilMs = 0;
   #isConverged = false;
+  /** The crash whose watch ends last, and when that is on this machine's clock. */
+  #crash: (CrashWatch & { readonly endMs: number }) | undefined;
   #failure: AppError | undefined;
   /** The task whose failure ended the wait, or was holding it up when it ended. */
   failedTask: Task | undefined;
@@ -142,14 +170,33 @@ class Outcome {
       if (!this.#isConverged) return this.#timeOut();
       // The services converged before the timeout, so do not fail. Watch them for one more default monitor period instead. As in a deploy,
       // the timeout then only cuts a long monitor period short.
-      this.#cancelTimeout = systemClock.after(monitorMsDefault, () =>
-        this.#isConverged ? this.#finished.abort() : this.#timeOut(),
-      );
+      this.#cancelTimeout = systemClock.after(monitorMsDefault, () => {
+        if (!this.#isConverged) return this.#timeOut();
+        if (this.#crash === undefined || this.#crashWatchMs() <= 0) return this.#finished.abort();
+        this.failedTask = this.#crash.task;
+        this.#fail('timeout', `not converged: ${this.#crash.detail}`);
+      });
     });
   }
 
   get signal(): AbortSignal {
     return AbortSignal.any([this.#finished.signal, this.#interrupted]);
+  }
+
+  watchCrashes(watches: readonly CrashWatch[]): void {
+    const [last] = watches.toSorted((a, b) => b.untilMs - a.untilMs);
+    if (last?.untilMs !== this.#crash?.untilMs)
+      this.#crash = last && { ...last, endMs: systemClock.now() + last.remainingMs };
+  }
+
+  #crashWatchMs(): number {
+    return (this.#crash?.endMs ?? 0) - systemClock.now();
+  }
+
+  /** Ends the wait with success, once no crash is being watched. */
+  #succeed(): void {
+    if (this.#crashWatchMs() <= 0) this.#finished.abort();
+    else this.#cancelTimer = systemClock.after(Math.min(this.#crashWatchMs(), 1000), () => this.#succeed());
   }
 
   consider(
@@ -178,7 +225,7 @@ class Outcome {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     const watchMs = Math.max(settleMs, monitor.untilMs - monitor.fromMs);
-    if (this.#isConverged) this.#cancelTimer = systemClock.after(watchMs, () => this.#finished.abort());
+    if (this.#isConverged) this.#cancelTimer = systemClock.after(watchMs, () => this.#succeed());
     else if (open.every(({ isUnplaced }) => isUnplaced))
       this.#cancelTimer = systemClock.after(stuckMs, () => this.#fail('failedPrecondition', summary));
   }

@@ -81,6 +81,7 @@ export class DeploymentUpdate {
         this.#set(sinceVersion5(this.#tx.view, { blamedServices: [...(decision.names ?? [])] }));
         if (!decision.hasOldRouteDown) this.#setRejected(decision.brokenIds ?? [], true);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
+        for (const id of decision.crashedIds ?? []) this.#failCompletedUpdate(id, decision.error.message);
         if (decision.hasOldRouteDown) this.#set({ hasRouteDown: true });
         return decision.blamesUnchanged || decision.hasOldRouteDown
           ? this.#halt(decision.error)
@@ -300,6 +301,21 @@ export class DeploymentUpdate {
           ...sinceVersion5(this.#tx.view, { hasRouteDown: true }),
         },
       });
+  }
+
+  /** Applies the `failure_action` of a service whose new tasks have crashed after the orchestrator had completed its update. */
+  #failCompletedUpdate(id: string, failure: string): void {
+    const { options, status, startVersion, recorded } = this.#deployment;
+    const service = this.#tx.get('SERVICE', id);
+    if (service?.update.state !== 'UPDATE_COMPLETED' || service.specVersion <= startVersion) return;
+    // Once the revision is recorded as healthy, the services that the old version needs may be gone.
+    if (recorded === 'healthy' || recorded === 'exempt' || status.rollback !== undefined) return;
+    const { failureAction } = service.spec.update;
+    if (failureAction === 'FAILURE_ROLLBACK') return this.#followFailureAction(id, failure);
+    if (failureAction === 'FAILURE_CONTINUE' || options.rollbackOnFailure) return;
+    const { succeeded: _succeeded, ...update } = service.update;
+    const message = `update paused: ${failure}`;
+    this.#tx.patch('SERVICE', id, { update: { ...update, state: 'UPDATE_PAUSED', completedAtMs: 0, message } });
   }
 
   /**

@@ -6,10 +6,12 @@ import { compareTaskStates, isEqual, type Deployment, type Service, type Task } 
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { startWaitPrefix, stuckMs, updateWarning } from '../../proto/model/services/convergence.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
+import { hasCrashed } from '../../proto/model/services/release-crashes.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
+import { assessCrashes } from './crashes.ts';
 import { awaitedJob } from './job-wait.ts';
 import { assess, isOpen, routeWaitName, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
@@ -73,6 +75,8 @@ export type Decision =
       readonly isUnchanged?: boolean;
       /** The changed services whose update has completed, but whose routes are down. */
       readonly brokenIds?: readonly string[];
+      /** The services whose tasks have crashed, except those that are meant to exit. */
+      readonly crashedIds?: readonly string[];
       /** Whether the routes that fail the deploy were down before it, so that a rollback would not repair them. */
       readonly hasOldRouteDown?: boolean;
     }
@@ -149,7 +153,8 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   const all = assess(view, deployment);
   const open = all.filter(isOpen);
   const progress = all.map(({ shown }) => shown);
-  const failed = open.filter(({ state }) => state === 'failed');
+  const crashes = assessCrashes(view, deployment, nowMs);
+  const failed = [...open, ...crashes].filter(({ state }) => state === 'failed');
   const isChanged = (one: Assessment): boolean => isRequired(one) && !isUnchangedDependency(deployment, one);
   const failureCode = isRunningCheck(step) ? 'timeout' : 'failedPrecondition';
   if (failed.length > 0)
@@ -175,6 +180,13 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
   const afterJobMs = Math.min(jobEndMs, nowMs) + (deployment.options.timeoutMs || defaultTimeoutMs);
   const deadlineMs = Math.max(plainMs, extendedMs, afterJobMs);
+  if (crashes.length > 0 && (open.length === 0 || (nowMs >= deadlineMs && awaitsOldTasks(step)))) {
+    // The timeout may shorten a monitor period, but not the watch that follows a crash.
+    const limitMs = deadlineMs + monitorMsDefault;
+    if (nowMs >= limitMs) return giveUp(deployment, crashes, 'timeout', progress);
+    const untilMs = Math.min(limitMs, ...crashes.map((one) => one.untilMs));
+    return explainWait(deployment, crashes) ?? { type: 'wait', untilMs, stable };
+  }
   if (open.length === 0) {
     // All conditions are met, so the step cannot time out. Keep watching the tasks until their monitor period ends, which the deadline
     // shortens only if the period is long.
@@ -237,7 +249,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
 }
 
-/** Decides to store the progress line that names the awaited routes, unless it is stored. Clients cannot work it out from the tasks. */
+/** Decides to store the progress line that names the awaited routes or crashes, unless it is stored. Clients cannot work it out from the tasks. */
 function explainWait({ status }: Deployment, culprits: readonly Assessment[]): Decision | undefined {
   if (status.progress.some(({ name }) => name === routeWaitName)) return undefined;
   const summary = startWaitPrefix + culprits.map(({ problem }) => problem).join('; ');
@@ -308,6 +320,11 @@ function giveUp(
     progress,
     names: required.map(({ condition }) => condition.name),
     blamesUnchanged,
+    crashedIds: required.flatMap(({ condition, state, failedTask }) =>
+      state === 'failed' && condition.until !== 'UNTIL_COMPLETED' && failedTask && hasCrashed(failedTask)
+        ? failedTask.serviceId
+        : [],
+    ),
     error: task ? { ...error, taskId: task.id, serviceName: task.serviceName } : error,
   };
 }

@@ -1,10 +1,10 @@
 import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { needsLease } from '../../proto/model/cluster/outage.ts';
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
+import { crashedInService } from '../../proto/model/services/release-crashes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
@@ -95,11 +95,9 @@ export function assessRollout(
     isDeploying && policy.failureAction !== 'FAILURE_ROLLBACK' ? Math.max(slowStartMs, monitorOf(policy)) : 0;
   // A pause says nothing about the new version, so the update waits for its end.
   const graceMsOf = (task: Task): number => (isFrozen(task) ? Math.max(slowStartMs, graceMs) : graceMs);
-  // The checks of a service's domains can hold an update for much longer than `monitor`, and a crash in that time is a finding too.
-  const isChecked = update.state === 'UPDATING' && service.baseline !== undefined;
   const failsUpdate = (task: Task): boolean =>
     failedEarly(task, policy) ||
-    (isChecked && hasCrashed(task)) ||
+    crashedInService(task, { ...service, update }) ||
     regression(task)?.isFinal === true ||
     (wasHealthy &&
       isFailingCheck(task) &&
@@ -312,16 +310,6 @@ function attemptOf(slot: Slot, update: UpdateStatus, failsUpdate: (task: Task) =
 export function failedEarly({ status }: Task, policy: UpdatePolicy): boolean {
   if (status.state !== 'FAILED' && status.state !== 'REJECTED') return false;
   return status.goodSinceMs === 0 || status.atMs - status.goodSinceMs < monitorOf(policy);
-}
-
-/** The exit codes of a container whose host went down, and of one that was killed, as it is when its lease expires. */
-const exitCodes = { unknown: 255, killed: 137 };
-
-/** Whether a task has failed while it was meant to run, and its node cannot be the cause. */
-function hasCrashed(task: Task): boolean {
-  const { state, exitCode = exitCodes.unknown } = task.status;
-  const mayBeNode = exitCode === exitCodes.unknown || (exitCode === exitCodes.killed && needsLease(task));
-  return state === 'FAILED' && isWanted(task) && !mayBeNode;
 }
 
 /** A slot counts against `parallelism` until its new task is healthy or has failed, and `delay` has passed. */

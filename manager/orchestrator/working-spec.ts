@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
+import { crashesSinceRelease } from '../../proto/model/services/release-crashes.ts';
 import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
 import { isCanary } from './canary.ts';
@@ -42,11 +43,11 @@ function lacksAcceptance(view: View, service: Service): boolean {
 
 /**
  * Whether the current spec was rolled out without a failure, or enough of its tasks have outlasted the monitor period. A spec whose domains
- * work worse than before has not worked.
+ * work worse than before has not worked, and neither has one that has been crashing since its release.
  */
 export function hasWorked(view: View, service: Service, nowMs: number): boolean {
   const { id, spec, update, waits } = service;
-  if (lacksAcceptance(view, service)) return false;
+  if (lacksAcceptance(view, service) || crashesSinceRelease(service, view.tasksOfService(id), nowMs)) return false;
   if (waits || update.succeeded === true || hasSucceeded(update)) return true;
   const findNode: FindNode = (nodeId) => view.get('NODE', nodeId);
   const isDirty = dirtyCheck(service, findNode);

@@ -3,6 +3,7 @@ import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts'
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
+import { endingOf } from '../../converge/rollout-error.ts';
 import { exitCodeOf, exitCodes } from '../../base/exit-codes.ts';
 import { print } from '../../base/io.ts';
 import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts';
@@ -31,6 +32,8 @@ export interface Report {
   changes: readonly PlannedChange[];
   error: string | null;
   rollbackError: string | null;
+  /** The last log lines of the task whose failure `error` describes. */
+  log?: { service: string; lines: readonly string[] };
   preview?: { expiresAt?: string; user?: string; password?: string };
   variables?: readonly VariableSource[];
   warnings?: readonly string[];
@@ -87,6 +90,9 @@ export async function reporting(
     report.exitCode = context.exitCode;
   } catch (error) {
     report.error ??= toAppError(error).message;
+    const ending = endingOf(error);
+    const log = ending?.deploy === undefined ? ending?.log : ending.deploy.log;
+    if (log !== undefined && log.lines.length > 0) report.log = { service: log.serviceName, lines: log.lines };
     if (error instanceof LookupError) report.unresolvedImages = error.images;
     if (error instanceof LockedError) {
       report.stack = error.stackName;

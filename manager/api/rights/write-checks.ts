@@ -11,6 +11,7 @@ import { domainOptionsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { fieldOfKind, type Deployment } from '../../../proto/model/index.ts';
 import { createdForLabel } from '../../../proto/model/labels/table.ts';
+import { crashesSinceRelease } from '../../../proto/model/services/release-crashes.ts';
 import { chooseRevision, lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { hasDomain, type ScopedCredential } from '../../../proto/model/rights/rights.ts';
 import { isStackName } from '../../../proto/model/rights/validate-scope.ts';
@@ -173,12 +174,16 @@ function chosen(stack: string, revisions: readonly StackRevision[], rollbackTo: 
 
 /**
  * The revisions to which a failed deploy may return. The leader chooses one later, and passes over a recent revision if it finds that
- * revision's domain down.
+ * revision's domain down, or its tasks crashing.
  */
 function fallbacksOf(view: View, stack: string, revisions: readonly StackRevision[]): (StackRevision | undefined)[] {
   const last = view.lookup('REVISION', 'stack', stack).at(-1);
   const hasDomains = view.lookup('SERVICE', 'stack', stack).some(({ spec }) => domainOptionsOf(spec.labels));
-  const mayBePassedOver = hasDomains && last !== undefined && Date.now() - last.createdAtMs <= probationMs;
+  const isCrashing = view
+    .lookup('SERVICE', 'stack', stack)
+    .some((service) => crashesSinceRelease(service, view.tasksOfService(service.id), Date.now()));
+  const mayBePassedOver =
+    isCrashing || (hasDomains && last !== undefined && Date.now() - last.createdAtMs <= probationMs);
   return [lastWorking(revisions), mayBePassedOver ? lastWorking(revisions.slice(0, -1)) : undefined];
 }
 

@@ -3,6 +3,7 @@ import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { StackHistory } from '../../../proto/gen/tallship/v1/StackHistory.ts';
 import { hadRouteDown } from '../../../proto/model/legacy/error-kinds.ts';
 import { isInCrashLoop } from '../../../proto/model/services/crash-loop.ts';
+import { crashesSinceRelease } from '../../../proto/model/services/release-crashes.ts';
 import { passwordSecretsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { isEqual, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
@@ -61,13 +62,21 @@ export function listRevisions(
 }
 
 /**
- * Marks the current revision as unverified in the store if one of the `replaced` services is in a crash loop. `listRevisions` derives that
- * status from the tasks, which a deployment is about to replace.
+ * Marks the current revision as unverified in the store if one of the `replaced` services is in a crash loop, or has been crashing since
+ * its release. Only the tasks show that, and a deployment is about to replace them.
  */
 export function recordCrashLoops(tx: Transaction, stack: string, replaced: readonly Service[]): void {
   const live = liveSpecs(tx.view, stack);
+  const lastId = revisionsOf(tx.view, stack).at(-1)?.id;
+  const crashing = replaced.filter((one) => crashesSinceRelease(one, tx.view.tasksOfService(one.id), tx.nowMs));
   for (const record of revisionsOf(tx.view, stack).flatMap(({ id }) => tx.get('REVISION', id) ?? [])) {
-    const outcome = disproof(tx.view, record, replaced);
+    const { status, optionalServices } = record.summary;
+    // An earlier revision with the same specs has had its own time in service.
+    const isSuspect = status === 'healthy' && record.id === lastId;
+    const name = crashing.find(({ spec }) => isSuspect && !optionalServices.includes(spec.name))?.spec.name;
+    const early =
+      name === undefined ? undefined : { status: 'unverified', error: `${name} crashed soon after the deploy` };
+    const outcome = disproof(tx.view, record, replaced) ?? early;
     if (outcome && matches(record, live)) tx.patch('REVISION', record.id, { summary: withOutcome(record, outcome) });
   }
 }

@@ -47,6 +47,16 @@ export function isCheckTimeout({ error }: { readonly error: string }): boolean {
   return /^the container is unhealthy: .*(?:exceeded timeout|timed out)/.test(error);
 }
 
+/** Whether a task failed because its host went down or lost its lease. That is reported only in the task's error. */
+export function endedWithHost({ error }: { readonly error: string }): boolean {
+  return /^(?:its host went down|stopped by a host shutdown|fenced: )/.test(error);
+}
+
+/** Whether a revision is unverified because a service crashed after its deploy. That is recorded only in the revision's error. */
+export function crashedAfterDeploy({ error }: Pick<StackRevision, 'error'>): boolean {
+  return / (?:failed repeatedly|crashed soon) after the deploy$/.test(error);
+}
+
 /** Whether a failed release's error has the text of `compareErrors`, which means that the new version failed too many requests. */
 export function comparesErrors(message: string): boolean {
   return message.includes('failed on the new version');

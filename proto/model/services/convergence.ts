@@ -250,7 +250,7 @@ function taskFailure(service: Service, failures: readonly Task[]): string | unde
 }
 
 /** Describes a task's failure, as in `task shop_web.1 (abc) failed: exited with code 1`. */
-function reasonOf({ id, serviceName, slot, status }: Task): string {
+export function reasonOf({ id, serviceName, slot, status }: Task): string {
   const why = status.error === '' ? status.message : status.error;
   const exit =
     status.exitCode === undefined || why.includes(String(status.exitCode)) ? '' : ` (exit code ${status.exitCode})`;

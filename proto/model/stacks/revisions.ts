@@ -1,5 +1,5 @@
 import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
-import { hadRouteDown } from '../legacy/error-kinds.ts';
+import { crashedAfterDeploy, hadRouteDown } from '../legacy/error-kinds.ts';
 
 /** A stack's revisions, oldest first. */
 export type Revisions = readonly StackRevision[];
@@ -16,7 +16,9 @@ export function isVerified({ status, awaitsUnchanged }: StackRevision): boolean 
 export function lastWorking(revisions: Revisions): StackRevision | undefined {
   return (
     revisions.findLast(isVerified) ??
-    revisions.findLast((revision) => revision.status === 'unverified' && !hadRouteDown(revision))
+    revisions.findLast(
+      (revision) => revision.status === 'unverified' && !hadRouteDown(revision) && !crashedAfterDeploy(revision),
+    )
   );
 }
 

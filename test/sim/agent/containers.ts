@@ -134,11 +134,11 @@ export class Containers {
     world.after(world.between(0, reactionMsMax), () => this.exit(container.id, 143));
   }
 
-  exit(id: string, exitCode: number): void {
+  exit(id: string, exitCode: number, error = ''): void {
     const container = this.find(id);
     if (container?.status !== 'running') return;
     this.note(container, `exit ${exitCode}`);
-    this.change(id, 'die', { status: 'exited', pid: 0, exitCode });
+    this.change(id, 'die', { status: 'exited', pid: 0, exitCode, error });
   }
 
   /** Checks a status that the agent sends to the leader. */

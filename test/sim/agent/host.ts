@@ -218,7 +218,7 @@ export class SimulatedHost {
   #afterStop(awayMs: number | undefined): void {
     const generation = (this.#generation += 1);
     if (!this.isOn) {
-      for (const { id } of this.containers.list()) this.containers.exit(id, 255);
+      for (const { id } of this.containers.list()) this.containers.exit(id, 255, 'its host went down');
       this.#kernel.networks.clear();
     }
     if (awayMs === undefined) return;

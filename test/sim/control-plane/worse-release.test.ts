@@ -510,7 +510,7 @@ for (const [name, own] of [
   });
 
 for (const [event, maxFailureRatio, outcome] of [
-  ['crashes', 0, /^update paused: 1 of 3 tasks failed: .*exit \(3\)/],
+  ['crashes', 0, /^update paused: 1 of 3 tasks failed: .*exit \(255\)/],
   ['crashes', 0.5, /^completed$/],
   ['is drained', 0, /^completed$/],
   ['loses power', 0, /^completed$/],
@@ -527,7 +527,8 @@ for (const [event, maxFailureRatio, outcome] of [
       const { nodeId, status } = tasks.find(({ spec }) => spec.container.image === 'v2') ?? assert.fail();
       const { spec } = store.view().get('NODE', nodeId) ?? assert.fail();
       const { containers } = agents.find((one) => one.nodeId === nodeId) ?? assert.fail();
-      if (event !== 'is drained') containers.exit(status.containerId, event === 'crashes' ? 3 : 255);
+      if (event !== 'is drained')
+        containers.exit(status.containerId, 255, event === 'crashes' ? '' : 'its host went down');
       else await store.update((tx) => void tx.patch('NODE', nodeId, { spec: { ...spec, availability: 'DRAIN' } }));
     });
     assert.match(message, outcome);
