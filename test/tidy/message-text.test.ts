@@ -21,6 +21,7 @@ const exemptions: Readonly<Record<string, string>> = {
   'deploy/hooks/digitalocean.ts digitalocean': 'the provider has no code for a locked address',
   'manager/health/checks/full-directory.ts isFull': 'restic has no error codes',
   'manager/notifications/webhook.ts quotesRequest': 'looks for secrets in a response before it is shown',
+  'proto/model/health/port-problem.ts isStatedIn': 'only avoids naming a port twice',
   'proto/model/services/convergence.ts reasonOf': 'only avoids naming an exit code twice',
   'proto/rpc/rights/read-only.ts isWriteDeniedToReadOnly': 'the Engine API passes on only a status and a message',
   'proto/rpc/status.ts fromServiceError': 'grpc-js describes a failed connection only in its message',

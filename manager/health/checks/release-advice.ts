@@ -110,7 +110,7 @@ function undoRotation(view: View, { spec, previousSpec, update }: Service): stri
     ['CONFIG', 'config'],
   ] as const)
     for (const { source } of working?.task.container[`${noun}s`] ?? []) {
-      const { rotation } = { ...view.get(kind, source) };
+      const rotation = view.get(kind, source)?.rotation;
       if (rotation !== undefined && view.byName(kind, rotation.name)?.rotation?.number === rotation.number + 1)
         return tsctl(noun, 'rotate', '--rollback', rotation.name);
     }
