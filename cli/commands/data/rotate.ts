@@ -37,6 +37,7 @@ export function rotateCommand(context: Context, kind: Kind): Command {
     const control = await context.control();
     const before = await findData(control, kind, reference);
     const { name } = before.spec;
+    const hadFailed = !flags.rollback && (await hasFailed(control, kind, before));
     await control.change(async (again) => {
       const { id } = again ? await control.get(kind, name) : before;
       // On a retry, skip a rollback that has already taken effect, because a second rollback would undo the first. Repeating a rotation is
@@ -48,7 +49,13 @@ export function rotateCommand(context: Context, kind: Kind): Command {
     print(context.io, current.id);
     if (current.id === before.id) note(context.io, `${noun} ${name} already has this content`);
     // A rollback of the services would leave the new content under the name, where the next deploy would find it.
-    const canUndo = !flags.rollback && current.rotation !== undefined;
+    const isUndoBad = hadFailed && current.id !== before.id;
+    const canUndo = !flags.rollback && current.rotation !== undefined && !isUndoBad;
+    if (isUndoBad && !flags.quiet)
+      note(
+        context.io,
+        `the previous content of ${name} had failed, so --rollback cannot undo this rotation; if it fails too, rotate again with content that works`,
+      );
     await followUsers(context, current, flags, canUndo ? tsctl(noun, 'rotate', '--rollback', name) : undefined);
   });
 }
@@ -76,6 +83,20 @@ async function findData(control: Control, kind: Kind, reference: string): Promis
     if (others.length === 0) return control.get(kind, name);
     throw new AppError('invalid', `${reference} is ambiguous: use one of ${[name, ...others].join(', ')}`);
   }
+}
+
+/** Whether the rotation that brought this content has failed, so that a service has paused its update or returned to an old version. */
+async function hasFailed(control: Control, kind: Kind, data: Data): Promise<boolean> {
+  if (data.rotation === undefined) return false;
+  const old = (await control.list(kind)).filter(
+    ({ id, rotation }) => id !== data.id && rotation?.name === data.spec.name,
+  );
+  return (await control.list('SERVICE')).some((service) => {
+    const { spec, previousSpec = spec, update } = service;
+    const working =
+      update.state === 'UPDATE_PAUSED' ? previousSpec : update.state.startsWith('ROLL') ? spec : undefined;
+    return working !== undefined && old.some((one) => uses({ ...service, spec: working }, one));
+  });
 }
 
 function uses({ spec, removing }: Service, { id }: Data): boolean {

@@ -47,5 +47,11 @@ for (const [kind, noun, action] of [
       running.map(({ spec }) => spec.container[`${noun}s`][0]?.source),
       [current.id],
     );
+
+    await run(`${noun} rotate key`, 1, { value: 'bad' });
+    const second = await run(`${noun} rotate key`, 1, { value: 'bad too' });
+    assert.match(second, /the previous content of key had failed, .* rotate again with content that works/);
+    assert.doesNotMatch(second, /run: tsctl .* rotate --rollback/);
+    await run(`${noun} rotate key`, 0, { value: 'good' });
   });
 }
