@@ -2,9 +2,16 @@
 import type { ReleaseRequests } from '../../proto/gen/tallship/v1/ReleaseRequests.ts';
 import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { addCounts, countSlow, requestsMin } from '../../proto/model/health/request-health.ts';
+import {
+  addCounts,
+  countSlow,
+  isClearlyWorse,
+  isElevated,
+  requestsMin,
+} from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isEqual, type Service, type Task } from '../../proto/model/index.ts';
+import { asErrors } from './rejections.ts';
 import { isClearlyBetter, sampleRequests, type RequestSample, type RequestTally } from './request-tally.ts';
 
 /** How many releases a service keeps the counts of. */
@@ -52,7 +59,10 @@ export function baselineRequests(
   // The counts of another release give way sooner than the earlier counts of the same release.
   const supplemented = stored === undefined ? own : supplement(own, stored, same ? sampleRequests : requestsMin);
   const isWarmingUp = same !== undefined && nowMs < sinceMs + warmUpMs && isClearlyBetter(same.requests, own.requests);
-  const counts = isWarmingUp ? { requests: same.requests, periodMs: same.periodMs } : supplemented;
+  const counts = orAnyRelease(
+    isWarmingUp ? { requests: same.requests, periodMs: same.periodMs } : supplemented,
+    tally.recent(id, [], 0),
+  );
   const latencies = isAlone ? tally.latencies(id, sinceMs) : [];
   const open = isAlone ? tally.open.peak(id, Math.max(sinceMs, nowMs - warmUpMs)) : 0;
   // Soon after a switch or an election, not all clients have reconnected, and the requests of a rolled-back release may still be open.
@@ -73,6 +83,17 @@ export function baselineRequests(
 function supplement(own: RequestSample, stored: RequestSample, enough: number): RequestSample {
   if (own.requests.requests >= enough || isClearlyBetter(own.requests, stored.requests)) return own;
   return { requests: addCounts(own.requests, stored.requests), periodMs: own.periodMs + stored.periodMs };
+}
+
+/**
+ * Replaces a small sample with the service's recent requests to any release, unless those would change the standard for the worse. After a
+ * failed rollback, for example, the proxies have not counted which of the two releases answered.
+ */
+function orAnyRelease(own: RequestSample, any: RequestSample): RequestSample {
+  const isLarger = own.requests.requests < 2 * requestsMin && any.requests.requests > own.requests.requests;
+  const [ownRejected, anyRejected] = [asErrors(own.requests), asErrors(any.requests)];
+  const rejectsAlike = !isElevated(anyRejected, ownRejected) && !isClearlyWorse(ownRejected, anyRejected);
+  return isLarger && rejectsAlike && !isElevated(any.requests, own.requests) ? any : own;
 }
 
 /** Returns the service with a new update status. A completed update or rollback removes the baseline. */

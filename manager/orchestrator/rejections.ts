@@ -17,7 +17,8 @@ export function hintsAtRejection(counts: RequestCounts, reference: RequestCounts
   return rejected > 1 && rejected / requests >= (reference.rejected ?? 0) / reference.requests + failingShare;
 }
 
-const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
+/** Counts the 4xx responses as errors, so that they are compared as error rates are. */
+export const asErrors = ({ requests, rejected = 0 }: RequestCounts): RequestCounts => ({ requests, errors: rejected });
 
 export function compareRejections(counts: RequestCounts, reference: RequestCounts): string {
   return `${counts.rejected ?? 0} of ${counts.requests} requests got a 4xx status from the new version, and ${reference.rejected ?? 0} of ${reference.requests} from the previous one`;

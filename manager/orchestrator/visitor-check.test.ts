@@ -152,6 +152,6 @@ test('a release that got too few requests for a comparison says so', () => {
   for (let seed = 0; seed < 20; seed++) {
     const { cause, warning = '' } = deploy(seed, { ...quiet, perMinute: 10 });
     assert.equal(cause, undefined);
-    assert.match(warning, /the new version got too few requests to compare it with the previous one: \d+ of the 20/);
+    assert.match(warning, /the requests were too few to compare the versions: \d+ to the new one/);
   }
 });

@@ -1,6 +1,6 @@
 /** Compares the responses that visitors get from the new tasks of an update with those of the release before them. */
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countSlow, requestsMin } from '../../proto/model/health/request-health.ts';
+import { addCounts, countSlow, isFailing, requestsMin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
@@ -42,10 +42,10 @@ const doubtMsMax = 3 * windowMs;
 /** A release that takes this long for some responses has long polls or the like, beside which a request that hangs does not stand out. */
 const longRequestMs = 10_000;
 
-/** How long to wait for the sample: a window, unless the service is too quiet for a verdict or its visitors have left. */
-function sampleMsOf(requestsPerMs: number, isVisited: boolean): number {
+/** How long to wait for the whole sample, or for its first requests. The wait is short if the service is too quiet for a verdict. */
+function sampleMsOf(requestsPerMs: number, wantsWhole: boolean): number {
   if (requestsPerMs * windowMs < failedRequestsMin) return sample.msMin;
-  return isVisited ? windowMs : Math.min(windowMs, Math.max(sample.msMin, sample.idleRequests / requestsPerMs));
+  return wantsWhole ? windowMs : Math.min(windowMs, Math.max(sample.msMin, sample.idleRequests / requestsPerMs));
 }
 
 const errorDoubt = 'watching the requests, because more of them fail on the new version than on the previous one';
@@ -103,15 +103,19 @@ export function visitorCheck(
     finding
       ? [`${finding}; the release was accepted; see \`tsctl service stats --since 1h ${service.spec.name}\``]
       : [];
-  if (reference.requests < requestsMin) return Object.assign(() => undefined, { warning: warn(errors?.text)[0] });
+  const isVisited = total.requests + old.requests > 0;
+  const isThin = isVisited && Math.min(total.requests, reference.requests) < requestsMin;
+  const thinness = `the requests were too few to compare the versions: ${total.requests} to the new one and ${reference.requests} to the previous one, but each needs ${requestsMin}`;
+  if (reference.requests < (isVisited ? failedRequestsMin : requestsMin))
+    return Object.assign(() => undefined, { warning: warn(errors?.text ?? (isThin && thinness))[0] });
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
   const perMs = periodMs > 0 ? before.requests / periodMs : 0;
-  const isVisited = total.requests + old.requests > 0;
-  const usualMs = sampleMsOf(perMs, isVisited);
+  // A short sample is enough for the repair of a failing release, whose tasks would otherwise keep failing visitors meanwhile.
+  const usualMs = sampleMsOf(perMs, isVisited && !isFailing(reference));
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
   const intendsWaits = readLabel(service.spec.labels, label.expectStatus) === timeoutStatus;
   const hasLongRequests =
@@ -170,7 +174,6 @@ export function visitorCheck(
   const olds = previous.map((task) => countOld([task]));
   const rejection = isExpected ? undefined : findRejection({ updated, olds, reference, usual, count, nowMs });
   const advice = adviseOnLogs(service, startedAtMs);
-  const isThin = isVisited && total.requests < requestsMin;
   const warnings = [
     ...(!isExpected && hasNotableRejections(total, reference, rejection)
       ? [
@@ -179,10 +182,7 @@ export function visitorCheck(
       : []),
     ...warn(errors?.text),
     ...warn(slowText),
-    ...warn(
-      isThin &&
-        `the new version got too few requests to compare it with the previous one: ${total.requests} of the ${requestsMin} that are needed`,
-    ),
+    ...warn(isThin && thinness),
   ];
   const notes = {
     warning: warnings.length > 0 ? warnings.join('; ') : undefined,

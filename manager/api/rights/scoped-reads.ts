@@ -9,6 +9,7 @@ import { stackOfObject } from './ownership.ts';
 import { requireStackInScope, type Rules } from './rule.ts';
 import { logReads } from './scoped-logs.ts';
 import { objectReads } from './scoped-objects.ts';
+import { usageReads } from './scoped-usage.ts';
 import { volumeReads } from './scoped-volumes.ts';
 import { visibleIndex } from './visibility.ts';
 
@@ -23,7 +24,7 @@ const nodeProblems = new Set(['node-down', 'manager-unreachable', 'disk-low', 'p
 
 /**
  * The rules for reads by a credential that is limited to stacks. The methods that describe the whole cluster have no rule on purpose, which
- * denies them: telemetry, metrics, backups, restores, operations, certificates, floating IPs, notification targets and `Rebalance`.
+ * denies them: most telemetry, metrics, backups, restores, operations, certificates, floating IPs, notification targets and `Rebalance`.
  */
 export const scopedReads: Rules = {
   Control: {
@@ -51,6 +52,7 @@ export const scopedReads: Rules = {
         yield conceal(store.view(), credential.scope, status);
     },
   },
+  Telemetry: usageReads,
   Ingress: {
     async GetIngress(request, { next, store, credential: { scope } }) {
       const { settings = {}, routes = [], nodes = [] } = await next(request);

@@ -10,7 +10,7 @@ import {
   slowMsMin,
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import type { Service } from '../../../proto/model/index.ts';
+import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { isConnectTimeout } from '../../../proto/model/legacy/error-kinds.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import type { RequestStats } from '../../../proto/model/routes/request-stats.ts';
@@ -258,7 +258,9 @@ function releasedAtMs(view: View, serviceId: string, afterMs: number): number {
   const earlier = tasks.filter(({ specVersion }) => specVersion < version);
   const replacedMs = replacedAtMs(view, serviceId);
   if (serving.length === 0 || earlier.length === 0 || replacedMs <= afterMs + 2 * reportPeriodMs) return 0;
-  return earlier.reduce((last, { status }) => Math.max(last, status.atMs + reportPeriodMs), replacedMs);
+  // A task that is still stopping has had no requests since it was told to stop.
+  const endMsOf = ({ status, updatedAtMs }: Task): number => (isFinal(status.state) ? status.atMs : updatedAtMs);
+  return earlier.reduce((last, task) => Math.max(last, endMsOf(task) + reportPeriodMs), replacedMs);
 }
 
 /** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */

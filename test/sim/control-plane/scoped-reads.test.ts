@@ -10,6 +10,7 @@ import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { asHolder } from '../../../manager/testing/guarded.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../../proto/gen/tallship/v1/LogsRequest.ts';
+import type { ReadUsageRequest } from '../../../proto/gen/tallship/v1/ReadUsageRequest.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { unwrap, type StoredObject } from '../../../proto/model/index.ts';
@@ -65,8 +66,13 @@ async function start(t: TestContext) {
     Ingress: createIngress({ store, openTunnel, proxies, dnsHook: { check: unused } }),
     Notifications: notificationsService(store, () => notified.detector),
   };
-  // The rules deny these before they call them.
-  const denied = { Telemetry: {}, Backups: {}, Certificates: {}, FloatingIps: {} } as Implementations;
+  async function* ReadUsage({ selected, sinceMs }: ReadUsageRequest): AsyncGenerator<object> {
+    const sample = { atMs: sinceMs, measuredMs: 1000, requests: 7 };
+    for (const name of selected.length > 0 ? selected : ['shop_web', 'blog_web'])
+      yield { key: name, name, total: sample, samples: [sample] };
+  }
+  // The rules deny the other methods of these services before they call them.
+  const denied = { Telemetry: { ReadUsage }, Backups: {}, Certificates: {}, FloatingIps: {} } as Implementations;
   const root = await attachCli(cluster, services);
   const { promise: watched, resolve } = Promise.withResolvers<void>();
   const Watch: typeof own.Watch = (request, context) => {
@@ -139,6 +145,12 @@ test('a credential that is limited to stacks sees its own, and nothing of the ot
       assert.equal(await run(line, expected), '', line);
     // This also asks a node, which the simulation cannot answer.
     await run('stack status shop', /shop_data/);
+  });
+
+  await t.test('in the usage of the past, which failed releases and problems suggest', async () => {
+    await run('service stats --since 1h', / shop_web .* 7 /);
+    await run('service stats --since 1h shop_web', / shop_web .* 7 /);
+    await run('node stats --since 1h', /cannot read the usage of nodes/, 1);
   });
 
   await t.test('with the stack that owns each volume', async () => {

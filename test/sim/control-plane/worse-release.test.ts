@@ -554,3 +554,15 @@ test('a release that repairs hanging requests does not pass their number on as i
   await update('v3');
   assert.equal(web().lastBaseline?.releases[0]?.openRequests, 0);
 });
+
+test('a deploy after a failed rollback is compared with the requests before that rollback', async (t) => {
+  const { stack, clock, web, update } = await start(t, site('v1', {}, { replicas: 2 }), 4);
+  const { cluster } = stack;
+  assert.equal(await update('v2'), 'completed');
+  await clock.advance(120_000);
+  // The stored counts are those of a first release that was replaced after a few requests.
+  const few = { requests: { requests: 8, errors: 2 }, periodMs: 8000, latencies: [], taskId: '' };
+  const lastBaseline = { releases: [few], switchedAtMs: clock.now() };
+  await cluster.store.update((tx) => tx.patch('SERVICE', web().id, { lastBaseline }));
+  assert.match(await update('e30'), /failed on the new version, and 0 of \d{2,} requests on the previous one/);
+});
