@@ -45,8 +45,8 @@ export function knownRequestRules(backendId: string, tasksMap: string): string[]
   const isKnown = `{ ${kind},in_table(${kindsTable}) }`;
   const isServed = `{ ${taskKind},in_table(${servedTable}) }`;
   const hasId = '{ var(txn.kind_has_id) -m found }';
-  // The statuses 401, 403, 408 and 429 depend on the client rather than on the kind of request, so a password guesser is not counted.
-  const isRejected = '{ status 400:499 } !{ status 401 403 408 429 }';
+  // The statuses 401, 408 and 429 depend on the client rather than on the kind of request, so a password guesser is not counted.
+  const isRejected = '{ status 400:499 } !{ status 401 408 429 }';
   return [
     // A kind is the method, host and path, in which every ID is replaced.
     'http-request set-var(txn.kind_method) method',
