@@ -38,6 +38,11 @@ import type { ShortfallWatch } from './shortfall-watch.ts';
  */
 const leaderlessMsMax = 3000;
 
+/** How long another manager has to show that it has a leader. */
+const otherLeaderTimeoutMs = 5000;
+/** How long the connected manager has to show that it has found a leader too, before the client leaves it. */
+const ownLeaderTimeoutMs = 1000;
+
 const nodeListTimeoutMs = 2000;
 
 /** An observer that receives the list of all nodes whenever a command has read that list or has changed a node. */
@@ -68,6 +73,7 @@ export class Control {
   #isNodeListDue: boolean;
   readonly #services = new Map<ServiceName, { close(): void }>();
   #leaderlessSinceMs: number | undefined;
+  #isSeekingLeader = false;
   #callCount = 0;
   /** The notices already printed for the calls in progress, so that concurrent calls do not repeat them. */
   readonly #noted = new Set<'waiting' | 'lostMajority'>();
@@ -115,13 +121,24 @@ export class Control {
     this.#relay?.close();
   }
 
-  /** Switches to the next endpoint when calls keep failing for lack of a leader. */
+  /**
+   * Looks for a manager with a leader when calls keep failing for lack of one. The connection stays open until such a manager is found,
+   * because a manager without a leader still serves reports, history and its list of problems, and the other managers may all be down.
+   */
   reportFailure(error: unknown): void {
+    if (this.#relay === undefined || this.#isSeekingLeader) return;
     if (toAppError(error).reason !== 'noLeader' && !isUnexplained(error)) return;
     this.#leaderlessSinceMs ??= Date.now();
     if (Date.now() - this.#leaderlessSinceMs < leaderlessMsMax) return;
-    this.#leaderlessSinceMs = undefined;
-    this.#relay?.disconnect();
+    this.#isSeekingLeader = true;
+    void this.#relay
+      .tryNext((address) => this.#isBetter(address))
+      // The calls that keep failing report the lack of a leader, and start the next attempt.
+      .catch(() => undefined)
+      .finally(() => {
+        this.#isSeekingLeader = false;
+        this.#leaderlessSinceMs = undefined;
+      });
   }
 
   async list<K extends KnownKind>(kind: K, narrow: Omit<ListRequestInput, 'kind'> = {}): Promise<ObjectOfKind[K][]> {
@@ -192,6 +209,17 @@ export class Control {
   /** Makes an idempotent call, and retries it across a change of leader. */
   async call<T>(send: (api: Client<'Control'>, options: { signal: AbortSignal }) => Promise<T>): Promise<T> {
     return this.#withRetries(() => send(this.api, { signal: this.signal }));
+  }
+
+  /** Whether the manager at `address` has a leader, while the connected manager still has none. */
+  async #isBetter(address: string): Promise<boolean> {
+    const failureOf = (api: Client<'Control'>, timeoutMs: number): Promise<AppError | undefined> =>
+      api.list({ kind: 'CLUSTER' }, { signal: this.signal, timeoutMs }).then(() => undefined, toAppError);
+    const other = connect('Control', { ...this.#destination, address });
+    const failure = await failureOf(other, otherLeaderTimeoutMs).finally(() => other.close());
+    // A credential that may not read the cluster object cannot tell whether there is a leader, so the other manager gets its turn.
+    if (failure !== undefined && failure.code !== 'forbidden') return false;
+    return (await failureOf(this.api, ownLeaderTimeoutMs)) !== undefined;
   }
 
   #connect<Name extends ServiceName>(name: Name): Client<Name> {

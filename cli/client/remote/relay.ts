@@ -16,8 +16,11 @@ export interface Relay {
   readonly address: string;
   /** The error of the latest connection attempt, if it failed. gRPC itself only sees the socket close. */
   failure(): AppError | undefined;
-  /** Drops the open connections, so that gRPC makes a new one. */
-  disconnect(): void;
+  /**
+   * Connects to the next endpoint that answers, and passes `isBetter` a local address for it. The open connections keep working meanwhile.
+   * They are dropped only if `isBetter` agrees, and gRPC then reconnects to that endpoint. Rejects if no endpoint answers.
+   */
+  tryNext(isBetter: (address: string) => Promise<boolean>): Promise<void>;
   close(): void;
 }
 
@@ -38,8 +41,11 @@ export async function openRelay(
   const unused = [first];
   const sockets = new Set<Socket>();
   let failure: AppError | undefined;
+  /** Whether `tryNext` has chosen the endpoint of the next connection, so that `dial` must not move on from it. */
+  let isChosen = false;
   const accept = async (socket: Socket): Promise<void> => {
-    const isAdditional = [...sockets].some(({ writable }) => writable);
+    const isAdditional = isChosen || [...sockets].some(({ writable }) => writable);
+    isChosen = false;
     sockets.add(socket);
     socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket));
     try {
@@ -64,7 +70,17 @@ export async function openRelay(
   return {
     address: `unix:${path}`,
     failure: () => failure,
-    disconnect,
+    async tryNext(isBetter) {
+      const stream = await dial(false);
+      const trial = await openRelay(Promise.resolve(stream), () => Promise.reject(new Error('the connection closed')));
+      try {
+        if (!(await isBetter(trial.address))) return;
+      } finally {
+        trial.close();
+      }
+      isChosen = true;
+      disconnect();
+    },
     close() {
       server.close();
       disconnect();

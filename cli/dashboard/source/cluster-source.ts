@@ -177,7 +177,7 @@ export class ClusterSource implements Source, Tables {
   async resources(): Promise<Resources> {
     const [objects, reports] = await Promise.all([
       this.#presentObjects([]),
-      this.#reports.stat.read().catch(this.#explain),
+      this.#reports.stat.readOrReopen().catch(this.#explain),
     ]);
     const nowMs = this.#nowMs();
     return resourcesOf(objects, objects.lacksQuorum ? freshReports(reports(), nowMs) : reports(), nowMs);
@@ -244,7 +244,7 @@ export class ClusterSource implements Source, Tables {
       this.#control.reportFailure(error);
       if (hasLeader) warnings.push(`This page may be incomplete: ${toAppError(error).message}`);
       // A manager that reports having no leader has answered, so the connection is not lost. Its copy may still be unreadable for a moment,
-      // because `reportFailure` drops the connection to look for a manager with a leader.
+      // because `reportFailure` drops the connection when it finds a manager with a leader.
       const hasAnswered = toAppError(error).reason === 'noLeader';
       const copy = await this.#managersCopy().catch(() => (hasAnswered ? this.#lastObjects : Promise.reject(error)));
       return { ...copy, isRecorded: true, lacksQuorum: !hasLeader };
@@ -270,7 +270,7 @@ export class ClusterSource implements Source, Tables {
   }
 
   async #readReports(kind: ReportKind, { atMs, signal }: Query): Promise<() => NodeReport[]> {
-    if (atMs === undefined) return this.#reports[kind].read().catch(this.#explain);
+    if (atMs === undefined) return this.#reports[kind].readOrReopen().catch(this.#explain);
     const window = { endMs: atMs, spanMs: spansMs[kind], follow: false };
     const batches = await Array.fromAsync(recentReports(this.#control, kind, window, signal));
     return () => batches.flatMap((read) => read());

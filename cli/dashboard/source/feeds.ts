@@ -2,6 +2,7 @@ const idleMsMax = 20_000;
 
 interface Feed<T> {
   latest: Promise<T>;
+  hasEnded: boolean;
   readonly idle: NodeJS.Timeout;
 }
 
@@ -29,6 +30,12 @@ export class Feeds<T> {
     }
   }
 
+  /** Like `read`, but opens a stream again at once if it has ended since the last read, so that a reconnect causes no error. */
+  readOrReopen(key = ''): Promise<T> {
+    if (this.#feeds.get(key)?.hasEnded === true) this.#feeds.delete(key);
+    return this.read(key);
+  }
+
   #start(key: string): Feed<T> {
     const stopped = new AbortController();
     const first = Promise.withResolvers<T>();
@@ -36,7 +43,7 @@ export class Feeds<T> {
       this.#forget(key, feed);
       stopped.abort();
     };
-    const feed: Feed<T> = { latest: first.promise, idle: setTimeout(stop, idleMsMax).unref() };
+    const feed: Feed<T> = { latest: first.promise, hasEnded: false, idle: setTimeout(stop, idleMsMax).unref() };
     const follow = async (): Promise<never> => {
       for await (const value of this.#open(stopped.signal, key)) {
         feed.latest = Promise.resolve(value);
@@ -47,6 +54,7 @@ export class Feeds<T> {
     const ended = follow();
     ended.catch((error: unknown) => {
       feed.latest = ended;
+      feed.hasEnded = true;
       first.reject(error);
     });
     this.#feeds.set(key, feed);
