@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Responses as MapResponses } from '../api.ts';
 import type { TableResponses } from '../tables-api.ts';
+import { pollFilter } from '../view/polls.ts';
 
 type Responses = MapResponses & TableResponses;
 
@@ -35,13 +36,14 @@ export function useRequest<Path extends keyof Responses>(
   useEffect(() => {
     const stopped = new AbortController();
     let timer = 0;
+    const isShown = pollFilter();
     const schedule = (delayMs: number): void => {
       timer = window.setTimeout(() => (document.hidden ? schedule(250) : void load()), delayMs);
     };
     const load = async (): Promise<void> => {
       const outcome = await request<Responses[Path]>(path, query, stopped.signal);
       if (stopped.signal.aborted) return;
-      setState(({ data }) => ({ url, data, ...outcome }));
+      if (isShown('error' in outcome, Date.now())) setState(({ data }) => ({ url, data, ...outcome }));
       const delayMs = 'error' in outcome && !(path in postTimeoutsMs) ? (periodMs ?? retryMs) : periodMs;
       if (delayMs !== undefined) schedule(delayMs);
     };
