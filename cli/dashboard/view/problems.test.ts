@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Host, Problem } from '../api.ts';
+import { sampleCluster } from '../testing/sample-cluster.ts';
+import { modelOf } from './model.ts';
 import { badgesOf, withContact } from './problems.ts';
+import { serviceGraph } from './service-graph.ts';
 
 function problem(kind: string, fields: Partial<Problem> = {}): Problem {
   const text = { object: '', title: '', cause: '', command: '' };
@@ -11,10 +14,10 @@ function problem(kind: string, fields: Partial<Problem> = {}): Problem {
 test('the badge of the map counts every problem, and those of the links and the hosts count only their own', () => {
   const others = [problem('crash-loop', { serviceIds: ['web'] }), problem('backup-failed')];
   const disk = problem('disk-low', { nodeIds: ['a'], health: 'failed' });
-  const { map, links, hosts } = badgesOf([...others, disk]);
+  const { map, links, hosts } = badgesOf([...others, disk], []);
   assert.deepEqual([map?.text, map?.health, links, hosts?.title], ['3', 'failed', undefined, '1 host problem']);
-  assert.equal(badgesOf([disk, problem('link-down', { nodeIds: ['a', 'b'] })]).links?.title, '1 link problem');
-  assert.deepEqual(badgesOf([]), {});
+  assert.equal(badgesOf([disk, problem('link-down', { nodeIds: ['a', 'b'] })], []).links?.title, '1 link problem');
+  assert.deepEqual(badgesOf([], []), {});
 });
 
 test('without a quorum, a host has no contact only if the list names it', () => {
@@ -25,4 +28,24 @@ test('without a quorum, a host has no contact only if the list names it', () => 
   assert.equal(stateOf('own', 'manager', 'reporting'), 'reporting');
   assert.equal(stateOf('lost', 'manager', 'no contact'), 'no contact');
   assert.equal(stateOf('other', 'worker', 'no contact'), 'unknown');
+});
+
+test('the badge of the hosts counts a problem that colours a host, although the problem names services too', () => {
+  const where = { serviceIds: ['web'], nodeIds: ['a'] };
+  const problems = [problem('proxy-blocked', { ...where, object: 'vm1' }), problem('crash-loop', where)];
+  assert.equal(badgesOf(problems, [{ id: 'a', name: 'vm1' }]).hosts?.title, '1 host problem');
+});
+
+test("a domain on the map has the colour of its certificate's problem", () => {
+  const sample = sampleCluster({ hosts: 2, stacks: 1, replicas: 1 });
+  const services = sample.services.slice(0, 1).map((service) => ({ ...service, domains: ['shop.test'] }));
+  const scope = { stack: undefined, path: [], area: { width: 858, height: 524 } };
+  const healthWith = (kind: string, health: Problem['health']): string | undefined => {
+    const problems = [problem(kind, { health, object: '*.test', serviceIds: services.map(({ id }) => id) })];
+    const { nodes } = serviceGraph(modelOf({ ...sample, services }, problems), scope);
+    return nodes.find((node) => node.kind === 'domain')?.health;
+  };
+  assert.equal(healthWith('certificate-expiring', 'failed'), 'failed');
+  assert.equal(healthWith('certificate-failed', 'degraded'), 'degraded');
+  assert.equal(healthWith('backup-failed', 'failed'), 'unknown');
 });

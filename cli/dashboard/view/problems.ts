@@ -27,6 +27,11 @@ export function ofServiceOrDeploy(entries: readonly Problem[], { id, stack, prog
   return [...ofService(entries, id), ...deploys];
 }
 
+/** The entries about the certificates of a service's domains. */
+export function ofCertificates(entries: readonly Problem[], serviceId: string): Problem[] {
+  return ofService(entries, serviceId).filter(({ kind }) => kind.startsWith('certificate-'));
+}
+
 /** The entries about a host itself. An entry about a link or a service also names nodes, but says nothing against them. */
 export function ofHost(entries: readonly Problem[], { id, name }: Named): Problem[] {
   const isOfHost = (entry: Problem): boolean =>
@@ -87,13 +92,13 @@ export interface Badge {
   readonly health: Health;
 }
 
-/** The badges of the tabs. That of the map counts every problem, as the panel does. The others count the problems of what their tab is named for. */
-export function badgesOf(problems: readonly Problem[]): Partial<Record<string, Badge>> {
-  const about = (kind: Selection['kind']): Problem[] => problems.filter((one) => selectionOf(one)?.kind === kind);
+/** The badges of the tabs. That of the map counts every problem, as the panel does. The others count the problems that colour a link or a host. */
+export function badgesOf(problems: readonly Problem[], hosts: readonly Named[]): Partial<Record<string, Badge>> {
+  const ofHosts = new Set(hosts.flatMap((host) => ofHost(problems, host)));
   const tabs = [
     ['map', 'problem', problems],
-    ['links', 'link problem', about('tunnels')],
-    ['hosts', 'host problem', about('host')],
+    ['links', 'link problem', problems.filter((one) => selectionOf(one)?.kind === 'tunnels')],
+    ['hosts', 'host problem', problems.filter((one) => ofHosts.has(one) || selectionOf(one)?.kind === 'host')],
   ] as const;
   return Object.fromEntries(
     tabs

@@ -6,6 +6,7 @@ import { descend, shortName, stacksOf, type Group, type Scope } from './groups.t
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { describeLastRun, describeNextRun } from './jobs.ts';
 import { denialOf, describeFlows, total, type Connection, type Model } from './model.ts';
+import { rated } from './problems.ts';
 import { describeErrors, requestHealth, requestsOf } from './requests.ts';
 import { describeProgress } from './rollout.ts';
 import { counted } from './text.ts';
@@ -35,7 +36,7 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
   const connections = model.connections.filter(({ from, to }) => ids.has(from.id) || ids.has(to.id));
   const { columns } = capacityOf(scope.area);
   // Leave room in the row of traffic sources for the clients, the standalone containers and a neighbouring stack.
-  const domains = domainNodes(services, Math.max(1, columns - 2));
+  const domains = domainNodes(model, services, Math.max(1, columns - 2));
   const entries = [...new Set(domains.values())];
   const outside = outsideNodes(model, ids, connections, {
     [zones.entries]: columns - entries.length,
@@ -79,7 +80,7 @@ const pill = { detail: '', health: 'unknown', dots: [], members: [], zone: zones
  * The map node that shows each service's domains, by service ID. There are at most `countMax` nodes, so the remaining services share the
  * last one. The history has no domains, so a service that got requests in the past has a node without a domain's name.
  */
-function domainNodes(services: readonly Service[], countMax: number): Map<string, MapNode> {
+function domainNodes(model: Model, services: readonly Service[], countMax: number): Map<string, MapNode> {
   const served = services.filter(({ domains, requests }) => domains.length > 0 || requests !== undefined);
   const groups = Map.groupBy(served, (_, index) => Math.min(index, countMax - 1));
   return new Map(
@@ -97,7 +98,9 @@ function domainNodes(services: readonly Service[], countMax: number): Map<string
         requests: requestsOf(group),
         selection: isShared ? { kind: 'peer', id: 'clients' } : { kind: 'service', id },
       };
-      return group.map((service) => [service.id, node] as const);
+      const problems = group.flatMap((service) => model.certificateProblemsOf(service.id));
+      const shown = rated(node, problems);
+      return group.map((service) => [service.id, shown] as const);
     }),
   );
 }

@@ -54,7 +54,7 @@ export function Header(props: HeaderProps): VNode {
     const state = status === 'Live' && problems.length > 0 ? counted(problems.length, 'problem') : status;
     document.title = `${state} · Tallship`;
   });
-  const badges = badgesOf(problems);
+  const badges = badgesOf(problems, model?.hosts ?? []);
   const tab = (name: View): VNode => {
     const badge = badges[name];
     return (
