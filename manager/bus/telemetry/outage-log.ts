@@ -21,19 +21,25 @@ interface Reporter {
   readonly heardMs: number;
 }
 
-/** After this long without a report from a node, its open failures are closed and stored, because it is unknown whether they continue. */
+/** After this long without a report from a node, its open failures are stored up to its last report, and count as unmeasured. */
 const silenceMs = 60_000;
 
 /** Derives outages from the reports as they arrive, so that listing a day's outages does not read a day's flows. */
 export class OutageLog {
   readonly #options: OutageLogOptions;
   readonly #reporters = new Map<string, Reporter>();
+  /**
+   * The continuations of the failures whose reporter has fallen silent. Each is listed as ongoing until one end of its path reports again,
+   * because nothing shows that the path has recovered.
+   */
+  readonly #unmeasured = new Set<NetworkOutage>();
 
   constructor(options: OutageLogOptions) {
     this.#options = options;
   }
 
   observe(report: NodeReport): void {
+    if (this.#unmeasured.size > 0) this.#settleUnmeasured(report);
     const previous = this.#reporters.get(report.nodeId);
     if (previous === undefined && report.paths.every(({ state }) => state === 'up')) return;
     const failures = previous?.failures ?? new Map<string, NetworkOutage>();
@@ -65,6 +71,7 @@ export class OutageLog {
 
   async list(range: Interval, signal: AbortSignal): Promise<NetworkOutage[]> {
     const failures = [...this.#reporters.values()].flatMap((reporter) => [...reporter.failures.values()]);
+    failures.push(...this.#unmeasured);
     for await (const record of this.#options.archive.read('outage', 'path', { startMs: 0, endMs: Infinity }, signal)) {
       failures.push(decode('NetworkOutage', record.data()));
     }
@@ -84,8 +91,30 @@ export class OutageLog {
   flush(heardBeforeMs: number = this.#options.now() - silenceMs): void {
     for (const [nodeId, { failures, reportedUntilMs, heardMs }] of this.#reporters) {
       if (heardMs >= heardBeforeMs) continue;
-      for (const failure of failures.values()) this.#store({ ...failure, endMs: failure.endMs || reportedUntilMs });
+      for (const failure of failures.values()) {
+        this.#store({ ...failure, endMs: failure.endMs || reportedUntilMs });
+        if (failure.endMs === 0) this.#unmeasured.add({ ...failure, startMs: reportedUntilMs, impacts: [] });
+      }
       this.#reporters.delete(nodeId);
+    }
+    // A path to a node that has left the cluster is never measured again, so its failure ends with the last measurement.
+    for (const failure of this.#unmeasured) {
+      const nodeIds = failure.paths.flatMap(({ nodeId, peerNodeId }) => [nodeId, peerNodeId]);
+      if (nodeIds.some((id) => this.#options.hostnameOf(id) === undefined)) this.#unmeasured.delete(failure);
+    }
+  }
+
+  /** Ends the unmeasured failures that this report covers, at the time since which the report knows the state of their path. */
+  #settleUnmeasured(report: NodeReport): void {
+    for (const failure of this.#unmeasured) {
+      const [path] = failure.paths;
+      if (path === undefined || ![path.nodeId, path.peerNodeId].includes(report.nodeId)) continue;
+      const isReporter = path.nodeId === report.nodeId;
+      const sample = worstPaths(report).get(isReporter ? path.peerNodeId : path.nodeId);
+      if (sample === undefined && !isReporter) continue;
+      const endMs = sample?.sinceMs || report.startMs;
+      if (endMs > failure.startMs) this.#store({ ...failure, endMs });
+      this.#unmeasured.delete(failure);
     }
   }
 
