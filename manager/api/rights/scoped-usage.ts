@@ -5,7 +5,7 @@ import { visibleIndex, visibleServices } from './visibility.ts';
  * Limits `ReadUsage` to the services in the scope. The reports identify a service by its name, which another stack may have used earlier,
  * so each service's usage is readable only from its creation on.
  */
-export const usageReads: Rules['Telemetry'] = {
+export const usageReads: NonNullable<Rules['Telemetry']> = {
   async *ReadUsage(request, { next, store, credential }) {
     const { scope } = credential;
     if (request.subject === 'USAGE_OF_NODES') throw denied(credential, 'cannot read the usage of nodes');

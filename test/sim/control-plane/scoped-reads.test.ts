@@ -72,7 +72,12 @@ async function start(t: TestContext) {
       yield { key: name, name, total: sample, samples: [sample] };
   }
   // The rules deny the other methods of these services before they call them.
-  const denied = { Telemetry: { ReadUsage }, Backups: {}, Certificates: {}, FloatingIps: {} } as Implementations;
+  const denied = {
+    Telemetry: { ReadUsage },
+    Backups: {},
+    Certificates: {},
+    FloatingIps: {},
+  } as unknown as Implementations;
   const root = await attachCli(cluster, services);
   const { promise: watched, resolve } = Promise.withResolvers<void>();
   const Watch: typeof own.Watch = (request, context) => {
