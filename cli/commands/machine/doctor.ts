@@ -11,16 +11,21 @@ import { attemptAll, Fleet } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
 import { checkKernelTables, kernelTablesScript } from '../../machine/checks/kernel-tables.ts';
+import { asListed } from '../../machine/checks/listed.ts';
 import { resolveLogin } from '../../machine/destination.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { localNodeId } from '../shared/nodes.ts';
-import { isOfNodes, noteListed } from '../shared/problems.ts';
+import { isOfNodes, listIfKnown, noteEntries } from '../shared/problems.ts';
 import { listNodes } from './list-nodes.ts';
 import { identityOption } from './options.ts';
 
 interface Row extends Finding {
   readonly machine: string;
+}
+
+interface NodeRow extends Row {
+  readonly nodeId?: string | undefined;
 }
 
 const listing: Listing<Row> = {
@@ -38,13 +43,15 @@ export function doctorCommand(context: Context): Command {
     .action(async (references: string[], flags: ListFlags & { identity?: string }) => {
       if (flags.identity !== undefined && references.length === 0)
         throw new AppError('invalid', '--identity requires a list of machines');
-      const { rows, nodeIds } = await diagnose(context, references, flags.identity);
+      const { found, nodeIds } = await diagnose(context, references, flags.identity);
+      const list = nodeIds.length > 0 ? await listIfKnown(context) : { problems: [], risks: [] };
+      const rows = found.map(({ nodeId = '', ...row }) => asListed(row, nodeId, list));
       const shown = flags.quiet ? rows.filter(({ status }) => status !== 'ok') : rows;
       // Never truncate the table to fit the terminal, because the DETAIL column matters most.
       await printList(context.io, listing, shown, { ...flags, trunc: false });
       const isExamined = (entry: OpenProblem): boolean =>
         entry.nodeIds.length === 0 || entry.nodeIds.some((id) => nodeIds.includes(id));
-      if (nodeIds.length > 0) await noteListed(context, (entry) => isOfNodes(entry) && isExamined(entry));
+      noteEntries(context, [...list.problems, ...list.risks].filter(isOfNodes).filter(isExamined));
       if (rows.some(({ status, isUnchecked }) => status === 'error' || isUnchecked)) context.exitCode = 1;
     });
 }
@@ -53,10 +60,10 @@ async function diagnose(
   context: Context,
   references: readonly string[],
   identity: string | undefined,
-): Promise<{ rows: Row[]; nodeIds: string[] }> {
+): Promise<{ found: NodeRow[]; nodeIds: string[] }> {
   const logins = new LoginStore(context.io);
   const named = references.map((reference) => resolveLogin(context.io, context.target.name, reference, identity));
-  const rows: Row[] = [];
+  const rows: NodeRow[] = [];
   let layout = emptyLayout;
   try {
     if (context.hasManager) layout = await readLayout(context);
@@ -75,7 +82,7 @@ async function diagnose(
       const tables = checkKernelTables(await host.run(kernelTablesScript));
       const all = [...findings, { check: 'tables', ...tables }, { check: 'node', ...checkNode(facts, layout) }];
       if (facts.system === 'Linux') all.push(checkFeatures(facts));
-      rows.push(...all.map((finding) => ({ machine: facts.hostname, ...finding })));
+      rows.push(...all.map((finding) => ({ machine: facts.hostname, nodeId: nodeIdOf(facts), ...finding })));
       examined.add(nodeIdOf(facts));
     },
   );
@@ -87,7 +94,7 @@ async function diagnose(
     rows.push(...layout.nodes.filter(({ id }) => !examined.has(id)).map((node) => unexamined(node, logins)));
   const nodes = layout.nodes.filter(({ id }) => named.length === 0 || examined.has(id));
   rows.push(...(await Promise.all(nodes.map((node) => domainRows(context, layout, node)))).flat());
-  return { rows: rows.toSorted((a, b) => a.machine.localeCompare(b.machine)), nodeIds: nodes.map(({ id }) => id) };
+  return { found: rows.toSorted((a, b) => a.machine.localeCompare(b.machine)), nodeIds: nodes.map(({ id }) => id) };
 }
 
 /** Reads the cluster's layout. Without a quorum it fails as soon as `tsctl status` would answer, because that command suggests this one. */
@@ -97,9 +104,9 @@ async function readLayout(context: Context): Promise<Layout> {
   return loadLayout(await context.control());
 }
 
-async function domainRows(context: Context, layout: Layout, { id, description }: Node): Promise<Row[]> {
+async function domainRows(context: Context, layout: Layout, { id, description }: Node): Promise<NodeRow[]> {
   const findings = await checkDomainPorts(layout, id, (nodeId) => context.engine(nodeId));
-  return findings.map((finding) => ({ machine: description.hostname, ...finding }));
+  return findings.map((finding) => ({ machine: description.hostname, nodeId: id, ...finding }));
 }
 
 /** The SSH logins of all machines to check. An undefined entry stands for the local host. */

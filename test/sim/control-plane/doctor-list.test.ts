@@ -4,12 +4,19 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { findingsToList, HostFindings } from '../../../agent/telemetry/host-findings.ts';
+import { asListed, kindsOfCheck } from '../../../cli/machine/checks/listed.ts';
 import { ProxyReports } from '../../../manager/health/checks/domains.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
 import { HostProbes } from '../../../manager/health/host-probes.ts';
-import { startWithNodes } from '../../../manager/notifications/testing/nodes.ts';
+import { setNode, startWithNodes } from '../../../manager/notifications/testing/nodes.ts';
 import { VirtualClock } from '../../../proto/base/index.ts';
-import { checkFeatures, checkNames, runChecks, type Subject } from '../../../proto/model/health/host-checks.ts';
+import {
+  checkFeatures,
+  checkNames,
+  runChecks,
+  type Finding,
+  type Subject,
+} from '../../../proto/model/health/host-checks.ts';
 import { parseFacts, type Facts } from '../../../proto/model/health/host-facts.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 
@@ -45,16 +52,7 @@ const faults: Readonly<Record<string, Subject>> = {
   features: facts({ missingFeatures: ['without nft this host cannot work as a node: install nftables'] }),
 };
 
-/** The kinds of entry for the checks, or the parts of them, that the leader judges from the whole cluster's state. */
-const kindsOfCheck: Readonly<Record<string, readonly string[]>> = {
-  clock: ['clock-skew'],
-  disk: ['disk-filling', 'disk-low'],
-  ports: ['proxy-failed'],
-  reachability: ['link-down'],
-  tables: ['kernel-table-full'],
-  domains: ['proxy-failed', 'proxy-blocked'],
-  node: ['node-down', 'manager-unreachable', 'manager-not-voting'],
-};
+const passed: Finding = { check: 'disk', status: 'ok', detail: '8GiB free' };
 
 /** The checks that say whether `doctor` itself has reached a manager or a host. */
 const ofConnection = ['cluster', 'ssh'];
@@ -95,6 +93,9 @@ for (const [check, subject] of Object.entries(faults)) {
       return notified.risks().flatMap(({ kind, cause }) => (kind === 'host-unfit' ? cause : []));
     };
     assert.deepEqual(await listedAfter(180, subject), [`${check}: ${found[0]?.detail}`]);
+    const statusOf = (name: string): string =>
+      asListed({ ...passed, check: name }, 'a', { problems: [], risks: notified.risks() }).status;
+    assert.deepEqual([statusOf(check), statusOf('node')], ['warning', 'ok']);
     assert.deepEqual(await listedAfter(90, healthy), []);
   });
 }
@@ -141,4 +142,16 @@ test("a node's drift names a small MTU first", async (t) => {
   }
   const { cause } = notified.problems().find(({ kind }) => kind === 'network-fault') ?? assert.fail();
   assert.match(cause, /^mtu: 1300 on eth0 is too small .*; host: ts-ingress is missing/);
+});
+
+test("a problem of a node fails that node's check, unless it is acknowledged", async (t) => {
+  const notified = await startWithNodes(t);
+  await setNode(notified, 'a', 'READY', '/var/lib/tallship/containers is low on space');
+  await notified.expectListed(15_000, ['disk-low a']);
+  const list = { problems: notified.problems(), risks: [] };
+  const { status, detail } = asListed(passed, 'a', list);
+  assert.match(`${status} ${detail}`, /^error the disk of node a .*containers is low on space/);
+  assert.deepEqual(asListed(passed, 'b', list), passed);
+  assert.equal(asListed({ ...passed, check: 'clock' }, 'a', list).status, 'ok');
+  assert.equal(asListed(passed, 'a', { problems: [], risks: [], acknowledged: list.problems }).status, 'warning');
 });
