@@ -1,6 +1,7 @@
 /** The next step for data that was deleted, or is on a node that takes no tasks. No step here gives up a write. */
 import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { hasSuitableNode, releaseOf, restoreStepsOf } from '../../../proto/model/data/restore-steps.ts';
 import { isUnderway, itemsAround } from '../../../proto/model/backups/restore.ts';
 import type { Node, Task } from '../../../proto/model/index.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
@@ -13,9 +14,19 @@ import { nameOf, tsctl, type Description } from '../check.ts';
  * return, so the command only shows what a restore would do. Without a backup, it shows where the data is.
  */
 export function lostDataCommand(view: View, source: string): string {
-  return canRestore(view, source)
-    ? tsctl('backup', 'restore', '--dry-run', source)
-    : tsctl('volume', 'ls', '--cluster');
+  if (!canRestore(view, source)) return tsctl('volume', 'ls', '--cluster');
+  const services = view.get('VOLUME', source)?.claims.flatMap(({ service }) => view.byName('SERVICE', service) ?? []);
+  return tsctl('backup', 'restore', '--dry-run', ...restoreStepsOf(source, services ?? [], view.list('NODE')).restore);
+}
+
+/** The command for a service whose data is on `holder`, while its constraints allow only nodes that are down, as after `restore --to`. */
+function releaseCommand(view: View, task: Task, holder: Node): string | undefined {
+  const service = view.get('SERVICE', task.serviceId);
+  const nodes = view.list('NODE');
+  if (service === undefined || hasSuitableNode([service], nodes)) return undefined;
+  const isTied = nodes.some((node) => node.status.state === 'DOWN' && releaseOf(service, node) === undefined);
+  const words = isTied ? releaseOf(service, holder) : undefined;
+  return words && tsctl(...words);
 }
 
 /** The node that has the backup directory, if that node is down. */
@@ -89,6 +100,8 @@ export function strandedCommand(view: View, task: Task): string | undefined {
       return hasStandby(view, source) ? tsctl('volume', 'ls', '--cluster') : lostDataCommand(view, source);
     }
     if (node !== undefined && isRestorableLoss(view, node, source)) return tsctl('backup', 'restore', source);
+    const release = node && releaseCommand(view, task, node);
+    if (release !== undefined) return release;
     if (node === undefined || node.spec.availability === 'ACTIVE') continue;
     // Do not undo a drain that is still moving the data away.
     if (view.list('VOLUME_MOVE').some((move) => move.sources.includes(source) && move.failedAtMs === undefined))

@@ -4,7 +4,8 @@ import type { BackupRun } from '../../gen/tallship/v1/BackupRun.ts';
 import type { Replication } from '../../gen/tallship/v1/Replication.ts';
 import type { Volume } from '../../gen/tallship/v1/Volume.ts';
 import { dumpFor, isRestorable, isSaved } from '../backups/backups.ts';
-import type { Service } from '../objects.ts';
+import type { Node, Service } from '../objects.ts';
+import { restoreStepsOf } from './restore-steps.ts';
 import { volumeOptionsOf, type Labels } from './replication-options.ts';
 import { groupKeyOf } from '../services/service-options.ts';
 
@@ -24,6 +25,8 @@ export interface Loss {
   /** The volume's claims, which record the service slots that use it and their nodes. `serviceOf` finds those services by name. */
   readonly volume?: Pick<Volume, 'claims'> | undefined;
   readonly serviceOf?: (name: string) => Service | undefined;
+  /** The cluster's nodes. They are given if a restore has to put the data on another node. */
+  readonly nodes?: readonly Node[];
 }
 
 /** Advice on how to delete a volume that the cluster has set aside on a node. */
@@ -56,8 +59,21 @@ export function backupTimesOf(source: string, runs: readonly BackupRun[]): numbe
   });
 }
 
+function servicesOf({ volume, serviceOf }: Loss): Service[] {
+  return (volume?.claims ?? []).flatMap(({ service }) => serviceOf?.(service) ?? []);
+}
+
+/** The commands that restore the data and let its services start. */
+function restoreText(loss: Loss): string {
+  const { restore, updates } = restoreStepsOf(loss.source, servicesOf(loss), loss.nodes ?? []);
+  // The updates come first, because a restore fails if the services cannot start afterwards.
+  const text = [...updates, ['backup', 'restore', ...restore]].map((words) => command(...words)).join(' and then ');
+  return updates.length === 0 ? text : `${text} (change the Compose file too)`;
+}
+
 /** The ways to get the data back without its node, the least lossy first. Empty if there is no copy and no backup. */
-function recoveriesOf({ source, lostAtMs, replication, runs, lostRepositoryHost }: Loss): string[] {
+function recoveriesOf(loss: Loss): string[] {
+  const { source, lostAtMs, replication, runs, lostRepositoryHost } = loss;
   // Give a copy's age at the time of the failure. The message is stored, so an age relative to the current time would soon be wrong.
   const age = (atMs: number): string => {
     const lossMs = replication?.ownerLostAtMs ?? lostAtMs;
@@ -73,10 +89,7 @@ function recoveriesOf({ source, lostAtMs, replication, runs, lostRepositoryHost 
   const times = backupTimesOf(source, runs);
   const atMs = Math.max(...times);
   const which = times.length === 1 ? 'the backup' : `the newest of ${times.length} backups`;
-  const how =
-    lostRepositoryHost === undefined
-      ? `with ${command('backup', 'restore', source)}`
-      : `once ${lostRepositoryHost} is back`;
+  const how = lostRepositoryHost === undefined ? `with ${restoreText(loss)}` : `once ${lostRepositoryHost} is back`;
   const backup = { atMs, text: `restore ${which}${age(atMs)} ${how}` };
   return [...copies, ...(times.length === 0 ? [] : [backup])]
     .toSorted((a, b) => b.atMs - a.atMs)
@@ -112,10 +125,9 @@ export function explainChoices(loss: Loss): string {
   // Recommend only the automatic failover if one is due, because every other choice would lose more data.
   if (hasStandby && replication?.failoverError === '' && volumeOptionsOf(labels).failover === 'auto')
     return 'wait for the automatic failover';
-  const services = (loss.volume?.claims ?? []).flatMap(({ service }) => loss.serviceOf?.(service) ?? []);
   // For a member of a clustered application, recommend starting empty instead of restoring, because a backup is older than the other
   // members' data.
-  if (services.some((service) => groupKeyOf(service) !== undefined) && !hasStandby)
+  if (servicesOf(loss).some((service) => groupKeyOf(service) !== undefined) && !hasStandby)
     return `if it is lost for good, start the member empty on a node without one, with ${command('volume', 'forget', source, hostname)}`;
   const manual = `restore a backup of your own on another node and adopt that copy (see ${command('volume', 'adopt', '--help')})`;
   const forget = `give up the data with ${command('volume', 'forget', source, hostname)}`;

@@ -55,7 +55,10 @@ for (const policy of ['replace', 'wait'])
     );
     notified.isHostAlive = () => false;
     await cluster.clock.advance(60_000);
-    await expectTables(/backup restore data`, or give up the data/, /still answers/);
+    await expectTables(
+      /node2 db` and then `tsctl backup restore --to node1 data`.*, or give up the data/,
+      /still answers/,
+    );
     await cluster.store.update((tx) => {
       const { status } = tx.get('NODE', task.nodeId) ?? assert.fail();
       tx.patch('NODE', task.nodeId, { status: { ...status, shutdown: { startedAtMs: Math.floor(tx.nowMs) } } });
@@ -74,8 +77,8 @@ test('no entry or table offers a restore while the repository cannot be read', a
   await expectTables(/which is down; no restore works until the backups can be reached/, /backup restore/);
   backups.password = password;
   await cluster.clock.advance(40_000);
-  assert.equal(notified.problems()[1]?.command, 'tsctl backup restore --dry-run data');
-  await expectTables(/with `tsctl backup restore data`/, /can be reached/);
+  assert.equal(notified.problems()[1]?.command, 'tsctl backup restore --dry-run --to node1 data');
+  await expectTables(/then `tsctl backup restore --to node1 data`/, /can be reached/);
 });
 
 test('a running task without its data has its entry below the table, but not in the forms for scripts', async (t) => {
