@@ -64,7 +64,21 @@ test('your own wildcard is reported once, and only while it is served', async (t
   await notified.expect(hourMs, []);
   await route(store, 'web', 'a.shop.org,b.shop.org');
   await notified.expect(hourMs, ['started certificate-expiring all']);
-  assert.equal(notified.last.command, 'tsctl ingress cert add --help');
+  assert.equal(notified.last.command, 'tsctl ingress cert add --name all --key privkey.pem fullchain.pem');
   await route(store, 'web', 'a.shop.org', 'off');
   await notified.expect(0, ['ended certificate-expiring all']);
+});
+
+test('the expiry itself is announced at once, and the age of the entry counts from it', async (t) => {
+  const notified = await startWithNodes(t);
+  const expiresAtMs = notified.clock.now() + hourMs;
+  await notified.store.update((tx) => tx.put('CERTIFICATE', { id: 'own/shop', names: [host], expiresAtMs }));
+  await route(notified.store, 'web', host);
+  await notified.expect(hourMs - 1000, ['started certificate-expiring shop']);
+  await notified.expect(6000, ['ended certificate-expiring shop', 'started certificate-expiring shop']);
+  assert.equal(notified.payloads().at(-2)?.cause, 'it has become worse');
+  assert.match(notified.last.title, /expired at/);
+  assert.equal(notified.problems().find(({ kind }) => kind === 'certificate-expiring')?.sinceMs, expiresAtMs);
+  await notified.elect();
+  await notified.expect(hourMs, []);
 });

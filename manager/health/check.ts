@@ -65,9 +65,14 @@ export type Verdict = (
       readonly listDelayMs?: number;
       /**
        * Set if the problem is a single event, such as a failed move. `end` is set once its consequences are over, which may be before
-       * anyone has seen it.
+       * anyone has seen it. `isWorse` is set if the event worsens the open problem, and does not repeat it.
        */
-      readonly occurrence?: { readonly id: string; readonly atMs: number; readonly end: string | undefined };
+      readonly occurrence?: {
+        readonly id: string;
+        readonly atMs: number;
+        readonly end: string | undefined;
+        readonly isWorse?: boolean;
+      };
     }
   /** The subject is healthy, or no longer exists. `removed` is certain, so it takes effect without a delay. */
   | { readonly state: 'ok' | 'removed'; readonly cause: string }

@@ -115,7 +115,8 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
   }
   const { description } = verdict;
   const replaced = open.map((previous) => {
-    if (stored?.occurrence !== occurrence) return endOf(previous, 'it has happened again');
+    if (stored?.occurrence !== occurrence && verdict.occurrence?.isWorse !== true)
+      return endOf(previous, 'it has happened again');
     if (description.isRisk === true && previous.isRisk !== true) return endOf(previous, 'only a risk remains');
     return { ...endOf(previous, 'it has become worse'), hasWorsened: true };
   });

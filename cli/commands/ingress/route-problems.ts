@@ -1,12 +1,21 @@
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
+import { isDomainDown } from '../shared/problems.ts';
 
-/** Shows a healthy route as degraded if the list has a problem for it, so that the table agrees with `tsctl status`. */
+/**
+ * Shows a healthy route as degraded if the list has a problem for it, and a route without a valid certificate as down, so that the table
+ * agrees with `tsctl status`.
+ */
 export function withProblems(routes: readonly RouteStatus[], problems: readonly OpenProblem[]): RouteStatus[] {
   const titles = new Map<RouteStatus, string>();
   for (const problem of problems.toReversed())
     for (const route of routesOf(problem, routes)) titles.set(route, problem.title);
+  const invalid = problems.filter((problem) => isDomainDown(problem) && problem.kind.startsWith('certificate-'));
   return routes.map((route) => {
+    const outage = invalid.find((problem) => routesOf(problem, routes).includes(route));
+    const isValid = route.certificate === undefined || route.certificate.state === 'expiring';
+    if (outage !== undefined && !isValid && ['healthy', 'degraded'].includes(route.health))
+      return { ...route, health: 'down', error: `${outage.title}; see \`tsctl status\`` };
     const title = titles.get(route);
     if (title === undefined || route.health !== 'healthy') return route;
     return { ...route, health: 'degraded', error: `${title}; see \`tsctl status\`` };

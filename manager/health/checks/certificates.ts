@@ -60,13 +60,18 @@ export const certificateExpiring: Check = {
     const hasExpired = nowMs >= expiresAtMs;
     const title = `the certificate ${object} ${hasExpired ? 'expired' : 'expires'} at ${timeText(expiresAtMs)}`;
     const cause = isOwn
-      ? 'it is your own, so it is not renewed for you; get a new one, and add it'
+      ? 'it is your own, so it is not renewed for you; get a new one, save it as fullchain.pem and its key as privkey.pem, and add it'
       : 'it has not been renewed in time';
-    // Only the user has the new certificate's files, so the advice is the help of the command that adds them.
-    const command = isOwn ? tsctl('ingress', 'cert', 'add', '--help') : tsctl('ingress', 'cert', 'renew', object);
+    const command = isOwn
+      ? tsctl('ingress', 'cert', 'add', '--name', object, '--key', 'privkey.pem', 'fullchain.pem')
+      : tsctl('ingress', 'cert', 'renew', object);
     const causedBy = [`certificate-failed/${object}`];
     const description = { object, title, cause, command, causedBy, serviceIds, isCritical: hasExpired };
-    return { state: 'failing', description, ...(!hasExpired && { expiresAtMs }) };
+    if (!hasExpired) return { state: 'failing', description, expiresAtMs };
+    // The expiry is an event of its own, so the entry's age counts from it, and targets that were warned hear of it at once.
+    const occurrence = { id: 'expired', atMs: expiresAtMs, end: undefined, isWorse: true };
+    const wasWarned = view.get('PROBLEM', `${certificateExpiring.kind}/${id}`) !== undefined;
+    return { state: 'failing', description, occurrence, ...(wasWarned && { delayMs: 0 }) };
   },
 };
 

@@ -90,7 +90,7 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
   };
   const scopes: Record<string, object> = {
     'disk-low': { nodeIds: ['n'] },
-    'certificate-expiring': { serviceIds: ['a'] },
+    'certificate-expiring': { serviceIds: ['a'], severity: 'critical' },
   };
   const problems = Object.values(kinds).map((kind) => ({ id: kind, kind, title: `title of ${kind}`, ...scopes[kind] }));
   const routes = [
@@ -118,7 +118,7 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
   }
   assert.equal((await cli.tsctl('node ls -q')).err, '');
   const { out } = await cli.tsctl('ingress ls');
-  assert.match(out, /^expired.test +web +degraded .*title of certificate-expiring/m);
+  assert.match(out, /^expired.test +web +down .*title of certificate-expiring/m);
   assert.match(out, /^restarts.test +web +degraded .*it restarts/m);
   assert.match(out, /^valid.test +web +healthy/m);
   assert.match(out, /^other.test +web +healthy/m);

@@ -23,6 +23,7 @@ import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/
 import { ago } from '../../../output/units.ts';
 import { urlOf } from '../../shared/urls.ts';
 import { shortName } from '../select.ts';
+import { isDomainDown } from '../../shared/problems.ts';
 
 /** One row of `stack status`, as its JSON shows it. */
 export interface ServiceStatus extends Verdict {
@@ -130,11 +131,11 @@ export function mainProblem(problems: readonly OpenProblem[]): OpenProblem | und
 export function withProblems({ fact, ...row }: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
   const problem = mainProblem(problems);
   if (problem === undefined) return { ...row, problems };
-  const { kind, severity, title, command, wait } = problem;
+  const { kind, title, command, wait } = problem;
   const isFine = row.health === 'healthy' || row.health === 'running';
   const isDescribed = !isFine && row.cause !== '';
   if (isDescribed && !taskKinds.includes(kind)) return { ...row, problems };
-  const isDown = kind === 'domain-failing' && severity === 'critical';
+  const isDown = isDomainDown(problem);
   const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : row.health;
   // The list offers no way to give up a node whose host still answers, so the row must not either.
   const described = fact === problem.cause ? problem.cause : row.cause;
