@@ -240,8 +240,13 @@ export class ProblemList {
       );
       if (parent !== undefined) parents.set(id, parent);
     }
+    // A cause is as severe as its worst consequence. It is never a risk, so only a critical consequence can raise it.
+    const critical = new Set(
+      [...open].flatMap(([id, { problem }]) => (problem.severity === 'critical' ? rootOf(id) : [])),
+    );
     for (const [id, { problem, description }] of open) {
-      const entry = parents.has(id) ? { ...problem, causedBy: rootOf(id) } : problem;
+      const severity = critical.has(id) ? 'critical' : problem.severity;
+      const entry = { ...problem, severity, ...(parents.has(id) && { causedBy: rootOf(id) }) };
       listed[description.isRisk === true ? 'risks' : 'problems'].push(entry);
     }
     return listed;

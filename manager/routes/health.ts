@@ -148,6 +148,11 @@ export function judgeReports(
   return { health: 'degraded', error: `the proxy refused the certificate: ${certificate}` };
 }
 
+/** Rewords a proxy's reason, which is about one task, for a service that has several. */
+function ofTasks(reason: string, failing: number, ready: number): string {
+  return ready > 1 ? reason.replace(/^the task /, failing < ready ? 'a task ' : 'every task ') : reason;
+}
+
 /** Returns the worse of two faults: that of the route's tasks, and a server error that only this route answers. */
 function judgeAnswers(
   view: View,
@@ -245,7 +250,7 @@ function judgeRequests(
   if (worst !== undefined && worst.failedRequests > 0 && failed >= failedRequestsMin && !isServed && !isConfined)
     return {
       health: 'down',
-      error: worst.reason,
+      error: ofTasks(worst.reason, new Set(reports.map(({ task }) => task.id)).size, ready),
       kind: routeFaultKindOf(worst.kind, worst.reason),
       nodeIds: [...statuses.keys()],
     };
@@ -278,7 +283,7 @@ function judgeRequests(
   const unreached = hungNodeId === undefined ? faults.filter(({ isUnreachable }) => isUnreachable) : [];
   return {
     health: failing < ready || isLocal || isPartial ? 'degraded' : 'down',
-    error: `${which}${first.reason}${where}`,
+    error: `${which}${which === '' ? ofTasks(first.reason, failing, ready) : first.reason}${where}`,
     kind: routeFaultKindOf(first.kind, first.reason),
     nodeIds,
     isUnreachable: first.isUnreachable,

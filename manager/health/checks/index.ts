@@ -51,7 +51,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     diskLow(),
     poolLow(),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
-    floatingIpDown,
+    withHostAdvice(floatingIpDown, hostProbes),
     withHostAdvice(ofData(volumeUnavailable), hostProbes),
     ofData(dataMissing),
     ...[crashLoop, restarting, withHostAdvice(ofData(tasksFailing), hostProbes), jobLate].map(withCauses),
@@ -66,13 +66,13 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     withFailedDependency(deployFailed),
     updateFailed,
     deployStuck(),
-    moveFailed,
+    withHostAdvice(moveFailed, hostProbes),
     ofData(restoreFailed),
     failover,
     withHostAdvice(copyLate, hostProbes),
     ofData(backupFailed),
     notifyFailing,
-    ...createRiskChecks(repositoryProbe),
+    ...createRiskChecks(repositoryProbe, hostProbes),
   ];
   return [...withNetworkChecks(checks, proxyReports), versionsMixed, networkUnencrypted];
 }

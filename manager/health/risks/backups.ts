@@ -62,8 +62,9 @@ function judgeHost({ node, path }: { node: Node | undefined; path: string }): Ve
     return { state: 'failing', description: { ...unreachable, cause, command: configureHelp, grade: 1 } };
   }
   if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
-  const cause = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}; start that host, or configure another repository`;
-  const description = { ...unreachable, cause, command: configureHelp, causedBy: [`node-down/${node.id}`] };
+  const fact = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}`;
+  const cause = `${fact}; start that host, or configure another repository`;
+  const description = { ...unreachable, cause, fact, command: configureHelp, causedBy: [`node-down/${node.id}`] };
   return { state: 'failing', description };
 }
 

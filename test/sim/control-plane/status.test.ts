@@ -141,6 +141,14 @@ const faults: Record<string, readonly [plant: (site: Site) => unknown, listed: R
     ({ reportErrors, first, second }) => [first, second].map((nodeId) => reportErrors(nodeId, 'suspects', 3)),
     /^domain-failing: shop.test is down: errors$/,
   ],
+  'several tasks that all fail': [
+    async ({ cluster, id, reportTask, first }) => {
+      await cluster.update(id, (spec) => ({ ...spec, replicas: 2 }));
+      await cluster.clock.advance(10_000);
+      reportTask(first, 'the task responds with HTTP 500');
+    },
+    /^domain-failing: shop.test is down: every task responds with HTTP 500$/,
+  ],
   'a client that gets errors while another proxy serves visitors': [
     ({ reportErrors, notified, first, second }) => {
       reportErrors(first, 'faults', 5);
