@@ -43,6 +43,8 @@ export interface Description extends Text {
   readonly announcesCommand?: boolean;
   /** Whether the host of a node that is down still answers. */
   readonly isHostUp?: boolean;
+  /** The names of the checks of `doctor` that the node's own agent found to fail. */
+  readonly failedChecks?: readonly string[];
   /**
    * The failing parts that the title names, such as routes. It is set if the subject has parts that can start to fail at different times.
    */

@@ -275,7 +275,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
   const cause = description.cause + laterText(starts, sinceMs);
   const severity = severityOf(description);
-  const { logSource, isHostUp } = description;
+  const { logSource, isHostUp, failedChecks } = description;
   const text = asText({ ...description, cause });
   return {
     id,
@@ -286,6 +286,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
     sinceMs,
     ...(logSource !== undefined && { logSource }),
     ...(isHostUp === true && { isHostUp }),
+    ...(failedChecks !== undefined && { failedChecks: { names: [...failedChecks] } }),
   };
 }
 

@@ -107,6 +107,7 @@ import type * as Endpoint_ from './tallship/v1/Endpoint.ts';
 import type * as EndpointRequest_ from './tallship/v1/EndpointRequest.ts';
 import type * as EnvironmentSource_ from './tallship/v1/EnvironmentSource.ts';
 import type * as ExtendedBridges_ from './tallship/v1/ExtendedBridges.ts';
+import type * as FailedChecks_ from './tallship/v1/FailedChecks.ts';
 import type * as Failover_ from './tallship/v1/Failover.ts';
 import type * as FeedDigests_ from './tallship/v1/FeedDigests.ts';
 import type * as FeedPage_ from './tallship/v1/FeedPage.ts';
@@ -567,6 +568,7 @@ export interface MessageTypes {
   EndpointRequest: { input: EndpointRequest_.EndpointRequestInput; output: EndpointRequest_.EndpointRequest };
   EnvironmentSource: { input: EnvironmentSource_.EnvironmentSourceInput; output: EnvironmentSource_.EnvironmentSource };
   ExtendedBridges: { input: ExtendedBridges_.ExtendedBridgesInput; output: ExtendedBridges_.ExtendedBridges };
+  FailedChecks: { input: FailedChecks_.FailedChecksInput; output: FailedChecks_.FailedChecks };
   Failover: { input: Failover_.FailoverInput; output: Failover_.Failover };
   FeedDigests: { input: FeedDigests_.FeedDigestsInput; output: FeedDigests_.FeedDigests };
   FeedPage: { input: FeedPage_.FeedPageInput; output: FeedPage_.FeedPage };

@@ -19,10 +19,8 @@ interface Entries {
   readonly acknowledged?: readonly OpenProblem[];
 }
 
-function isAbout({ kind, cause }: OpenProblem, check: string): boolean {
-  // The cause of `host-unfit` has the form `CHECK: DETAIL; CHECK: DETAIL`.
-  if (kind === 'host-unfit') return `; ${cause}`.includes(`; ${check}: `);
-  return kindsOfCheck[check]?.includes(kind) === true;
+function isAbout({ kind, failedChecks }: OpenProblem, check: string): boolean {
+  return kindsOfCheck[check]?.includes(kind) === true || failedChecks?.names.includes(check) === true;
 }
 
 /** Pure. A problem of the node fails the check that it belongs to. A risk or an acknowledged entry makes that check a warning. */

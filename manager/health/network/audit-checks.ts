@@ -118,6 +118,7 @@ export function hostUnfit(): Check {
       return {
         title: `node ${node} fails a check of its host`,
         cause: details.join('; '),
+        failedChecks: found.map(({ check }) => check),
         command: tsctl('doctor'),
         isRisk: true,
         grade: found.length + 10 * found.filter(({ status }) => status === 'error').length,

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: notifications.proto
 
+import type { FailedChecksInput as _tallship_v1_FailedChecksInput, FailedChecks as _tallship_v1_FailedChecks } from '../../tallship/v1/FailedChecks.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface OpenProblemInput {
@@ -56,6 +57,10 @@ export interface OpenProblemInput {
    * True for a node that is down although its host answers. Its containers and its proxy may then still be running.
    */
   'isHostUp'?: (boolean);
+  /**
+   * Set if the entry reports checks that the node's agent ran on its host.
+   */
+  'failedChecks'?: (_tallship_v1_FailedChecksInput);
 }
 
 export interface OpenProblem {
@@ -111,4 +116,8 @@ export interface OpenProblem {
    * True for a node that is down although its host answers. Its containers and its proxy may then still be running.
    */
   'isHostUp'?: (boolean);
+  /**
+   * Set if the entry reports checks that the node's agent ran on its host.
+   */
+  'failedChecks'?: (_tallship_v1_FailedChecks);
 }
