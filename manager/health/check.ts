@@ -39,8 +39,6 @@ export interface Description extends Text {
   readonly disk?: { readonly writesTo: WritesTo; readonly isFull: boolean };
   /** The IDs of the services whose failed writes would explain the entry. The entry is shown under a full disk that one of them writes to. */
   readonly writerIds?: readonly string[];
-  /** Whether the targets get a new message when the fault comes to need another `command` than the one that they were sent. */
-  readonly announcesCommand?: boolean;
   /** Whether the host of a node that is down still answers. */
   readonly isHostUp?: boolean;
   /** The names of the checks of `doctor` that the node's own agent found to fail. */

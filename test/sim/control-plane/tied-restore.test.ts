@@ -30,7 +30,9 @@ for (const policy of ['replace', 'wait'])
         assert.equal((await advice()).command, `tsctl ${update}`);
       }
       const cli = await attachCli(data.sim, {});
-      succeeds(await cli.tsctl(update).finally(() => cli.stop()));
+      const updated = await cli.tsctl(update);
+      await cli.stop();
+      succeeds(updated);
       if (!isRestoredFirst) {
         assert.equal((await advice()).command, 'tsctl backup restore --dry-run data');
         succeeds(await cluster.tsctl(restore));
