@@ -21,7 +21,7 @@ const warmUpMs = 120_000;
 /** How long the clients with long requests take to reconnect after a switch of releases or an election. */
 const reconnectMs = 30_000;
 
-function isSameRelease(a: TaskSpec, b: TaskSpec): boolean {
+export function isSameRelease(a: TaskSpec, b: TaskSpec): boolean {
   return isEqual({ ...a.container, registryAuth: '' }, { ...b.container, registryAuth: '' });
 }
 
@@ -51,10 +51,13 @@ export function baselineRequests(
   // The time may be in the future, because it can come from the clock of another leader.
   const sinceMs = switchedAtMs > nowMs ? 0 : switchedAtMs + reportPeriodMs;
   const isAlone = stored === undefined || (old.length > 0 && old.every(isAccepted));
+  // Before the present tasks served, as during a first deploy or a restart, the proxies themselves answered with errors.
+  const firstGoodMs = Math.min(nowMs, ...old.flatMap(({ status }) => status.goodSinceMs || []));
+  const servingSinceMs = old.length > 0 ? firstGoodMs + 2 * reportPeriodMs : 0;
   const own = tally.recent(
     id,
     old.filter(isAccepted).map((task) => task.id),
-    isAlone ? sinceMs : Infinity,
+    isAlone ? Math.max(sinceMs, servingSinceMs) : Infinity,
   );
   // The counts of another release give way sooner than the earlier counts of the same release.
   const supplemented = stored === undefined ? own : supplement(own, stored, same ? sampleRequests : requestsMin);

@@ -36,6 +36,8 @@ interface Options {
   readonly gainsPollers?: boolean;
   /** Makes the new task a canary with a trial of this length. */
   readonly trialMs?: number;
+  /** The number of requests that hung on a withdrawn release, whose task ends just after the deploy has begun. */
+  readonly leftOver?: number;
 }
 
 /** Replaces a site's only task, whose open requests all reconnect. The outcome is the cause of the failure, the warning, or `accepted`. */
@@ -70,6 +72,7 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
     ).length;
     const pollBucket = latencyBoundsMs.filter((boundMs) => boundMs <= polls.takesMs).length;
     latencies[pollBucket] = (latencies[pollBucket] ?? 0) + polled;
+    if (taskId === 'new' && hasStarted) latencies[latencyBoundsMs.length] = options.leftOver ?? 0;
     const answered = fast + slow + polled;
     const unanswered = {
       opened: pending.length - before + (hasStarted ? pollers : joined),
@@ -90,10 +93,16 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
     'Task',
     encode('Task', { id: 'new', specVersion: 2, status, ...(trialMs && { canaryPercent: 50 }) }),
   ) as Task;
-  const slots = [{ number: 1, nodeId: '', tasks: [task], runners: [task], stopping: [], lost: [], ended: [] }];
+  const withdrawn = {
+    id: 'gone',
+    spec: { container: { image: 'hangs' } },
+    status: { state: 'SHUTDOWN', atMs: deployMs + 1000 },
+  } as const;
+  const ended = options.leftOver === undefined ? [] : [decode('Task', encode('Task', withdrawn)) as Task];
+  const slots = [{ number: 1, nodeId: '', tasks: [task], runners: [task], stopping: [], lost: [], ended }];
   for (let reconnects = pending.splice(0).length + (next.startsWithOne ? 1 : 0); nowMs < 2 * deployMs; reconnects = 0) {
     report('new', next, rise, reconnects);
-    const context = { service, isDirty: () => false, requests, nowMs };
+    const context = { service, isDirty: (one: Task) => one !== task, requests, nowMs };
     const check = visitorCheck(
       slots,
       context,
@@ -134,6 +143,13 @@ for (const [name, old, next, options, expected] of [
   ],
   ['a much slower release gets a warning', fast, { takesMs: 6000 }, {}, /took longer than \ds .* was accepted/],
   ['a release that is as fast passes', fast, fast, { rise: 3 }, accepted],
+  [
+    'the requests that hung on a withdrawn release do not make the next one slow',
+    fast,
+    fast,
+    { leftOver: 20 },
+    accepted,
+  ],
   ['long polls that reconnect pass', polls, polls, {}, accepted],
   ['long polls pass while the traffic triples', polls, polls, { rise: 3 }, accepted],
   ['long downloads that reconnect pass', streams, streams, {}, accepted],

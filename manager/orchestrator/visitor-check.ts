@@ -2,10 +2,11 @@
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import { addCounts, countSlow, isFailing, requestsMin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import { isFinal, type Service, type Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
+import { isSameRelease } from './baseline-requests.ts';
 import type { IsDirty } from './dirty.ts';
 import {
   adviseOnLogs,
@@ -126,7 +127,12 @@ export function visitorCheck(
     : count(fresh).requests < sample.requests && sampledMs < sampleMs;
   const isWindowFull = nowMs >= countedSinceMs + windowMs;
   const updatedAtMs = Math.min(nowMs, ...updated.map(({ status }) => status.goodSinceMs));
-  const sinceMs = Math.max(nowMs - windowMs, updatedAtMs, countedSinceMs);
+  // Latencies are not counted for single tasks, and the requests that hang on a withdrawn release end only with its tasks.
+  const withdrawnMs = slots
+    .flatMap(({ stopping, ended }) => [...stopping, ...ended])
+    .filter((task) => !isSameRelease(task.spec, (service.previousSpec ?? service.spec).task) && isDirty(task))
+    .map(({ status }) => Math.min(nowMs, isFinal(status.state) ? status.atMs + reportPeriodMs : nowMs));
+  const sinceMs = Math.max(nowMs - windowMs, updatedAtMs, countedSinceMs, ...withdrawnMs);
   const waitsOf = (tasks: readonly Task[]): Waits => ({
     baseline: { ...service.baseline, requests: before },
     window: count(tasks),

@@ -10,7 +10,7 @@ import {
   slowMsMin,
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
+import { isFinal, isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
 import { isConnectTimeout } from '../../../proto/model/legacy/error-kinds.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import type { RequestStats } from '../../../proto/model/routes/request-stats.ts';
@@ -194,7 +194,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         ) {
           incidents.set(id, incident);
           if (kind.symptom === errors) erring.add(id);
-          const releasedMs = releasedAtMs(view, id, incident.startMs);
+          const releasedMs = releasedAtMs(view, service, incident.startMs);
           const fromMs = Math.max(incident.startMs, nowMs - shownMs, releasedMs);
           const isPast = releasedMs > 0 && countSince(buckets, incident.measure, releasedMs).errors === 0;
           const earlierMs = isPast ? incident.startMs : Math.max(incident.startMs, releasedMs);
@@ -250,17 +250,28 @@ function replacedAtMs(view: View, serviceId: string): number {
   return serving.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity) + reportPeriodMs;
 }
 
-/** The time from which the reports hold only requests to a release that began to serve after `afterMs`, or 0 if none has taken over. */
-function releasedAtMs(view: View, serviceId: string, afterMs: number): number {
-  const tasks = view.tasksOfService(serviceId);
+/**
+ * The time from which the reports hold only requests to the present release, or 0 if no other release can have caused an incident that began
+ * at `startMs`. The present release has either taken over since then, or was kept when a release that served at that time was rolled back.
+ */
+function releasedAtMs(view: View, service: Service, startMs: number): number {
+  const tasks = view.tasksOfService(service.id);
   const serving = tasks.filter(isServing);
+  if (serving.length === 0) return 0;
   const version = serving.reduce((first, { specVersion }) => Math.min(first, specVersion), Infinity);
-  const earlier = tasks.filter(({ specVersion }) => specVersion < version);
-  const replacedMs = replacedAtMs(view, serviceId);
-  if (serving.length === 0 || earlier.length === 0 || replacedMs <= afterMs + 2 * reportPeriodMs) return 0;
+  const replacedMs = replacedAtMs(view, service.id);
+  const marginMs = 2 * reportPeriodMs;
   // A task that is still stopping has had no requests since it was told to stop.
   const endMsOf = ({ status, updatedAtMs }: Task): number => (isFinal(status.state) ? status.atMs : updatedAtMs);
-  return earlier.reduce((last, task) => Math.max(last, endMsOf(task) + reportPeriodMs), replacedMs);
+  const withdrawn = tasks.filter((task) => task.specVersion > version && !isUpToDate(task, service));
+  const servedAtStart = (task: Task): boolean =>
+    task.status.goodSinceMs > 0 && task.status.goodSinceMs <= startMs + marginMs && endMsOf(task) >= startMs;
+  const isRolledBack = withdrawn.some(servedAtStart) && serving.every((task) => isUpToDate(task, service));
+  const earlier = replacedMs > startMs + marginMs ? tasks.filter(({ specVersion }) => specVersion < version) : [];
+  const others = isRolledBack ? withdrawn : earlier;
+  return others.length === 0
+    ? 0
+    : others.reduce((last, task) => Math.max(last, endMsOf(task) + reportPeriodMs), replacedMs);
 }
 
 /** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */

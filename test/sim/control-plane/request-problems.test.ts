@@ -297,3 +297,23 @@ test('an entry does not compare its errors with a past that was worse', async (t
   assert.match(lines(), /is failing many requests/);
   assert.doesNotMatch(lines(), /compared with/);
 });
+
+test('after the rollback of a release that ran beside the old tasks, its errors are put down to it', async (t) => {
+  const { cluster, notified, serviceId, visit } = await start(t, 3);
+  await visit(60, { ok: 5 });
+  const deploy = (image: string, delayMs = 0): Promise<unknown> =>
+    cluster.update(serviceId, (spec) => ({
+      ...spec,
+      update: { ...spec.update, parallelism: 1, delayMs },
+      task: { ...spec.task, container: { ...spec.task.container, image } },
+    }));
+  await deploy('v2', 600_000);
+  await visit(40, { ok: 4, failed: 1 });
+  assert.deepEqual(
+    notified.problems().map(({ kind, wait }) => [kind, wait]),
+    [['requests-failing', undefined]],
+  );
+  await deploy('v1');
+  await visit(5, { ok: 5 });
+  assert.match(notified.problems()[0]?.wait ?? '', /^those requests went to an earlier release/);
+});
