@@ -23,6 +23,15 @@ export function tellingLine(lines: readonly string[], { isOfTask }: { isOfTask: 
   return line && oneLine(line, lengthMax);
 }
 
+/** The records of the tasks that have logged since an entry began, or all if none has. The others may belong to an earlier release. */
+export function ofLiveTasks<Line extends { readonly taskId: string; readonly atMs: number }>(
+  records: readonly Line[],
+  sinceMs: number,
+): readonly Line[] {
+  const live = new Set(records.flatMap(({ taskId, atMs }) => (atMs >= sinceMs ? taskId : [])));
+  return live.size === 0 ? records : records.filter(({ taskId }) => live.has(taskId));
+}
+
 /** The telling log line of each entry that has one, by the entry's ID. It never throws, and says so if a log is not read in time. */
 export async function readEvidence(
   context: Context,
@@ -45,7 +54,7 @@ export async function readEvidence(
       // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
       isLate = timeout.aborted;
     }
-    const lines = records
+    const lines = (isOfTask ? records : ofLiveTasks(records, sinceMs))
       .filter(({ gap }) => !gap)
       .toSorted((a, b) => a.atMs - b.atMs)
       .map(({ line }) => line.toString());

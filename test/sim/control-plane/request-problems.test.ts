@@ -308,12 +308,13 @@ test('after the rollback of a release that ran beside the old tasks, its errors 
       task: { ...spec.task, container: { ...spec.task.container, image } },
     }));
   await deploy('v2', 600_000);
+  await visit(20, { ok: 5 });
   await visit(40, { ok: 4, failed: 1 });
   assert.deepEqual(
     notified.problems().map(({ kind, wait }) => [kind, wait]),
     [['requests-failing', undefined]],
   );
   await deploy('v1');
-  await visit(5, { ok: 5 });
+  await visit(10, { ok: 5 });
   assert.match(notified.problems()[0]?.wait ?? '', /^those requests went to an earlier release/);
 });
