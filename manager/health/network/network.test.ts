@@ -80,6 +80,18 @@ test('connections that worked and keep failing are a problem, which survives an 
   await notified.expect(30_000, ['started connections-failing shop_web', 'ended connections-failing shop_web']);
 });
 
+test('failures that have stopped before their message is due send none, unless they return', async (t) => {
+  for (const isReturning of [false, true]) {
+    const { notified, report } = await start(t);
+    await report(30, { flows: [good] });
+    assert.deepEqual(await report(70, { flows: [refused] }), ['connections-failing']);
+    await report(20, { flows: [good] });
+    assert.match(notified.problems()[0]?.wait ?? '', /^the latest connections were answered;/);
+    await report(isReturning ? 10 : 120, { flows: [isReturning ? refused : good] });
+    await notified.expect(0, isReturning ? ['started connections-failing shop_web'] : []);
+  }
+});
+
 /** A cluster of the current format, whose target was told that `web` cannot connect to `db`. */
 async function startFailing(t: TestContext) {
   const all = await start(t);

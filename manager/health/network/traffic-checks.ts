@@ -18,6 +18,8 @@ type Judge = (view: View, source: Service, subject: string, context: Context) =>
 const releaseMs = 180_000;
 /** How long after a failed connection its report may arrive. */
 const reportDelayMs = 20_000;
+/** Holds back the message about failures that have stopped. It outlasts their streak, so the message is sent only if they return. */
+const calmDelayMs = flapMs + 2 * silenceMs;
 /** A service with more failing destinations that never worked is taken for a scanner. */
 const strangersMax = 8;
 
@@ -115,7 +117,7 @@ function failing(
     return { state: 'failing', description, expiresAtMs: endsAtMs };
   const finding = streak.hasRecovered ? 'the latest connections were answered' : 'no recent attempt has failed';
   const calm = { wait: `${finding}; the entry ends if that lasts`, command: failedFlowsCommand(source) };
-  return { state: 'failing', description: { ...description, ...calm }, expiresAtMs: endsAtMs };
+  return { state: 'failing', description: { ...description, ...calm }, delayMs: calmDelayMs, expiresAtMs: endsAtMs };
 }
 
 function failedFlowsCommand({ spec }: Service): string {
