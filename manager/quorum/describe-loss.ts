@@ -1,8 +1,9 @@
 import type { ListProblemsResponseInput } from '../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import { needsLease } from '../../proto/model/cluster/outage.ts';
+import { dataMountsOf } from '../../proto/model/data/data-mounts.ts';
 import { quorumAdvice, quorumLostKind } from '../../proto/model/health/quorum.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import { isGlobal, isJob, type Service, type Task } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { durationText } from '../health/index.ts';
 import type { View } from '../store/index.ts';
@@ -122,16 +123,33 @@ function effectsOf(
   });
   const hit = rows.filter(({ lost }) => lost > 0).toSorted((a, b) => b.lost / b.all - a.lost / a.all);
   const fenced = rows.filter(({ isFenced }) => isFenced);
+  const stranded = services.filter((one) => !tasksByService.has(one.id) && needsLostData(view, one, lostIds));
   const counts = hit.map(({ name, lost, all }) => `${name} (${lost} of ${all})`);
   return {
-    serviceIds: [...new Set([...hit, ...fenced].map(({ id }) => id))],
+    serviceIds: [...new Set([...hit, ...stranded, ...fenced].map(({ id }) => id))],
     sentences: [
       hit.length > 0 ? `Services with tasks on the unreachable hosts: ${listText(counts)}` : '',
+      stranded.length > 0
+        ? `Services that were already down, and whose data is on the unreachable hosts: ${listText(stranded.map(({ spec }) => spec.name))}`
+        : '',
       fenced.length > 0
         ? `Services that stop without a quorum, because they are fenced: ${listText(fenced.map(({ name }) => name))}`
         : '',
     ],
   };
+}
+
+/** Whether a service should be running, and uses data that only lost hosts can provide. */
+function needsLostData(view: View, { id, spec, stopped }: Service, lostIds: ReadonlySet<string>): boolean {
+  if (stopped === true || isJob(spec.mode) || (!isGlobal(spec.mode) && spec.replicas === 0)) return false;
+  return view
+    .tasksOfService(id)
+    .flatMap((task) => dataMountsOf(task))
+    .flatMap(({ source }) => view.get('VOLUME', source) ?? [])
+    .some(
+      ({ ownerNodeId, copies }) =>
+        lostIds.has(ownerNodeId) || (copies.length > 0 && copies.every(({ nodeId }) => lostIds.has(nodeId))),
+    );
 }
 
 function latestChangeMs(view: View): number {

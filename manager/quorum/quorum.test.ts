@@ -152,6 +152,23 @@ test('the entry names the hosts, the services and its age, and suggests no recov
   assert.match((await describe({}, ['h2'])).title ?? '', /no leader, although 2 of 3 managers answer/);
 });
 
+test('the entry names a service that was already waiting for its data on a lost host', async () => {
+  const store = await createStore();
+  await store.update((tx) => {
+    for (const [id, nodeId] of Object.entries({ crm_db: 'h3', wiki_db: 'h1' })) {
+      const task = { container: { mounts: [{ type: 'VOLUME', source: id, target: '/data' } as const] } };
+      tx.create('VOLUME', { id, copies: [{ nodeId }] });
+      tx.create('SERVICE', { id, spec: { name: id, replicas: 1, task } });
+      tx.create('TASK', { serviceId: id, spec: task, desiredState: 'RUNNING', status: { state: 'PENDING' } });
+    }
+  });
+  const context = { ownNodeId: 'h1', nowMs: 100_000, reports: [], stack: '', isVisible: () => true };
+  const loss = { sinceMs: 10_000, voterIds: ids, silentIds: ['h2', 'h3'] };
+  const { cause = '', serviceIds = [] } = describeLoss(store.view(), loss, context).problems?.[0] ?? assert.fail();
+  assert.match(cause, /already down, and whose data is on the unreachable hosts: crm_db\. /);
+  assert.ok(serviceIds.includes('crm_db'));
+});
+
 test('the entry names only the services that the caller asks for and may see', async () => {
   for (const given of [
     { stack: 'shop' },
