@@ -15,6 +15,8 @@ export interface UrlCheck {
   readonly advice?: string;
   /** Set if the step could not be tested, because an earlier step failed. */
   readonly isUntested?: true;
+  /** Set if the step worked for this request, although the proxies report that it fails for others. */
+  readonly isDegraded?: true;
 }
 
 export interface Probed {
@@ -187,7 +189,8 @@ export function checkTask(route: RouteStatus, outcome: Outcome | undefined): Url
   if ('error' in outcome)
     return { step, detail: `${ready}, but no response: ${errors[outcome.error] ?? outcome.error}${cause}`, advice };
   const detail = `${ready}; HTTP ${outcome.status} in ${outcome.tookMs.toFixed(0)} ms${cause}`;
-  return outcome.status < 500 && route.health !== 'down' ? { step, detail } : { step, detail, advice };
+  if (outcome.status >= 500 || route.health === 'down') return { step, detail, advice };
+  return { step, detail, ...(route.health === 'degraded' && error !== '' && { isDegraded: true }) };
 }
 
 /** Advice on the service's labels if the route's error points to a wrong port or protocol, and otherwise undefined. */

@@ -140,6 +140,14 @@ test('a certificate must exist, be valid and be trusted', () => {
   assert.match(check(valid, 'UNABLE_TO_VERIFY_LEAF_SIGNATURE'), /does not trust it .* NODE_EXTRA_CA_CERTS/);
 });
 
+test('a task step that fails for other requests gets no tick, and does not fail the trace', () => {
+  const check = checkTask(routeOf({ health: 'degraded', error: 'connection timed out' }), ok);
+  const lines = drawUrlTrace({ url: 'http://shop.test/', checks: [check] }, (_, text) => text);
+  assert.match(lines[0] ?? '', /^! task .*connection timed out$/);
+  assert.equal(lines.at(-1), 'http://shop.test/ works for this request, but may fail for others');
+  assert.equal(check.advice, undefined);
+});
+
 test('a task must be ready and answer', () => {
   assert.match(
     textOf(checkTask(routeOf({ health: 'down', readyTasks: 0, desiredTasks: 0 }), ok)),

@@ -83,14 +83,16 @@ export function drawUrlTrace({ url, checks }: UrlTrace, paint: Paint): string[] 
   const first = checks.find(({ advice }) => advice !== undefined);
   // A DNS failure may exist only on this machine, so it must not hide the advice for the fault that visitors get.
   const later = checks.filter(({ advice }) => first?.step === 'dns' && advice !== undefined && advice !== first.advice);
+  const caveat = checks.some(({ isDegraded }) => isDegraded) ? ' for this request, but may fail for others' : '';
   return [
-    ...checks.map(({ step, detail, advice, isUntested }) => {
-      const unfailed = isUntested ? paint('yellow', '?') : paint('green', '✓');
+    ...checks.map(({ step, detail, advice, isUntested, isDegraded }) => {
+      const passed = isDegraded ? paint('yellow', '!') : paint('green', '✓');
+      const unfailed = isUntested ? paint('yellow', '?') : passed;
       const mark = advice === undefined ? unfailed : paint('red', '✗');
       return `${mark} ${step.padEnd('certificate'.length)}  ${detail}`;
     }),
     '',
     ...later.map(({ step, advice }) => `apart from DNS, the step "${step}" fails: ${advice}`),
-    first === undefined ? `${url} works` : `${url} fails at the step "${first.step}": ${first.advice}`,
+    first === undefined ? `${url} works${caveat}` : `${url} fails at the step "${first.step}": ${first.advice}`,
   ];
 }
