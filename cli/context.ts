@@ -130,6 +130,11 @@ export class Context {
   /** Called with a stack that the command line does not name. A command that changes something then says which stack it acts on. */
   readonly noteInferredStack = (stack: string): void => this.#stackNotice.note(this.io, this.#command, stack);
 
+  /** The name of the running command, such as `volume ls`. */
+  get command(): string {
+    return this.#command;
+  }
+
   get target(): Target {
     if (this.#target !== undefined) return this.#target;
     this.#target = resolveTarget(this.io, this.targetFlags);

@@ -21,6 +21,7 @@ import { listCountedServices, narrowByFilters, type CountedService } from '../..
 import { isTerminal, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
+import { matcherOf } from '../../output/match.ts';
 import { withoutDigest } from '../image/names.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
@@ -307,13 +308,13 @@ async function resolveNodeFilter(context: Context, filter: string): Promise<stri
 
 export function listCommand(context: Context): Command {
   const command = new Command('ls').alias('list').description('List services');
-  return withShowFlags(command).action((flags: ShowFlags) =>
-    showList(
-      context,
-      { listing: serviceListing, load: () => loadServices(context, requestOf(flags)), from: 'cluster' },
-      flags,
-    ),
-  );
+  return withShowFlags(command).action(async (flags: ShowFlags) => {
+    let rows: ServiceRow[] = [];
+    const load = async (): Promise<ServiceRow[]> => (rows = await loadServices(context, requestOf(flags)));
+    await showList(context, { listing: serviceListing, load, from: 'cluster' }, flags);
+    const serviceIds = rows.filter(matcherOf(serviceListing, flags.filter ?? [])).map(({ service }) => service.id);
+    if (flags.watch !== true && serviceIds.length > 0) await noteProblemsOfServices(context, flags, serviceIds);
+  });
 }
 
 export function tasksCommand(context: Context): Command {

@@ -12,6 +12,8 @@ interface Style {
   readonly all: boolean;
   /** The log line that explains an entry, by the entry's ID. */
   readonly evidence?: ReadonlyMap<string, string> | undefined;
+  /** Whether an entry suggests the command that is drawing it. That suggestion is left out. */
+  readonly suggestsItself?: (entry: OpenProblem) => boolean;
 }
 
 /** Renders the health list, with each consequence under its cause. Commands are never wrapped, so that they can be copied. */
@@ -39,7 +41,8 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
 }
 
 /** Renders one entry. A consequence leaves out a command that its cause already suggests. */
-function drawEntry(entry: OpenProblem, { paint, width, evidence }: Style, root?: OpenProblem): string[] {
+function drawEntry(entry: OpenProblem, style: Style, root?: OpenProblem): string[] {
+  const { paint, width, evidence, suggestsItself } = style;
   const { severity, title, cause, command, wait, sinceMs } = entry;
   const indented = (text: string): string[] => wrap(text, Math.max(20, width - 2)).map((line) => `  ${line}`);
   const [first = '', ...rest] = indented(
@@ -47,7 +50,7 @@ function drawEntry(entry: OpenProblem, { paint, width, evidence }: Style, root?:
   );
   const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', severity === 'risk' ? '△' : '!');
   const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
-  const next = command === root?.command ? [] : [`  ${commandLine(command, wait)}`];
+  const next = command === root?.command || suggestsItself?.(entry) === true ? [] : [`  ${commandLine(command, wait)}`];
   const line = evidence?.get(entry.id);
   const log = line === undefined ? [] : indented(`log: ${line}`);
   return [mark + first.slice(1), ...rest, ...indented(cause), ...log, ...waiting, ...next];

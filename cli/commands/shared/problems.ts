@@ -33,7 +33,7 @@ export async function problemsIfKnown(context: Context, stack = ''): Promise<Ope
 
 /** Prints entries of the leader's list to standard error, as `tsctl status` draws them. */
 export function noteEntries(
-  { io }: Context,
+  { io, command }: Context,
   entries: readonly OpenProblem[],
   evidence?: ReadonlyMap<string, string>,
 ): void {
@@ -42,8 +42,18 @@ export function noteEntries(
     width: columnsOf(io.stderr) || 80,
     all: false,
     evidence,
+    suggestsItself: (entry: OpenProblem): boolean => suggests(entry, command),
   };
   for (const line of drawEntries(entries, style).slice(0, -1)) note(io, line);
+}
+
+/**
+ * Whether an entry says to run a command, and not only to watch with it. `doctor` prints only the entries of the hosts that it has examined,
+ * so the host that an entry names makes no difference.
+ */
+function suggests({ command, wait }: OpenProblem, name: string): boolean {
+  if (wait !== undefined) return false;
+  return command === `tsctl ${name}` || (name === 'doctor' && command.startsWith('tsctl doctor '));
 }
 
 /** Prints the problems and risks that a view selects from the leader's list. */

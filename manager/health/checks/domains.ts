@@ -109,7 +109,7 @@ export function proxyFailed(reports: ProxyReports): Check {
       if (node.status.state === 'DOWN') return covered;
       const cause = proxyErrorOf(node, reports.get(id));
       if (cause === '') return { state: 'ok', cause: 'the proxy works again' };
-      return verdict(nameOf(node), `the proxy of node ${nameOf(node)} fails`, cause, tsctl('ingress', 'nodes'));
+      return verdict(nameOf(node), `the proxy of node ${nameOf(node)} fails`, cause, tsctl('doctor', nameOf(node)));
     },
   };
 }

@@ -291,6 +291,13 @@ test('backup ls, and stack status of a stack with backups, print the entry of a 
     );
 });
 
+test('a proxy that fails suggests the checks of its host', async (t) => {
+  const { cluster, notified, entry } = await startSite(t);
+  notified.reportProxy(cluster.agents[0]?.nodeId ?? '', { error: 'port 80 is in use on this node' });
+  await cluster.clock.advance(15_000);
+  assert.equal(entry('proxy-failed').command, 'tsctl doctor node1');
+});
+
 test('ingress nodes prints the entry of a proxy whose port is blocked', async (t) => {
   const { cluster, notified, type, entry } = await startSite(t);
   const [prober = '', nodeId = ''] = cluster.agents.map((agent) => agent.nodeId);

@@ -92,6 +92,8 @@ test('a running task without its data has its entry below the table, but not in 
     /Running .*volume data is missing on node2 .*run: tsctl backup restore data/,
   );
   for (const flag of ['-o json', '-q']) assert.doesNotMatch(await type(`service ps db ${flag}`), /run:/);
+  assert.match(await type('service ls'), /volume data is missing on node2 .*run: tsctl backup restore data/);
+  for (const flag of ['-o json', '-q', '-f name=other']) assert.doesNotMatch(await type(`service ls ${flag}`), /run:/);
   backups.password = undefined;
   await cluster.clock.advance(200_000);
   assert.match(await type('service ps db'), /no restore works until the backups can be reached run: tsctl backup ls/);

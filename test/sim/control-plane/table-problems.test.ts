@@ -90,6 +90,7 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
   };
   const scopes: Record<string, object> = {
     'disk-low': { nodeIds: ['n'] },
+    'proxy-failed': { command: 'tsctl ingress nodes' },
     'certificate-expiring': { serviceIds: ['a'], severity: 'critical' },
   };
   const problems = Object.values(kinds).map((kind) => ({ id: kind, kind, title: `title of ${kind}`, ...scopes[kind] }));
@@ -116,6 +117,8 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
     const titles = [kind, ...(command === 'node ls' ? ['proxy-failed'] : [])].map((one) => `title of ${one}`);
     assert.deepEqual([code, err.match(/title of \S+/g)], [0, titles], `${command}: ${err}`);
   }
+  assert.match((await cli.tsctl('node ls')).err, /run: tsctl ingress nodes/);
+  assert.doesNotMatch((await cli.tsctl('ingress nodes')).err, /run:/);
   assert.equal((await cli.tsctl('node ls -q')).err, '');
   const { out } = await cli.tsctl('ingress ls');
   assert.match(out, /^expired.test +web +down .*title of certificate-expiring/m);
