@@ -11,6 +11,9 @@ test('a missing repository names the node of its directory, and other errors are
   assert.ok(error instanceof AppError);
   assert.equal(error.code, 'notFound');
   assert.equal(error.message, 'vm1: there is no repository at /b (the backup directory is on vm3)');
+  const relayed = new AppError('failedPrecondition', 'vm1: there is no repository at /b');
+  assert.match(String(withDirectoryNode(relayed, store.view(), 'n3', true)), /\(the backup directory is on vm3\)$/);
+  assert.equal(withDirectoryNode(relayed, store.view(), 'n3'), relayed);
   const other = new AppError('unavailable', 'vm1: restic timed out');
   assert.equal(withDirectoryNode(other, store.view(), 'n3'), other);
 });

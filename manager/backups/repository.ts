@@ -143,7 +143,8 @@ export class RepositoryClient {
     const signal = AbortSignal.any([this.#signal, stop.signal]);
     return runStep(this.#ports, [call, server], limitsMs[action.action], signal)
       .catch((error: unknown) => {
-        throw isLinked ? withDirectoryNode(error, store.view(), serverId) : error;
+        const isOpening = action.action === 'prepare' && !signal.aborted;
+        throw isLinked ? withDirectoryNode(error, store.view(), serverId, isOpening) : error;
       })
       .finally(() => stop.abort());
   }
