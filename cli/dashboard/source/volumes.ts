@@ -115,7 +115,9 @@ function backupOf(
   };
   const problem = lapse || (saved !== undefined && saved.run === last ? '' : miss());
   if (saved === undefined) return { shown: unknown('none'), problem };
-  const { capturedAtMs: atMs, bytes } = saved.item;
+  // A run can have both a dump and the files. The volume's size is that of the files.
+  const files = newestFirst.find(({ run, item }) => run === saved.run && item.kind === 'BACKUP_DATA' && isSaved(item));
+  const { capturedAtMs: atMs, bytes } = (files ?? saved).item;
   return { shown: { ...(problem ? unknown : ok)(ago(atMs, nowMs)), atMs, bytes }, problem };
 }
 

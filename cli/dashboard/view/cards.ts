@@ -69,7 +69,10 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
       ...faultyLines.map(connectionLine),
       ...rolling.map(serviceLine),
       ...denied.map(connectionLine),
-      ...domainLines(members.filter((service) => errorLine(model, service) === undefined)),
+      ...domainLines(
+        model,
+        members.filter((service) => errorLine(model, service) === undefined),
+      ),
       ...quiet.map(serviceLine),
     ],
   };
@@ -86,13 +89,21 @@ function errorLine(
   return { mark: health, health, name: domains[0] ?? name, detail: describeErrors(requests) };
 }
 
-/** A line for the first domain, and one for the requests to all of them. */
-function domainLines(services: readonly Service[]): CardLine[] {
+/** A line for the first domain, or for the one that a problem harms most, and a line for the requests to all of them. */
+function domainLines(model: Model, services: readonly Service[]): CardLine[] {
   const [domain, ...more] = services.flatMap(({ domains }) => domains);
   const requests = requestsOf(services);
   const lines: CardLine[] = [];
-  if (domain !== undefined)
-    lines.push({ mark: 'domain', name: domain, detail: more.length > 0 ? `+${more.length}` : '' });
+  const others = more.length > 0 ? `+${more.length}` : '';
+  const [harmed] = worstFirst(
+    services
+      .filter(isFaulty)
+      .flatMap(({ id }) => model.domainsOf(id).map(({ name, route }) => ({ name, ...route })))
+      .filter(isFaulty),
+  );
+  if (harmed !== undefined)
+    lines.push({ mark: harmed.health, name: harmed.name, detail: `${harmed.state} ${others}`.trim() });
+  else if (domain !== undefined) lines.push({ mark: 'domain', name: domain, detail: others });
   if (requests !== undefined) lines.push({ mark: 'requests', name: requestFigures(requests).join(' · '), detail: '' });
   return lines;
 }

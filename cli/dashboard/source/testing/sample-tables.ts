@@ -99,7 +99,7 @@ function volumesOf(users: readonly Service[]): ReturnType<typeof describeVolumes
 }
 
 function domainOf(
-  { id, name, stack, domains: [host = ''] }: Service,
+  { id, name, stack, health, domains: [host = ''] }: Service,
   index: number,
 ): ReturnType<typeof describeDomain> {
   const expiring = {
@@ -114,7 +114,7 @@ function domainOf(
     serviceId: id,
     service: name,
     stack,
-    health: index === 3 ? 'maintenance' : 'healthy',
+    health: index === 3 ? 'maintenance' : health === 'degraded' ? 'degraded' : 'healthy',
     port: 8080,
     options: index === 2 ? ['allow-from 192.0.2.0/24 2001:db8::/32', 'password'] : [],
     readyTasks: 3,

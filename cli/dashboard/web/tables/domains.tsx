@@ -1,13 +1,14 @@
 import type { VNode } from 'preact';
 import type { Requests, Service } from '../../api.ts';
 import type { Domain } from '../../tables-api.ts';
-import { ofService, rated } from '../../view/problems.ts';
+import { isFaulty } from '../../view/health.ts';
 import { errorPercentOf } from '../../view/requests.ts';
+import { domainHealth, tally } from '../../view/rows.ts';
 import { counted, latency, percent, perSecond } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
 import { FloatingIps } from './floating-ips.tsx';
-import { FaultChips, severity, State, Table, type Column, type TableProps } from './table.tsx';
+import { Chip, severity, State, Table, type Column, type TableProps } from './table.tsx';
 
 type Row = Domain & Pick<Service, 'id' | 'health' | 'requests'> & { readonly words: string[] };
 
@@ -33,16 +34,13 @@ export function DomainTable(props: TableProps): VNode {
   const problems = page.list?.problems ?? [];
   const rows = domains.data?.map((domain): Row => {
     const { name, serviceId, service, route, certificate, options } = domain;
-    // The object of a certificate's problem is the host name.
-    const own = [...ofService(problems, serviceId), ...problems.filter(({ object }) => object === name.split('/')[0])];
-    const row = {
+    return {
       ...domain,
       id: `${serviceId} ${name}`,
-      health: route.health,
+      health: domainHealth(domain, problems),
       requests: page.model.services.find(({ id }) => id === serviceId)?.requests,
       words: [name, service, route.text, certificate.text, ...options],
     };
-    return rated(row, own);
   });
   const expiry = (atMs: number): string =>
     atMs < page.model.atMs
@@ -90,14 +88,16 @@ export function DomainTable(props: TableProps): VNode {
   const summary = (shown: readonly Row[]): VNode => (
     <>
       <small>{counted(shown.length, 'domain')}</small>
-      <FaultChips rows={shown} />
+      {tally(shown.map(({ route }) => ({ text: route.state, health: route.health })).filter(isFaulty)).map((state) => (
+        <Chip {...state} />
+      ))}
       <small class="aside">Requests of the last minute, counted per service, over all its domains</small>
     </>
   );
   const empty = 'No domains. Give a service the label tallship.domain.';
   return (
     <Table {...{ ...props, rows, columns, summary, empty }} title="Domains" error={domains.error} needsLeader>
-      <FloatingIps />
+      <FloatingIps problems={problems} />
     </Table>
   );
 }

@@ -11,7 +11,7 @@ import { HealthIcon } from '../icons.tsx';
 import { RolloutBar } from '../panel/rollout.tsx';
 import { hrefOf } from '../route.ts';
 import { useRequest } from '../use-request.ts';
-import { Chip, FaultChips, Table, usagePeriodMs, type Column, type TableProps } from './table.tsx';
+import { Chip, FaultChips, Table, Titles, usagePeriodMs, type Column, type TableProps } from './table.tsx';
 
 type Row = Service & ServiceUsage & { readonly bytesPerSecond: number | undefined; readonly words: string[] };
 
@@ -84,7 +84,8 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
       class: 'text',
       key: ({ image }) => image,
       cell: ({ id, image, progress }) => {
-        if (progress) return <RolloutBar progress={progress} />;
+        const risks = <Titles entries={ofService(page.list?.risks ?? [], id)} />;
+        if (progress) return [<RolloutBar progress={progress} />, risks];
         const fault = page.model.tasksOf(id).find(isFaulty);
         const [problem] = ofService(page.list?.problems ?? [], id);
         const reason = fault ? [fault.state, fault.message].filter(Boolean).join(': ') : problem?.title;
@@ -92,6 +93,7 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
         return [
           <div title={image}>{image.replace(/^[^/]*[.:].*\//, '…/')}</div>,
           reason && <small title={reason}>{reason}</small>,
+          risks,
         ];
       },
     },

@@ -1,16 +1,15 @@
 import type { VNode } from 'preact';
 import { decimalSize } from '../../../output/units.ts';
-import type { Problem } from '../../api.ts';
 import type { Volume } from '../../tables-api.ts';
-import { worstFirst } from '../../view/health.ts';
-import { rated } from '../../view/problems.ts';
+import { isFaulty } from '../../view/health.ts';
+import { backupSummary, ofBackups, tally, volumeRow, type VolumeRow } from '../../view/rows.ts';
 import { byName, counted } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
 import { Chip, severity, State, Table, Titles, type Column, type TableProps } from './table.tsx';
 
 const periodMs = 5000;
 
-const columns: Column<Volume & { readonly entries: readonly Problem[] }>[] = [
+const columns: Column<VolumeRow>[] = [
   {
     title: 'Protection',
     key: ({ verdict }) => severity[verdict.health],
@@ -70,28 +69,35 @@ export function VolumeTable(props: TableProps): VNode {
     const own = new Set(volume.services.flatMap((name) => stacks.get(name) ?? []));
     return own.size > 0 ? [...own] : [volume.stack ?? ''];
   };
-  const { problems = [], risks = [] } = props.page.list ?? {};
-  const about = (entries: readonly Problem[], { name, source }: Volume): Problem[] =>
-    entries.filter(({ object }) => object === source || object === name);
-  const rows = data?.volumes.toSorted(byName).map((volume) => ({
-    ...volume,
-    id: `${volume.host} ${volume.source}`,
-    health: rated(volume.verdict, about(problems, volume)).health,
-    entries: about([...problems, ...risks], volume),
-    stack: stacksOf(volume).find((stack) => stack === props.route.stack) ?? stacksOf(volume)[0] ?? '',
-    words: [volume.name, volume.host, volume.verdict.text, ...volume.services],
-  }));
-  const summary = (shown: readonly Volume[]): VNode => (
+  const list = props.page.list ?? {};
+  const rows = data?.volumes
+    .toSorted(byName)
+    .map((volume) => volumeRow(volume, list, services))
+    .map((volume) => ({
+      ...volume,
+      id: `${volume.host} ${volume.source}`,
+      stack: stacksOf(volume).find((stack) => stack === props.route.stack) ?? stacksOf(volume)[0] ?? '',
+      words: [volume.name, volume.host, volume.verdict.text, ...volume.services],
+    }));
+  const summary = (shown: readonly VolumeRow[]): VNode => (
     <>
       <small>{counted(shown.length, 'volume')}</small>
-      {[...Map.groupBy(worstFirst(shown.map(({ verdict }) => verdict)), ({ text }) => text).values()].map(
-        ([first, ...rest]) =>
-          first && <Chip count={1 + rest.length} text={first.text.toLowerCase()} health={first.health} />,
-      )}
-      <span class="aside">{data && <State {...data.backups} />}</span>
+      {tally(shown.map(({ verdict }) => verdict)).map((state) => (
+        <Chip {...state} />
+      ))}
+      <Chip
+        count={shown.filter((row) => isFaulty(row) && !isFaulty(row.verdict)).length}
+        text="with a problem"
+        health="degraded"
+      />
+      <span class="aside">{data && <State {...backupSummary(data.backups, list)} />}</span>
     </>
   );
   return (
-    <Table {...{ ...props, rows, columns, error, summary }} isGrouped needsLeader title="Volumes" empty="No volumes" />
+    <Table {...{ ...props, rows, columns, error, summary }} isGrouped needsLeader title="Volumes" empty="No volumes">
+      {ofBackups(list).map((entry) => (
+        <p class={`warning ${entry.health}`}>{`${entry.title}: ${entry.cause}`}</p>
+      ))}
+    </Table>
   );
 }
