@@ -5,6 +5,7 @@ import { formatRoute, parseRoute } from '../../../proto/model/routes/domain-name
 import { matchRoute } from '../../../proto/model/routes/routes.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { getIngress } from '../../client/ingress.ts';
+import { withProblems } from '../../client/route-problems.ts';
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
@@ -13,7 +14,6 @@ import { withFilters, type FilterFlags } from '../shared/filters.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from '../shared/inspect.ts';
 import { isForReading, noteListed, problemsIfKnown } from '../shared/problems.ts';
 import { expiryOf } from '../shared/urls.ts';
-import { withProblems } from './route-problems.ts';
 
 export const routeListing: Listing<RouteStatus> = {
   id: formatRoute,

@@ -101,11 +101,6 @@ export function isOfRepository({ kind }: OpenProblem): boolean {
   return kind === 'backup-unreachable';
 }
 
-/** Whether an entry says that visitors cannot use a domain, because it is down or has no valid certificate. */
-export function isDomainDown({ kind, severity }: OpenProblem): boolean {
-  return severity === 'critical' && /^(domain-failing|certificate-)/.test(kind);
-}
-
 export function isOfVolumes({ kind }: OpenProblem): boolean {
   return /^(data-missing|volume-unavailable|copy-late|failover|move-failed|restore-failed|pool-low)$/.test(kind);
 }

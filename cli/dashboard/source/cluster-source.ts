@@ -4,6 +4,7 @@ import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '..
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
+import { withProblems } from '../../client/route-problems.ts';
 import { readUsage } from '../../client/usage.ts';
 import { watchLive, type Live } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
@@ -194,8 +195,15 @@ export class ClusterSource implements Source, Tables {
   }
 
   async domains(): Promise<Domain[]> {
-    const ingress = await this.#control.service('Ingress').getIngress({}, callOptions).catch(ifTooOld);
-    return ingress?.routes.map(describeDomain) ?? [];
+    const [ingress, list] = await Promise.all([
+      this.#control.service('Ingress').getIngress({}, callOptions).catch(ifTooOld),
+      // The page reads the list too, and says so if it cannot.
+      this.#control
+        .service('Notifications')
+        .listProblems({}, callOptions)
+        .catch(() => undefined),
+    ]);
+    return withProblems(ingress?.routes ?? [], list?.problems ?? []).map(describeDomain);
   }
 
   async floatingIps(): Promise<FloatingIp[]> {

@@ -20,10 +20,10 @@ import { slotFaults, type SlotFault } from '../../../../proto/model/health/slot-
 import { hungCheckCommand, wrongPortCommand } from '../../../../proto/model/health/task-advice.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
+import { isDomainDown } from '../../../client/route-problems.ts';
 import { ago } from '../../../output/units.ts';
 import { urlOf } from '../../shared/urls.ts';
 import { shortName } from '../select.ts';
-import { isDomainDown } from '../../shared/problems.ts';
 
 /** One row of `stack status`, as its JSON shows it. */
 export interface ServiceStatus extends Verdict {

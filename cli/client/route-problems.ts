@@ -1,6 +1,10 @@
-import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
-import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
-import { isDomainDown } from '../shared/problems.ts';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
+
+/** Whether an entry says that visitors cannot use a domain, because it is down or has no valid certificate. */
+export function isDomainDown({ kind, severity }: OpenProblem): boolean {
+  return severity === 'critical' && /^(domain-failing|certificate-)/.test(kind);
+}
 
 /**
  * Shows a healthy route as degraded if the list has a problem for it, and a route without a valid certificate as down, so that the table
