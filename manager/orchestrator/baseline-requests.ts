@@ -11,6 +11,7 @@ import {
 } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isEqual, type Service, type Task } from '../../proto/model/index.ts';
+import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { asErrors } from './rejections.ts';
 import { isClearlyBetter, sampleRequests, type RequestSample, type RequestTally } from './request-tally.ts';
 
@@ -82,9 +83,13 @@ export function baselineRequests(
   return { sample, releases: [{ ...sample, taskId }, ...others].slice(0, releasesMax) };
 }
 
-/** Adds `stored` to `own`, unless `own` has `enough` requests or shows that the stored ones are too low a standard. */
+/**
+ * Adds `stored` to `own`, unless `own` has `enough` requests or suggests that the stored ones are too low a standard. A few requests suffice
+ * for that, because the sum is stored again, and would hand the errors of a broken release down to all of its successors.
+ */
 function supplement(own: RequestSample, stored: RequestSample, enough: number): RequestSample {
-  if (own.requests.requests >= enough || isClearlyBetter(own.requests, stored.requests)) return own;
+  const hasFewerErrors = own.requests.requests >= failedRequestsMin && isElevated(stored.requests, own.requests);
+  if (own.requests.requests >= enough || hasFewerErrors || isClearlyBetter(own.requests, stored.requests)) return own;
   return { requests: addCounts(own.requests, stored.requests), periodMs: own.periodMs + stored.periodMs };
 }
 

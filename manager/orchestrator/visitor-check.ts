@@ -1,11 +1,19 @@
 /** Compares the responses that visitors get from the new tasks of an update with those of the release before them. */
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countSlow, isFailing, requestsMin } from '../../proto/model/health/request-health.ts';
+import {
+  addCounts,
+  countSlow,
+  errorShare,
+  failingShare,
+  isFailing,
+  requestsMin,
+} from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isFinal, type Service, type Task } from '../../proto/model/index.ts';
 import { label, readLabel } from '../../proto/model/labels/table.ts';
 import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
+import { compareErrors } from '../../proto/model/services/canary.ts';
 import { isSameRelease } from './baseline-requests.ts';
 import type { IsDirty } from './dirty.ts';
 import {
@@ -104,11 +112,16 @@ export function visitorCheck(
     finding
       ? [`${finding}; the release was accepted; see \`tsctl service stats --since 1h ${service.spec.name}\``]
       : [];
+  // Errors that the previous release excuses still deserve a warning if they harm many visitors.
+  const recent = count(updated, nowMs - windowMs / 2);
+  const isHarmful =
+    recent.errors > 1 && errorShare(recent) >= failingShare && count(updated, nowMs - latestMs).errors > 0;
+  const errorText = errors?.text ?? (isHarmful ? compareErrors(total, reference) : undefined);
   const isVisited = total.requests + old.requests > 0;
   const isThin = isVisited && Math.min(total.requests, reference.requests) < requestsMin;
   const thinness = `the requests were too few to compare the versions: ${total.requests} to the new one and ${reference.requests} to the previous one, but each needs ${requestsMin}`;
   if (reference.requests < (isVisited ? failedRequestsMin : requestsMin))
-    return Object.assign(() => undefined, { warning: warn(errors?.text ?? (isThin && thinness))[0] });
+    return Object.assign(() => undefined, { warning: warn(errorText ?? (isThin && thinness))[0] });
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
@@ -186,7 +199,7 @@ export function visitorCheck(
           `${compareRejections(total, reference)}; the release was accepted, because a scanner or another client may be the cause; ${advice}`,
         ]
       : []),
-    ...warn(errors?.text),
+    ...warn(errorText),
     ...warn(slowText),
     ...warn(isThin && thinness),
   ];

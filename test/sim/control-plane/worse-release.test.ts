@@ -566,3 +566,9 @@ test('a deploy after a failed rollback is compared with the requests before that
   await cluster.store.update((tx) => tx.patch('SERVICE', web().id, { lastBaseline }));
   assert.match(await update('e30'), /failed on the new version, and 0 of \d{2,} requests on the previous one/);
 });
+
+test('a release that fails as many requests as its predecessor is accepted with a warning', async (t) => {
+  const { web, update } = await start(t, site('e30'), 20);
+  assert.equal(await update('e30b'), 'completed');
+  assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version, .*\(30.0%\) on the previous one/);
+});
