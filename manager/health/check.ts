@@ -138,11 +138,18 @@ const lengthMax = { object: 140, title: 200, cause: 400, command: 300, wait: 200
 /** The length above which a command is cut off, and so no longer works. */
 export const commandLengthMax = lengthMax.command;
 
+/** Drops the last clause of a shortened text if the cut fell inside a quoted command, which would not work. */
+function withoutCutCommand(text: string): string {
+  const isCut = text.endsWith('…') && text.split('`').length % 2 === 0;
+  const end = isCut ? text.lastIndexOf('; ', text.lastIndexOf('`')) : -1;
+  return end < 0 ? text : `${text.slice(0, end)}…`;
+}
+
 export function asText({ object, title, cause, command, wait }: Text): Text {
   return {
     object: oneLine(object, lengthMax.object),
     title: oneLine(title, lengthMax.title),
-    cause: oneLine(cause, lengthMax.cause),
+    cause: withoutCutCommand(oneLine(cause, lengthMax.cause)),
     command: oneLine(command, lengthMax.command),
     ...(wait !== undefined && { wait: oneLine(wait, lengthMax.wait) }),
   };

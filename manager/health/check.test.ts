@@ -1,0 +1,11 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asText } from './check.ts';
+
+const causeOf = (cause: string): string => asText({ object: 'web', title: 'fails', cause, command: 'tsctl ps' }).cause;
+
+test('a cause that is too long is never cut inside a command', () => {
+  const finding = 'x'.repeat(370);
+  assert.equal(causeOf(`${finding}; look for them in \`tsctl service logs --since 1h web\``), `${finding}…`);
+  assert.match(causeOf(`see \`tsctl ps\`; ${finding}${finding}`), /^see `tsctl ps`; x+…$/);
+});
