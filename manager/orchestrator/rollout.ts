@@ -241,10 +241,10 @@ export function currentUpdate(service: Service, slots: readonly Slot[], isDirty:
   if (update.state === 'UPDATING' && update.specVersion === 0) return { ...update, specVersion };
   // The tasks of an update that never completed are still unproven, so a new spec that keeps them has them judged again.
   const isUnproven = isNew && service.baseline !== undefined && slots.some(({ runners }) => runners.some(isGood));
-  if (
-    !isUnproven &&
-    !slots.some((slot) => needsUpdate(slot, isDirty) && (isNew || !hasFailedSuccessor(slot, isDirty)))
-  ) {
+  // Without a new spec, only a running task starts an update. The newest task of an empty slot may be that of a release that was rolled back.
+  const startsUpdate = (slot: Slot): boolean =>
+    needsUpdate(slot, isDirty) && (isNew || (slot.runners.length > 0 && !hasFailedSuccessor(slot, isDirty)));
+  if (!isUnproven && !slots.some(startsUpdate)) {
     // No slot needs an update. If a newer spec has made an unfinished update unnecessary, mark that update as completed.
     return isNew && (isActive(update.state) || isPaused(update.state))
       ? complete({ ...update, startedAtMs: update.startedAtMs || nowMs, specVersion }, nowMs)
