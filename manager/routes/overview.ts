@@ -73,7 +73,10 @@ export function ingressOverview(
         ofNodes,
       ];
       const worst = unclaimed ?? faults.find((fault) => fault?.health === 'down') ?? faults.findLast(Boolean);
-      const { health = 'healthy', error = '' } = worst ?? judgeMaintenance(view, route) ?? {};
+      const { health = 'healthy', error: first = '' } = worst ?? judgeMaintenance(view, route) ?? {};
+      // A failed proxy degrades every route, and must not hide the fault of one route's own tasks.
+      const own = worst === ofNodes && health === 'degraded' ? faults.slice(0, -1).findLast(Boolean) : undefined;
+      const error = own === undefined ? first : `${first}; ${own.error}`;
       const { kind = 'ROUTE_FAULT_OTHER' } = worst ?? {};
       const isServed = unclaimed === undefined;
       const certificate = isServed && options.https !== 'HTTPS_OFF' && certificateStatus(view, route.host, nowMs);

@@ -19,6 +19,7 @@ const exemptions: Readonly<Record<string, string>> = {
   'cli/compose/yaml-syntax.ts stopAtFirstError': 'the YAML parser has no code of its own for this case',
   'cli/run.ts hintFor': 'Commander passes on only its message',
   'deploy/hooks/digitalocean.ts digitalocean': 'the provider has no code for a locked address',
+  'manager/health/check.ts withoutCutCommand': 'only avoids showing half of a command',
   'manager/health/checks/full-directory.ts isFull': 'restic has no error codes',
   'manager/notifications/webhook.ts quotesRequest': 'looks for secrets in a response before it is shown',
   'proto/model/health/port-problem.ts isStatedIn': 'only avoids naming a port twice',

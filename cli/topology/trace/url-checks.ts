@@ -194,12 +194,13 @@ export function checkTask(route: RouteStatus, outcome: Outcome | undefined): Url
 }
 
 /** Advice on the service's labels if the route's error points to a wrong port or protocol, and otherwise undefined. */
-function labelAdvice({ error, errorKind, service, stack }: RouteStatus): string | undefined {
+function labelAdvice({ error, errorKind, service, stack, readyTasks }: RouteStatus): string | undefined {
   const kind = routeFaultKindOf(errorKind, error);
   if (kind === 'ROUTE_FAULT_LABELS') return `correct the labels of ${service}, and deploy`;
   if (kind !== 'ROUTE_FAULT_REFUSED') return undefined;
   const ports = stack === '' ? '' : `; \`tsctl stack status ${stack}\` shows the ports that it listens on`;
-  return `check the label ${domainPortLabel} of ${service}${ports}`;
+  const restart = `; if the label is right, the application has stopped listening, so restart it with \`tsctl service update --force ${service}\``;
+  return `check the label ${domainPortLabel} of ${service}${ports}${readyTasks > 0 ? restart : ''}`;
 }
 
 function nameOf(address: string, nodes: readonly IngressNodeStatus[]): string {

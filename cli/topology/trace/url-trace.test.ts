@@ -176,6 +176,6 @@ test('a wrong port or protocol leads to the labels', () => {
   assert.match(adviceOf('it listens on 81, so check tallship.domain.port', 0), /^correct the labels of web/);
   assert.match(
     adviceOf('the proxy cannot connect to port 8000: connection refused'),
-    /^check the label tallship.domain.port of web; `tsctl stack status shop`/,
+    /^check the label tallship.domain.port of web; `tsctl stack status shop`.* `tsctl service update --force web`$/,
   );
 });

@@ -325,6 +325,10 @@ test('ingress nodes prints the entry of a proxy whose port is blocked', async (t
   const everywhere = proxies.map((proxy) => ({ ...entry('proxy-blocked'), nodeIds: [proxy.nodeId] }));
   const { routes } = ingressOverview(cluster.store.view(), proxies, cluster.clock.now(), everywhere);
   assert.equal(routes[0]?.health, 'degraded');
+  const serviceIds = routes.map(({ serviceId }) => serviceId);
+  const failing = { ...entry('proxy-blocked'), kind: 'requests-failing', cause: 'half fail', serviceIds };
+  const both = ingressOverview(cluster.store.view(), proxies, cluster.clock.now(), [...listed, failing]);
+  assert.match(both.routes[0]?.error ?? '', /the proxy cannot be reached; half fail$/);
 });
 
 test('a job in a crash loop is called a job, and keeps that entry until it has no attempt left', async (t) => {
