@@ -74,8 +74,8 @@ export function visitorCheck(
   failsProbe: (task: Task) => boolean,
 ): VisitorCheck {
   const { service, isDirty, requests, nowMs } = context;
-  const { requests: before, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
-  if (before === undefined || requests === undefined) return () => undefined;
+  const { requests: baseline, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
+  if (baseline === undefined || requests === undefined) return () => undefined;
   const { startedAtMs, canary } = currentUpdate(service, slots, isDirty, nowMs);
   const count = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
@@ -89,7 +89,7 @@ export function visitorCheck(
     return reported.reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
   };
   const updated = slots.flatMap(({ runners }) => runners).filter((task) => isGood(task) && !isDirty(task));
-  // A canary's trial takes the place of the sample.
+  // The sample is awaited only after a canary's trial.
   const fresh = updated.filter((task) => task.canaryPercent === undefined);
   const previous = slots.flatMap(({ tasks }) =>
     tasks.filter((task) => isDirty(task) && task.specVersion < specVersion),
@@ -98,6 +98,9 @@ export function visitorCheck(
   const countOld = (tasks: readonly Task[]): RequestCounts =>
     count(tasks, Math.max(nowMs - windowMs, startedAtMs + reportPeriodMs));
   const old = countOld(previous);
+  const oldPast = count(previous, startedAtMs + reportPeriodMs, nowMs - windowMs);
+  // A small baseline keeps the old tasks' requests that have left the window, or the comparison would lose its basis midway.
+  const before = baseline.requests < sample.requests ? addCounts(baseline, oldPast) : baseline;
   const reference = addCounts(before, old);
   const errorsOf = (tasks: readonly Task[]): Errors | undefined =>
     findErrors({
@@ -127,14 +130,17 @@ export function visitorCheck(
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
-  const perMs = periodMs > 0 ? before.requests / periodMs : 0;
+  const perMs = Math.max(periodMs > 0 ? baseline.requests / periodMs : 0, old.requests / windowMs);
   // A short sample is enough for the repair of a failing release, whose tasks would otherwise keep failing visitors meanwhile.
   const usualMs = sampleMsOf(perMs, isVisited && !isFailing(reference));
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
   const intendsWaits = readLabel(service.spec.labels, label.expectStatus) === timeoutStatus;
   const hasLongRequests =
     isVisited && !intendsWaits && countSlow(service.baseline?.latencies ?? [], longRequestMs).errors > 1;
-  const sampledMs = nowMs - Math.max(firstMs, countedSinceMs);
+  // A canary's trial uses up neither the time for the sample nor that for a doubt, because the canary may have had hardly any requests.
+  const trialMs = canary === undefined ? 0 : (domainOf(service)?.canary?.durationMs ?? 0);
+  const trialEndMs = canary?.startedAtMs ? Math.min(nowMs, canary.startedAtMs + trialMs) : 0;
+  const sampledMs = nowMs - Math.max(firstMs, countedSinceMs, trialEndMs);
   const isSampling = hasLongRequests
     ? sampledMs < windowMs
     : count(fresh).requests < sample.requests && sampledMs < sampleMs;
@@ -147,7 +153,7 @@ export function visitorCheck(
     .map(({ status }) => Math.min(nowMs, isFinal(status.state) ? status.atMs + reportPeriodMs : nowMs));
   const sinceMs = Math.max(nowMs - windowMs, updatedAtMs, countedSinceMs, ...withdrawnMs);
   const waitsOf = (tasks: readonly Task[]): Waits => ({
-    baseline: { ...service.baseline, requests: before },
+    baseline: { ...service.baseline, requests: baseline },
     window: count(tasks),
     latest: count(tasks, nowMs - windowMs / 2),
     opened: count(tasks, 0).opened ?? 0,
@@ -159,8 +165,6 @@ export function visitorCheck(
   });
   const waits = waitsOf(updated);
   const [unanswered, slowness, backlog] = [findUnanswered(waits), findSlowness(waits), findBacklog(waits)];
-  // A canary's trial does not use up the time, so that a request that hangs near its end is watched too.
-  const trialMs = canary === undefined ? 0 : (domainOf(service)?.canary?.durationMs ?? 0);
   const watchedMs = nowMs - Math.max(updatedAtMs, countedSinceMs);
   const awaitsBacklog = backlog !== undefined && watchedMs < trialMs + (backlog.isGrowing ? doubtMsMax : windowMs);
   const hang = findUnanswered(waitsOf(updated.filter(isStarted)));
@@ -184,7 +188,7 @@ export function visitorCheck(
     return found?.isFinal ? found : (checkWaits(task) ?? found);
   };
   const slowText = intendsWaits ? undefined : (unanswered ?? (slowness?.isClear ? slowness : backlog))?.text;
-  const admittedPerMs = Math.max(periodMs > 0 ? countServed(before) / periodMs : 0, countServed(old) / windowMs);
+  const admittedPerMs = Math.max(periodMs > 0 ? countServed(baseline) / periodMs : 0, countServed(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
     0,

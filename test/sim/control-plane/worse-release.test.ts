@@ -572,3 +572,15 @@ test('a release that fails as many requests as its predecessor is accepted with 
   assert.equal(await update('e30b'), 'completed');
   assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version, .*\(30.0%\) on the previous one/);
 });
+
+test('a canary that got no request is still judged by a whole sample after its trial', async (t) => {
+  const canary = { 'tallship.domain.canary': '10%', 'tallship.domain.canary.duration': '2m' };
+  const startFirst = { update: { order: 'START_FIRST' } } as const;
+  const { stack, clock, web, traffic } = await start(t, site('v1', canary, startFirst), 4);
+  traffic.visitors = 0;
+  const number = await stack.submit({ desired: site('e30', canary, startFirst) });
+  await stack.until(() => web().update.canary?.state === 'CANARY_RUNNING');
+  await clock.advance(115_000);
+  traffic.visitors = 4;
+  assert.match((await stack.ended(number)).error?.message ?? '', /failed on the new version/);
+});
