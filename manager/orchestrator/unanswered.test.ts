@@ -83,7 +83,12 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
     requests.observe({ requests: [{ ...stats, ...unanswered, open: pending.length + pollers }] });
   };
   while (nowMs < deployMs) report('old', old, 1);
-  const update = { state: 'UPDATING', specVersion: 2, startedAtMs: deployMs, ...(trialMs && { canary: {} }) } as const;
+  const update = {
+    state: 'UPDATING',
+    specVersion: 2,
+    startedAtMs: deployMs,
+    ...(trialMs && { canary: { state: 'CANARY_RUNNING' } }),
+  } as const;
   const spec = { name: 'web', labels, task: { container: {} } };
   const base = decode('Service', encode('Service', { id: 'web', spec, specVersion: 2, update })) as Service;
   const { sample } = baselineRequests(base, { old: [], all: [] }, requests, nowMs);

@@ -5,6 +5,7 @@ import {
   countSlow,
   errorShare,
   failingShare,
+  isClearlyWorse,
   isFailing,
   requestsMin,
 } from '../../proto/model/health/request-health.ts';
@@ -100,7 +101,9 @@ export function visitorCheck(
   const old = countOld(previous);
   const oldPast = count(previous, startedAtMs + reportPeriodMs, nowMs - windowMs);
   // A small baseline keeps the old tasks' requests that have left the window, or the comparison would lose its basis midway.
-  const before = baseline.requests < sample.requests ? addCounts(baseline, oldPast) : baseline;
+  const kept = baseline.requests < sample.requests ? addCounts(baseline, oldPast) : baseline;
+  // The baseline of a fix that had yet to serve a request is that of the broken release before it, which the old tasks now disprove.
+  const before = isClearlyWorse(baseline, addCounts(oldPast, old)) ? oldPast : kept;
   const reference = addCounts(before, old);
   const errorsOf = (tasks: readonly Task[]): Errors | undefined =>
     findErrors({
@@ -138,8 +141,10 @@ export function visitorCheck(
   const hasLongRequests =
     isVisited && !intendsWaits && countSlow(service.baseline?.latencies ?? [], longRequestMs).errors > 1;
   // A canary's trial uses up neither the time for the sample nor that for a doubt, because the canary may have had hardly any requests.
-  const trialMs = canary === undefined ? 0 : (domainOf(service)?.canary?.durationMs ?? 0);
-  const trialEndMs = canary?.startedAtMs ? Math.min(nowMs, canary.startedAtMs + trialMs) : 0;
+  const durationMs = domainOf(service)?.canary?.durationMs ?? 0;
+  const trialMs = canary?.state === 'CANARY_RUNNING' ? durationMs : 0;
+  const hasTrialEnded = canary !== undefined && canary.startedAtMs > 0 && canary.state !== 'CANARY_RUNNING';
+  const trialEndMs = hasTrialEnded ? Math.min(nowMs, Math.max(canary.startedAtMs + durationMs, canary.countedAtMs)) : 0;
   const sampledMs = nowMs - Math.max(firstMs, countedSinceMs, trialEndMs);
   const isSampling = hasLongRequests
     ? sampledMs < windowMs
@@ -165,7 +170,7 @@ export function visitorCheck(
   });
   const waits = waitsOf(updated);
   const [unanswered, slowness, backlog] = [findUnanswered(waits), findSlowness(waits), findBacklog(waits)];
-  const watchedMs = nowMs - Math.max(updatedAtMs, countedSinceMs);
+  const watchedMs = nowMs - Math.max(updatedAtMs, countedSinceMs, trialEndMs);
   const awaitsBacklog = backlog !== undefined && watchedMs < trialMs + (backlog.isGrowing ? doubtMsMax : windowMs);
   const hang = findUnanswered(waitsOf(updated.filter(isStarted)));
   const checkWaits: RegressionCheck = (task) => {

@@ -573,6 +573,14 @@ test('a release that fails as many requests as its predecessor is accepted with 
   assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version, .*\(30.0%\) on the previous one/);
 });
 
+test('a fix that has yet to serve a request does not pass the errors before it on to a rolling update', async (t) => {
+  const { stack, web, update } = await start(t, site('v1', {}, oneByOne), 60);
+  const broken = { requests: { requests: 200, errors: 60 }, periodMs: 17_000, specVersion: web().specVersion + 1 };
+  const baseline = decode('ReleaseBaseline', encode('ReleaseBaseline', broken));
+  await stack.cluster.store.update((tx) => tx.patch('SERVICE', web().id, { baseline }));
+  assert.match(await update('e30'), /failed on the new version, and 0 of \d+ requests on the previous one/);
+});
+
 test('a canary that got no request is still judged by a whole sample after its trial', async (t) => {
   const canary = { 'tallship.domain.canary': '10%', 'tallship.domain.canary.duration': '2m' };
   const startFirst = { update: { order: 'START_FIRST' } } as const;
