@@ -5,8 +5,8 @@ import { findErrors } from './server-errors.ts';
 const of = (errors: number, requests: number) => ({ errors, requests });
 const lasting = { past: of(5, 30), earlier: of(9, 50), latest: of(2, 10), old: of(0, 0) };
 
-test('a few earlier requests that all succeeded do not excuse errors that last', () => {
-  assert.equal(findErrors({ ...lasting, before: of(0, 5) })?.isClear, true);
+test('few or no earlier requests do not excuse errors that last', () => {
+  for (const requests of [0, 5]) assert.equal(findErrors({ ...lasting, before: of(0, requests) })?.isClear, true);
 });
 
 test('such errors stay in doubt within the first window, or if the previous release had one too', () => {

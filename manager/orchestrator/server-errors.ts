@@ -42,8 +42,8 @@ export function findErrors({ past, earlier, latest, before, old }: Responses): E
   if (!isElevated(all, reference) || isShared) return undefined;
   const isCurrent = isElevated(window, reference);
   const isLasting = isCurrent && latest.errors > 0 && (isEnough || !mayBeWorse(past, window));
-  // A few flawless requests cannot show a difference, but they do not excuse a release that fails visitors for more than a window either.
-  const isUnexcused = reference.requests > 0 && reference.errors === 0 && past.errors > 0 && isFailing(all);
+  // Few or no earlier requests cannot show a difference, but they do not excuse a release that fails visitors for more than a window either.
+  const isUnexcused = reference.errors === 0 && past.errors > 0 && isFailing(all);
   const isClear = isLasting && (isClearlyWorse(all, reference) || isUnexcused);
   return { text: compareErrors(all, reference), isCurrent, isClear };
 }

@@ -87,7 +87,7 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
     state: 'UPDATING',
     specVersion: 2,
     startedAtMs: deployMs,
-    ...(trialMs && { canary: { state: 'CANARY_RUNNING' } }),
+    ...(trialMs && { canary: { state: 'CANARY_RUNNING' as const } }),
   } as const;
   const spec = { name: 'web', labels, task: { container: {} } };
   const base = decode('Service', encode('Service', { id: 'web', spec, specVersion: 2, update })) as Service;

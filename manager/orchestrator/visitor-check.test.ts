@@ -26,6 +26,8 @@ interface Release {
   readonly errors?: { readonly share: number; readonly forMs?: number };
   /** The site's requests in a minute, if they are not random. */
   readonly perMinute?: number;
+  /** Whether the previous release is too new to have had a request. */
+  readonly isFirstUpdate?: boolean;
 }
 
 function poisson(random: Random, mean: number): number {
@@ -64,7 +66,7 @@ function deploy(seed: number, release: Release): { cause: string | undefined; wa
     const stats = { serviceId: 'web', service: 'web', responses, latencies: [], tasks: { [taskId]: counts } };
     requests.observe({ requests: [stats] });
   };
-  while (nowMs < deployMs) report('old', 1, 0, 0);
+  while (nowMs < deployMs) report('old', release.isFirstUpdate ? 0 : 1, 0, 0);
   const recent = requests.recent('web', ['old'], 0);
   const failed = Math.round(recent.requests.requests * (1 + scanner));
   const baseline = { ...recent, ...(wasDown && { requests: { requests: failed, errors: failed } }), specVersion: 2 };
@@ -147,6 +149,12 @@ for (const perMinute of [10, 60, 600])
   test(`errors while the app starts fail no release with ${perMinute} requests a minute`, () => {
     assert.deepEqual(failedSeeds({ ...quiet, perMinute, errors: { share: 0.8, forMs: 20_000 } }, 100), []);
   });
+
+test('an update just after the first deploy fails for lasting errors, and passes without them', () => {
+  const early = { ...quiet, perMinute: 120, isFirstUpdate: true };
+  assert.ok(failedSeeds({ ...early, errors: { share: 0.5 } }, 20).length >= 19);
+  assert.deepEqual(failedSeeds(early, 20), []);
+});
 
 test('a release that got too few requests for a comparison says so', () => {
   for (let seed = 0; seed < 20; seed++) {

@@ -126,8 +126,7 @@ export function visitorCheck(
   const isVisited = total.requests + old.requests > 0;
   const isThin = isVisited && Math.min(total.requests, reference.requests) < requestsMin;
   const thinness = `the requests were too few to compare the versions: ${total.requests} to the new one and ${reference.requests} to the previous one, but each needs ${requestsMin}`;
-  if (reference.requests < (isVisited ? failedRequestsMin : requestsMin))
-    return Object.assign(() => undefined, { warning: warn(errorText ?? (isThin && thinness))[0] });
+  if (!isVisited && reference.requests < requestsMin) return () => undefined;
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
@@ -137,9 +136,11 @@ export function visitorCheck(
   // A short sample is enough for the repair of a failing release, whose tasks would otherwise keep failing visitors meanwhile.
   const usualMs = sampleMsOf(perMs, isVisited && !isFailing(reference));
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
-  const intendsWaits = readLabel(service.spec.labels, label.expectStatus) === timeoutStatus;
+  // Without earlier requests, long polls cannot be told from requests that hang.
+  const ignoresWaits =
+    readLabel(service.spec.labels, label.expectStatus) === timeoutStatus || reference.requests < failedRequestsMin;
   const hasLongRequests =
-    isVisited && !intendsWaits && countSlow(service.baseline?.latencies ?? [], longRequestMs).errors > 1;
+    isVisited && !ignoresWaits && countSlow(service.baseline?.latencies ?? [], longRequestMs).errors > 1;
   // A canary's trial uses up neither the time for the sample nor that for a doubt, because the canary may have had hardly any requests.
   const durationMs = domainOf(service)?.canary?.durationMs ?? 0;
   const trialMs = canary?.state === 'CANARY_RUNNING' ? durationMs : 0;
@@ -174,7 +175,7 @@ export function visitorCheck(
   const awaitsBacklog = backlog !== undefined && watchedMs < trialMs + (backlog.isGrowing ? doubtMsMax : windowMs);
   const hang = findUnanswered(waitsOf(updated.filter(isStarted)));
   const checkWaits: RegressionCheck = (task) => {
-    if (intendsWaits) return undefined;
+    if (ignoresWaits) return undefined;
     const remedy = `if these requests are meant to stay open, set the label ${label.expectStatus.key} to ${timeoutStatus}`;
     if (hang?.isClear && isStarted(task) && isWindowFull) return { cause: `${hang.text}; ${remedy}`, isFinal: true };
     const isWatched = nowMs >= Math.max(task.status.goodSinceMs, countedSinceMs) + windowMs;
@@ -192,7 +193,7 @@ export function visitorCheck(
     const found = checkCounts(task);
     return found?.isFinal ? found : (checkWaits(task) ?? found);
   };
-  const slowText = intendsWaits ? undefined : (unanswered ?? (slowness?.isClear ? slowness : backlog))?.text;
+  const slowText = ignoresWaits ? undefined : (unanswered ?? (slowness?.isClear ? slowness : backlog))?.text;
   const admittedPerMs = Math.max(periodMs > 0 ? countServed(baseline) / periodMs : 0, countServed(old) / windowMs);
   const servingMs = updated.reduce(
     (sum, { status }) => sum + Math.min(windowMs, nowMs - Math.max(status.goodSinceMs, countedSinceMs)),
@@ -214,7 +215,7 @@ export function visitorCheck(
   ];
   const notes = {
     warning: warnings.length > 0 ? warnings.join('; ') : undefined,
-    unanswered: intendsWaits ? undefined : (unanswered ?? backlog)?.text,
+    unanswered: ignoresWaits ? undefined : (unanswered ?? backlog)?.text,
   };
   // A failed probe is reported instead, because it names the route and the status.
   if (rejection === undefined || updated.some(failsProbe)) return Object.assign(checkErrors, notes);
