@@ -90,8 +90,8 @@ export function visitorCheck(
     return reported.reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
   };
   const updated = slots.flatMap(({ runners }) => runners).filter((task) => isGood(task) && !isDirty(task));
-  // The sample is awaited only after a canary's trial.
-  const fresh = updated.filter((task) => task.canaryPercent === undefined);
+  // The sample is awaited only after a canary's trial. A task stays marked as a canary for a moment longer.
+  const fresh = updated.filter((task) => task.canaryPercent === undefined || canary?.state !== 'CANARY_RUNNING');
   const previous = slots.flatMap(({ tasks }) =>
     tasks.filter((task) => isDirty(task) && task.specVersion < specVersion),
   );

@@ -589,6 +589,7 @@ test('a canary that got no request is still judged by a whole sample after its t
   const number = await stack.submit({ desired: site('e30', canary, startFirst) });
   await stack.until(() => web().update.canary?.state === 'CANARY_RUNNING');
   await clock.advance(115_000);
+  await stack.until(() => web().update.canary?.state !== 'CANARY_RUNNING');
   traffic.visitors = 4;
   assert.match((await stack.ended(number)).error?.message ?? '', /failed on the new version/);
 });
