@@ -79,7 +79,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'RaftTransport.Join': ['manager'],
   'Telemetry.ReadFlows': readers,
   'Telemetry.ReadStats': readers,
-  'Telemetry.ReadUsage': readers,
+  'Telemetry.ReadUsage': stackReaders,
   'Telemetry.GetTopology': readers,
   'Telemetry.ListOutages': readers,
   'Telemetry.GetTimeline': readers,

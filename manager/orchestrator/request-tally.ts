@@ -119,6 +119,12 @@ export class RequestTally {
     });
   }
 
+  /** The number of requests that a service has had since `sinceMs`, whichever release or proxy answered them. */
+  countSince(serviceId: string, sinceMs: number): number {
+    const entries = this.#entries.get(serviceId) ?? [];
+    return entries.reduce((sum, { receivedAtMs, total }) => sum + (receivedAtMs >= sinceMs ? total.requests : 0), 0);
+  }
+
   /** A service's latencies since `sinceMs`. Reports that count requests to a task outside `taskIds`, if that is given, are left out. */
   latencies(serviceId: string, sinceMs: number, taskIds?: ReadonlySet<string>): number[] {
     return (this.#entries.get(serviceId) ?? [])

@@ -126,13 +126,18 @@ export function visitorCheck(
   const isVisited = total.requests + old.requests > 0;
   const isThin = isVisited && Math.min(total.requests, reference.requests) < requestsMin;
   const thinness = `the requests were too few to compare the versions: ${total.requests} to the new one and ${reference.requests} to the previous one, but each needs ${requestsMin}`;
-  if (!isVisited && reference.requests < requestsMin) return () => undefined;
+  // The first report about the new tasks may arrive after a short update would have ended, so earlier visitors are a reason to wait for it.
+  const wasVisited = requests.countSince(service.id, startedAtMs - windowMs / 2) >= failedRequestsMin;
+  if (!isVisited && !wasVisited && reference.requests < requestsMin) return () => undefined;
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;
-  const perMs = Math.max(periodMs > 0 ? baseline.requests / periodMs : 0, old.requests / windowMs);
+  const perMs = Math.max(
+    periodMs > 0 ? baseline.requests / periodMs : 0,
+    (old.requests + count(updated).requests) / windowMs,
+  );
   // A short sample is enough for the repair of a failing release, whose tasks would otherwise keep failing visitors meanwhile.
   const usualMs = sampleMsOf(perMs, isVisited && !isFailing(reference));
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
