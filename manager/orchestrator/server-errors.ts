@@ -13,6 +13,9 @@ import {
 import { compareErrors } from '../../proto/model/services/canary.ts';
 import type { Finding } from './unanswered.ts';
 
+/** From this error rate on, the new tasks count as having been down. */
+const outageShare = 0.9;
+
 export interface Responses {
   /** The requests to the new tasks in three successive periods: before the window, in most of the window, and in its last reports. */
   readonly past: RequestCounts;
@@ -32,7 +35,7 @@ export interface Errors extends Finding {
 export function findErrors({ past, earlier, latest, before, old }: Responses): Errors | undefined {
   const [reference, window] = [addCounts(before, old), addCounts(earlier, latest)];
   // A few good responses can follow occasional errors by chance, but hardly an outage.
-  const isTelling = latest.requests >= 2 * requestsMin || errorShare(earlier) >= 0.5;
+  const isTelling = latest.requests >= 2 * requestsMin || errorShare(earlier) >= outageShare;
   if (isTelling && isWorse(earlier, latest) && !isElevated(latest, reference)) return undefined;
   // A quiet site needs several windows for a verdict. The older errors are left out if they were more frequent, as those of a start are.
   const isEnough = isClearlyWorse(window, reference);

@@ -150,6 +150,10 @@ for (const perMinute of [10, 60, 600])
     assert.deepEqual(failedSeeds({ ...quiet, perMinute, errors: { share: 0.8, forMs: 20_000 } }, 100), []);
   });
 
+test('a few good responses by chance do not end the watch of a release that fails half of its requests', () => {
+  assert.equal(failedSeeds({ ...quiet, perMinute: 60, errors: { share: 0.55 } }).length, seeds);
+});
+
 test('an update just after the first deploy fails for lasting errors, and passes without them', () => {
   const early = { ...quiet, perMinute: 120, isFirstUpdate: true };
   assert.ok(failedSeeds({ ...early, errors: { share: 0.5 } }, 20).length >= 19);
