@@ -149,7 +149,12 @@ export function startLeading({
     }),
     startAutoscaler({ ...common('autoscaler'), ...(stats && { stats }) }),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
-    startDeployer({ ...common('deployer'), proxies: dispatcher.ingress, writer: stackWriter(raft) }),
+    startDeployer({
+      ...common('deployer'),
+      proxies: dispatcher.ingress,
+      writer: stackWriter(raft),
+      ...(stats && { stats }),
+    }),
     startVolumeDeleter({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(deleteVolumeProtocol) }),
     startCloner({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(cloneProtocol) }),
     startPreviewExpiry({

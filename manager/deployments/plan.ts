@@ -12,6 +12,7 @@ import type { ErrorCode } from '../../proto/rpc/error.ts';
 import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
 import { assessCrashes } from './crashes.ts';
+import { assessFirstRequests, twoReportsMs, type Requests } from './first-requests.ts';
 import { awaitedJob } from './job-wait.ts';
 import { assess, isOpen, routeWaitName, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
@@ -49,6 +50,8 @@ export interface Moment {
   readonly stable: Stable | undefined;
   /** Returns the state of the ingress proxies on the nodes that are not down. */
   readonly proxies: () => readonly IngressNodeState[];
+  /** The visitors' requests that the proxies have reported to this leader. */
+  readonly requests?: Requests;
 }
 
 export type Decision =
@@ -221,6 +224,12 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
         ? { ...decision, brokenIds: [...new Set(brokenIds)], hasOldRouteDown: isOld }
         : decision;
     }
+    const isLastVerification = deployment.steps.findLast((one) => verifiesSpecs(deployment, one)) === step;
+    const first =
+      isLastVerification && !isRollback && moment.requests !== undefined
+        ? assessFirstRequests(view, deployment, all, moment.requests, nowMs)
+        : undefined;
+    if (first?.isSampling && nowMs < stable.sinceMs + twoReportsMs) return poll;
     const unwell = all.filter(({ state }) => state !== 'done');
     return {
       type: 'pass',
@@ -229,6 +238,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
       warnings: [
         ...unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
         ...(verifiesSpecs(deployment, step) ? updateWarnings(view, deployment) : []),
+        ...(first?.warnings ?? []),
         // After a deploy, the client lists the routes that are down.
         ...(isRollback ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
       ],

@@ -2,6 +2,7 @@ export { problemsOfSchedule } from './schedule.ts';
 export { startOrchestrator, type OrchestratorOptions } from './loop.ts';
 export { hasWorked, isScaledToZero, rollbackTarget } from './working-spec.ts';
 export { acceptRelease, replacesTasks, retainSettings, runsOldTask, withdrawsSettings } from './retention.ts';
+export { RequestTally } from './request-tally.ts';
 export { rollBack } from './apply.ts';
 export { slowStartMs } from './rollout.ts';
 export { declareReplicas, scaleService } from './scale.ts';

@@ -184,7 +184,7 @@ export class SimulatedCluster {
         log,
         submit: (request, actor) => submitDeployment(store, raft, request, actor),
       }),
-      startDeployer({ store, clock, log, proxies, writer }),
+      startDeployer({ store, clock, log, proxies, writer, stats: this.stats }),
       startVolumeDeleter({ store, clock, log, writer, steps: relay.steps(deleteVolumeProtocol) }),
       startCloner({ store, clock, log, writer, steps: relay.steps(cloneProtocol) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),

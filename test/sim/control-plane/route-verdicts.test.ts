@@ -107,6 +107,56 @@ async function start(t: TestContext, { hasProxy = true, version = formatVersion 
   return { cluster, proxy, run, deploy, web, image };
 }
 
+describe('a deploy with no release to compare with', { concurrency: 4 }, () => {
+  /** Reports 8 requests every 5 seconds. The proxy answers with 503 until a task has run for `delayMs`; then the task fails `errors`. */
+  function visit({ clock, store, stats }: SimulatedCluster, errors: number, delayMs = 0): void {
+    const report = (): void => {
+      const serviceId = store.view().byName('SERVICE', 'shop_web')?.id ?? '';
+      const task = store
+        .view()
+        .tasksOfService(serviceId)
+        .findLast(({ status }) => status.state === 'RUNNING' && clock.now() >= status.goodSinceMs + delayMs);
+      const failed = task === undefined ? 8 : errors;
+      const tasks = task === undefined ? {} : { [task.id]: { requests: 8, errors } };
+      const requests = [{ serviceId, responses: [0, 8 - failed, 0, 0, failed], tasks }];
+      stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
+      clock.after(5000, report);
+    };
+    clock.after(3000, report);
+  }
+  const warning = /^shop_web: (4 of 8|8 of 16|12 of 24) requests from visitors failed on the new tasks; /;
+
+  for (const flags of ['', patient])
+    it(`waits for the first report about its tasks, and warns of failed requests${flags}`, async (t) => {
+      const { cluster, deploy } = await start(t);
+      visit(cluster, 4, 5000);
+      const { report, err } = await deploy({ web: site('v1') }, flags);
+      assert.deepEqual([report.outcome, report.warnings?.length], ['deployed', 1]);
+      assert.match(report.warnings[0], warning);
+      assert.ok(err.includes(`warning: ${report.warnings[0]}`), err);
+    });
+
+  it('warns once if it gives an existing service its first domain', async (t) => {
+    const { cluster, deploy } = await start(t);
+    await deploy({ web: { image: 'v1' } });
+    visit(cluster, 1, 5000);
+    const { report, err } = await deploy({ web: site('v2') });
+    assert.equal(report.warnings?.length, 1, err);
+    assert.match(report.warnings[0], /^shop_web: .*\d+ of \d+ /);
+  });
+
+  it("does not count the proxy's own 503 responses, and waits only if there are visitors", async (t) => {
+    for (const isVisited of [true, false]) {
+      const { cluster, deploy } = await start(t);
+      if (isVisited) visit(cluster, 0, 5000);
+      assert.equal((await deploy({ web: site('v1') })).report.warnings, undefined);
+      const { createdAtMs, updatedAtMs } = cluster.store.view().list('DEPLOYMENT')[0] ?? assert.fail();
+      const seconds = (updatedAtMs - createdAtMs) / 1000;
+      assert.ok(isVisited ? seconds >= 11 && seconds < 14 : seconds < 8, `${seconds} s`);
+    }
+  });
+});
+
 describe('a domain that did not work before', { concurrency: 4 }, () => {
   const second = { 'tallship.domain': 'shop.test shop.test/broken' };
 

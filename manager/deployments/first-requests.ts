@@ -1,0 +1,69 @@
+/** Watches the visitors' first requests to a service that has no earlier release to compare with, without side effects. */
+import { tsctl } from '../../proto/base/text/command-line.ts';
+import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import { addCounts, requestsMin } from '../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
+import { isUpToDate, type Deployment, type Service } from '../../proto/model/index.ts';
+import { formatRoute } from '../../proto/model/routes/domain-name.ts';
+import { domainOf } from '../../proto/model/routes/routes.ts';
+import { updateWarning } from '../../proto/model/services/convergence.ts';
+import type { RequestTally } from '../orchestrator/index.ts';
+import type { View } from '../store/index.ts';
+import type { Assessment } from './progress.ts';
+
+export type Requests = Pick<RequestTally, 'between' | 'countSince'>;
+
+/** The time in which every proxy sends two reports, with a margin for their delivery. */
+export const twoReportsMs = 2 * reportPeriodMs + 1000;
+
+export interface FirstRequests {
+  /** Whether a service has visitors, but too few of their requests to its tasks have been reported. */
+  readonly isSampling: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** Assesses the requests to the services that a deploy has created or given a route that did not work before. */
+export function assessFirstRequests(
+  view: View,
+  deployment: Deployment,
+  all: readonly Assessment[],
+  requests: Requests,
+  nowMs: number,
+): FirstRequests {
+  const { createdAtMs } = deployment;
+  const samples = all
+    .flatMap(({ condition }) => (condition.unchanged ? [] : (view.byName('SERVICE', condition.name) ?? [])))
+    .filter((service) => lacksPredecessor(service, deployment) && requests.countSince(service.id, createdAtMs) > 0)
+    .map((service) => ({ name: service.spec.name, ...sampleOf(view, service, requests, createdAtMs, nowMs) }));
+  return {
+    isSampling: samples.some((sample) => sample.requests < requestsMin),
+    warnings: samples
+      .filter(({ errors }) => errors > 0)
+      .map(
+        ({ name, ...counts }) =>
+          `${name}: ${counts.errors} of ${counts.requests} requests from visitors failed on the new tasks; the release was accepted, because there is no earlier one to compare with; see \`${tsctl('service', 'logs', name)}\``,
+      ),
+  };
+}
+
+function lacksPredecessor(service: Service, { createdAtMs, workingRoutes }: Deployment): boolean {
+  // An update that has completed with a warning has already given the counts.
+  if (updateWarning(service, createdAtMs) !== undefined) return false;
+  const routes = domainOf(service)?.routes.map(formatRoute) ?? [];
+  return routes.some((route) => service.createdAtMs >= createdAtMs || workingRoutes?.names.includes(route) !== true);
+}
+
+/**
+ * The requests to a service's present tasks. The counts of single tasks leave out the proxy's own 503 responses from before a task served.
+ * Earlier reports are left out if the latest ones suffice, because an app may fail requests while it starts.
+ */
+function sampleOf(view: View, service: Service, requests: Requests, sinceMs: number, nowMs: number): RequestCounts {
+  const tasks = view.tasksOfService(service.id).filter((task) => isUpToDate(task, service));
+  const ids = new Set(tasks.map(({ id }) => id));
+  const countSince = (atMs: number): RequestCounts =>
+    requests
+      .between(service.id, Math.max(sinceMs, atMs), Infinity)
+      .reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
+  const latest = countSince(nowMs - twoReportsMs);
+  return latest.requests >= requestsMin ? latest : countSince(sinceMs);
+}
