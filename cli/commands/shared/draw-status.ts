@@ -22,7 +22,7 @@ export function drawStatus(list: ListProblemsResponse, style: Style): string[] {
   const blocks = drawEntries([...problems, ...risks], style);
   const accepted = (style.all ? acknowledged : []).flatMap((entry) => [
     ...drawEntry({ ...entry, title: `${entry.title}, acknowledged` }, style),
-    `  to list it again: ${acknowledgeCommand(entry, '--undo')}`,
+    ...adviseAcknowledging(entry, 'to list it again', '--undo'),
     '',
   ]);
   return [...blocks, ...accepted, ...summaryOf(list, style)];
@@ -33,7 +33,7 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
   const isRoot = ({ causedBy }: OpenProblem): boolean => !open.some(({ id }) => id === causedBy);
   return open.filter(isRoot).flatMap((root) => {
     const consequences = open.filter(({ causedBy }) => causedBy === root.id);
-    const accept = root.severity === 'risk' ? [`  or accept it: ${acknowledgeCommand(root)}`] : [];
+    const accept = root.severity === 'risk' ? adviseAcknowledging(root, 'or accept it') : [];
     const below = consequences.flatMap((entry) => drawEntry(entry, { ...style, width: style.width - 4 }, root));
     const heading = below.length > 0 ? ['  Because of that:'] : [];
     return [...drawEntry(root, style), ...accept, ...heading, ...below.map((line) => `    ${line}`), ''];
@@ -61,8 +61,10 @@ export function commandLine(command: string, wait: string | undefined): string {
   return `${wait === undefined ? 'run' : 'watch'}: ${command}`;
 }
 
-function acknowledgeCommand({ kind, object }: OpenProblem, ...flags: string[]): string {
-  return tsctl('status', 'ack', ...flags, `${kind}/${object}`);
+/** The line that suggests `status ack`, or no line if the credential may not run that command. */
+function adviseAcknowledging(entry: OpenProblem, label: string, ...flags: string[]): string[] {
+  if (entry.needsAdminToAcknowledge) return [];
+  return [`  ${label}: ${tsctl('status', 'ack', ...flags, `${entry.kind}/${entry.object}`)}`];
 }
 
 function summaryOf({ problems, risks, acknowledged, unchecked }: ListProblemsResponse, { all }: Style): string[] {

@@ -238,6 +238,8 @@ async function storedVariables(
       : previewVariables(context, { stack, preview }, isIncomplete(log)));
   } catch (error) {
     if (isLocal && !context.io.signal.aborted) return undefined;
+    // Report a refusal first, because the variables that seem to be missing may be stored where the credential cannot read them.
+    if (['forbidden', 'unauthenticated'].includes(toAppError(error).code)) throw error;
     // Report the errors and warnings in the Compose files first, so that the user sees them even if the cluster cannot be reached.
     reported(context.io, result, context.io.signal.aborted);
     throw error;

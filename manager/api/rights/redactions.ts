@@ -1,5 +1,6 @@
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
+import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { isRecord } from '../../legacy/records.ts';
@@ -46,6 +47,12 @@ export const redactions: Rules<ClientCredential> = {
     },
   },
   Notifications: {
+    async ListProblems(request, { next }) {
+      const list = await next(request);
+      const mark = (entries: readonly OpenProblemInput[] = []): OpenProblemInput[] =>
+        entries.map((entry) => ({ ...entry, needsAdminToAcknowledge: true }));
+      return { ...list, risks: mark(list.risks), acknowledged: mark(list.acknowledged) };
+    },
     // Hide the host of each notification target, because some services put the secret into the host name.
     async GetNotifications(request, { next }) {
       const overview = await next(request);

@@ -58,7 +58,7 @@ function dataChangeRefusals(
  * Checks the right to replace the content of a secret or config. New content changes the tasks of every service that uses any version, so
  * all those services are checked.
  */
-function replacementRefusals(view: View, scope: CredentialScope, kind: DataKind, stored: Data): Refusal[] {
+export function replacementRefusals(view: View, scope: CredentialScope, kind: DataKind, stored: Data): Refusal[] {
   const versions = view.list(kind).filter((one) => baseName(one) === baseName(stored));
   const users = [
     ...versions.flatMap(({ id }) => view.servicesUsing(id)),

@@ -7,6 +7,7 @@ import type { View } from '../../store/index.ts';
 import { conceal } from './conceal.ts';
 import { stackOfObject } from './ownership.ts';
 import { requireStackInScope, type Rules } from './rule.ts';
+import { withAllowedAdvice } from './scoped-advice.ts';
 import { logReads } from './scoped-logs.ts';
 import { objectReads } from './scoped-objects.ts';
 import { usageReads } from './scoped-usage.ts';
@@ -73,7 +74,9 @@ export const scopedReads: Rules = {
       const list = await next(isForAll ? request : requireStack(request, credential));
       const view = store.view();
       const narrow = (entries: readonly OpenProblemInput[] = []): OpenProblemInput[] =>
-        entries.flatMap((entry) => narrowProblem(view, scope, entry) ?? []);
+        entries
+          .flatMap((entry) => narrowProblem(view, scope, entry) ?? [])
+          .map((entry) => withAllowedAdvice(view, scope, entry));
       return conceal(view, scope, {
         problems: narrow(list.problems),
         risks: narrow(list.risks),

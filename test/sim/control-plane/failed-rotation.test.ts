@@ -55,3 +55,35 @@ for (const [kind, noun, action] of [
     await run(`${noun} rotate key`, 0, { value: 'good' });
   });
 }
+
+for (const [name, mayUndo] of [
+  ['shop_key', true],
+  ['shared', false],
+] as const)
+  test(`a deployer is told to undo a rotation only if it may: ${name}`, async (t) => {
+    const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+    await cluster.clock.advance(5000);
+    const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+    const services = { Notifications: notificationsService(cluster.store, () => notified.detector) };
+    const credential = { role: 'deployer', scope: { stacks: ['shop'], grants: ['secret:shared'] } };
+    const admin = await attachCli(cluster, services);
+    const deployer = await attachCli(cluster, services, undefined, {}, credential);
+    t.after(() => Promise.all([admin.stop(), deployer.stop()]).then(() => cluster.stop()));
+    const isBad = (id: string): boolean => cluster.store.view().get('SECRET', id)?.spec.data.includes('bad') === true;
+    cluster.fate = ({ spec }) => (spec.container.secrets.some(({ source }) => isBad(source)) ? 'FAILED' : 'RUNNING');
+    const owner = mayUndo ? deployer : admin;
+    await owner.tsctl(`secret create ${name} -`, { value: 'good' });
+    const file = { services: { web: { image: 'v1', secrets: [name] } }, secrets: { [name]: { external: true } } };
+    assert.equal((await deployer.tsctl('stack deploy --no-resolve-image -c - shop', file)).code, 0);
+    assert.equal((await owner.tsctl(`secret rotate ${name}`, { value: 'bad' })).code, 1);
+
+    for (const line of ['status', 'stack status shop']) {
+      const { out, err } = await deployer.tsctl(line);
+      assert.equal((out + err).includes(`rotate --rollback ${name}`), mayUndo, out + err);
+      if (!mayUndo && line === 'status')
+        assert.match((out + err).replaceAll(/\s+/g, ' '), /only an admin can undo the rotation/);
+    }
+    const { code, err } = await deployer.tsctl(`secret rotate --rollback ${name}`);
+    assert.equal(code === 0, mayUndo, err);
+  });

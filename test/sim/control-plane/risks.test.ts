@@ -93,7 +93,7 @@ test('a limited credential sees only the risks of its stacks, and acknowledges n
   const deployer = { role: 'deployer', scope: { stacks: ['shop'] } };
   const { out, err } = await tsctl('status --all', deployer);
   assert.match(out, /stack shop has data without a backup[^]*\n1 risk found/);
-  assert.doesNotMatch(out + err, /blog/);
+  assert.doesNotMatch(out + err, /blog|status ack/);
   assert.equal((await tsctl('status ack no-backup/shop', deployer)).code, 1);
   assert.deepEqual((await listed(0)).toSorted(), ['risk no-backup blog', 'risk no-backup shop']);
 });

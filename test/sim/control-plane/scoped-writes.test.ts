@@ -86,6 +86,13 @@ test("a deployer of previews only deploys one with its own variables, and withou
   assert.match(err, /without --grant data:shop/);
   const web = cluster.store.view().byName('SERVICE', 'shop-pr-1_web');
   assert.deepEqual(web?.spec.task.container.env, ['COLOR=red', 'MODE=test']);
+
+  const needy = { services: { web: { image: 'web', environment: ['MODE=${MODE:?}'] } } };
+  for (const flags of ['--preview other', '']) {
+    const refused = await cli.tsctl(`stack deploy --no-resolve-image -c - shop ${flags}`.trim(), needy);
+    assert.match(refused.err, /permission denied: .* is limited to the stacks shop-pr-\*/);
+    assert.doesNotMatch(refused.err, /MODE/);
+  }
 });
 
 async function startDeployer(t: TestContext) {

@@ -61,6 +61,10 @@ export interface OpenProblemInput {
    * Set if the entry reports checks that the node's agent ran on its host.
    */
   'failedChecks'?: (_tallship_v1_FailedChecksInput);
+  /**
+   * True on a risk or an acknowledged entry if the caller's credential may neither acknowledge it nor undo that.
+   */
+  'needsAdminToAcknowledge'?: (boolean);
 }
 
 export interface OpenProblem {
@@ -120,4 +124,8 @@ export interface OpenProblem {
    * Set if the entry reports checks that the node's agent ran on its host.
    */
   'failedChecks'?: (_tallship_v1_FailedChecks);
+  /**
+   * True on a risk or an acknowledged entry if the caller's credential may neither acknowledge it nor undo that.
+   */
+  'needsAdminToAcknowledge'?: (boolean);
 }
