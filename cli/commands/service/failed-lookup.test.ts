@@ -65,7 +65,9 @@ test('a failed lookup fails a deploy, and the report names every image that stay
 });
 
 test('every command that ships an image fails, and works with the flag that it names', async (t) => {
-  const site = await openSite(t, { web: { image } });
+  const pulled = { RepoDigests: [`registry:5000/web@${digest}`] };
+  const copies = { [`GET /images/${image}/json`]: pulled, 'GET /images/registry:5000/web:2/json': pulled };
+  const site = await openSite(t, { web: { image } }, copies);
   await site.succeeds('stack deploy -d');
   site.status = 500;
   for (const line of [
@@ -106,6 +108,15 @@ test('a mistyped tag is not answered with a flag that cannot help, and a mistype
   const mistyped = await site.tsctl('service update -d --image registry:5000/web:2 shop_web');
   assert.equal(mistyped.code, 1);
   assert.match(mistyped.err, /; correct the tag or push the image\n/);
+});
+
+test('a new tag that no node has is not answered with a flag that cannot help while the registry is down', async (t) => {
+  const site = await openSite(t, { web: { image } });
+  await site.succeeds('stack deploy -d');
+  site.status = 500;
+  const { code, err } = await site.tsctl('service update -d --image registry:5000/web:2 shop_web');
+  assert.equal(code, 1);
+  assert.match(err, /the old image stays in shop_web; try again\n/);
 });
 
 test('a node that does not answer is not said to lack an image', async (t) => {

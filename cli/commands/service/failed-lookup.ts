@@ -22,7 +22,7 @@ export class LookupError extends AppError {
   readonly images: readonly UnresolvedImage[];
   /** Whether the registry has answered that it has none of the tags. */
   readonly isAbsent: boolean;
-  /** Whether an image is neither in its registry nor known to be in the cluster, so that going on without a lookup cannot help. */
+  /** Whether a tag is new to its service and no node is known to have it, so that going on without a lookup cannot help. */
   readonly isNowhere: boolean;
 
   constructor(
@@ -33,7 +33,7 @@ export class LookupError extends AppError {
     const reasons = new Set(images.map(({ error }) => error));
     const kept = images.flatMap(({ service, keptImage }) => (keptImage === null ? [] : service));
     const effect = kept.length === 0 ? 'the image was not deployed' : `the old image stays in ${kept.join(', ')}`;
-    const remedy = isAbsent || isNowhere ? 'correct the tag or push the image' : 'try again';
+    const remedy = isAbsent ? 'correct the tag or push the image' : 'try again';
     const advice = isNowhere ? remedy : `${remedy}, or use ${noLookupFlag} to go on without a lookup`;
     super('failedPrecondition', [...reasons, effect, advice].join('; '));
     this.images = images;

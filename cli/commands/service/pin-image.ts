@@ -122,7 +122,7 @@ async function queryRegistry(
       if (!isDoubtful || (await findCopies()).copies.length > 0) return { image, platforms: [] };
     } else if (isRequired ?? (await cameFromRegistry(context, image, deployed, findCopies))) {
       // Without a lookup, a service whose tag is unchanged keeps its deployed image.
-      const isNowhere = isAbsent && !hasTagOf(deployed, image) && (await findCopies()).copies.length === 0;
+      const isNowhere = !hasTagOf(deployed, image) && (await findCopies()).copies.length === 0;
       throw new LookupError([unresolved], { isAbsent, isNowhere }, noLookupFlag);
     }
     const describe = isAbsent ? describeAbsent : describeRefused;
