@@ -307,7 +307,7 @@ export function progressProblem(
 
 /**
  * A warning about a failing health check, which tells the user early why a wait may last until its timeout. The text stays the same while
- * the check's output changes.
+ * the check's output changes. It does not say what becomes of the task, because a log keeps it after a rollback has stopped the task.
  */
 export function healthWarning(service: Service, own: readonly Task[]): string | undefined {
   const isWaitedFor = (task: Task): boolean =>
@@ -319,7 +319,7 @@ export function healthWarning(service: Service, own: readonly Task[]): string | 
   const { name } = service.spec;
   const port = portOfSpec(service.spec);
   const unbound = port === undefined ? '' : `does not listen on port ${port} or `;
-  return `${name} ${unbound}fails its health check, and is left running in case it is slow to start; see \`tsctl service ps ${name}\``;
+  return `${name} ${unbound}fails its health check; it may only be slow to start; see \`tsctl service ps ${name}\``;
 }
 
 /** The warning with which the service's update has completed, unless that was before `sinceMs`. */

@@ -244,6 +244,7 @@ describe('domains', { concurrency: 4 }, () => {
     assert.match(await run('stack status shop'), /run: tsctl network trace https?:\/\/a.test$/m);
     const late = await deploy('--timeout 20s shop', { web: site('a.test') });
     assert.match(late, /shop_web does not listen on port 8000 or fails its health check/);
+    assert.doesNotMatch(late, /left running/);
     assert.match(await run('service update --label-add tallship.domain.port=80 shop_web'), /^0 .*1\/1 running/s);
   });
 
