@@ -30,7 +30,7 @@ import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import type { HealthList } from './health/index.ts';
 import { sendWebhook, startNotifier, type NotifierOptions } from './notifications/index.ts';
-import { startOrchestrator, startTaskDateRepair } from './orchestrator/index.ts';
+import { RequestTally, startOrchestrator, startTaskDateRepair } from './orchestrator/index.ts';
 import { startPreviewExpiry } from './previews/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
@@ -131,7 +131,9 @@ export function startLeading({
     confirmTerm,
     send: sendWebhook,
   });
+  const requests = new RequestTally(clock, stats);
   const running = [
+    requests,
     backups,
     startRestorer({ ...restoring, deploy: (request) => submitDeployment(store, raft, request, 'backup restore') }),
     startReplicator({ ...common('replicator'), ...replication, tryPlacement }),
@@ -145,7 +147,7 @@ export function startLeading({
       ...common('orchestrator'),
       proxies: dispatcher.ingress,
       restoreLabels: restoreMountLabels,
-      ...(stats && { stats }),
+      requests,
     }),
     startAutoscaler({ ...common('autoscaler'), ...(stats && { stats }) }),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
@@ -153,7 +155,7 @@ export function startLeading({
       ...common('deployer'),
       proxies: dispatcher.ingress,
       writer: stackWriter(raft),
-      ...(stats && { stats }),
+      requests,
     }),
     startVolumeDeleter({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(deleteVolumeProtocol) }),
     startCloner({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(cloneProtocol) }),

@@ -1,7 +1,7 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Deployment } from '../../proto/model/index.ts';
 import { toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
-import { RequestTally, type OrchestratorOptions } from '../orchestrator/index.ts';
+import type { RequestTally } from '../orchestrator/index.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { DeploymentUpdate } from './apply.ts';
@@ -15,8 +15,8 @@ export interface DeployerOptions {
   readonly log: Log;
   readonly writer: StackWriter;
   readonly proxies?: Proxies;
-  /** The nodes' statistics, which show whether a new service fails its first visitors. */
-  readonly stats?: OrchestratorOptions['stats'];
+  /** The visitors' requests, which show whether a new service fails its first visitors. */
+  readonly requests: RequestTally;
 }
 
 /**
@@ -32,33 +32,28 @@ const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_DE
 
 /** Carries out running deployments, and verifies the revisions whose domains begin to work later. Runs on the leader, for one term. */
 export function startDeployer(options: DeployerOptions): Running {
-  const { store, clock, log, stats } = options;
-  const requests = new RequestTally(clock);
-  const unsubscribe = stats?.subscribe((report) => requests.observe(report));
-  const workers = [new Deployer(options, requests), new RevisionVerifier(options)];
+  const { store, clock, log } = options;
+  const workers = [new Deployer(options), new RevisionVerifier(options)];
   const work = async (): Promise<number | undefined> => {
     const dueMs = (await Promise.all(workers.map((one) => one.work()))).filter((atMs) => atMs !== undefined);
     return dueMs.length === 0 ? undefined : Math.min(...dueMs);
   };
-  const running = follow({
+  return follow({
     source: store.watch(),
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot advance the deployments; retrying'),
     follower: { observe: () => undefined, work },
   });
-  return { stop: () => running.stop().finally(unsubscribe) };
 }
 
 class Deployer {
   readonly #options: DeployerOptions;
-  readonly #requests: RequestTally;
   readonly #leaderSinceMs: number;
   readonly #stable = new Map<string, Stable>();
   #notBeforeMs = 0;
 
-  constructor(options: DeployerOptions, requests: RequestTally) {
+  constructor(options: DeployerOptions) {
     this.#options = options;
-    this.#requests = requests;
     this.#leaderSinceMs = options.clock.now();
   }
 
@@ -89,7 +84,7 @@ class Deployer {
       leaderSinceMs: this.#leaderSinceMs,
       stable: this.#stable.get(id),
       proxies: () => liveProxies(store.view(), proxies),
-      requests: this.#requests,
+      requests: this.#options.requests,
     };
     const decision = decide(store.view(), deployment, moment);
     if (decision.type === 'wait') {

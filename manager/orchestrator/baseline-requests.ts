@@ -94,8 +94,8 @@ function supplement(own: RequestSample, stored: RequestSample, enough: number): 
 }
 
 /**
- * Replaces a small sample with the service's recent requests to any release, unless those would change the standard for the worse. After a
- * failed rollback, for example, the proxies have not counted which of the two releases answered.
+ * Replaces a small sample with the service's recent requests to any release, unless those would change the standard for the worse. The
+ * requests to a task that has since restarted, for example, are in no present task's counts.
  */
 function orAnyRelease(own: RequestSample, any: RequestSample): RequestSample {
   const isLarger = own.requests.requests < 2 * requestsMin && any.requests.requests > own.requests.requests;

@@ -3,7 +3,6 @@ import { Pace } from '../../proto/base/pace.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
-import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import {
   backupFactsOf,
@@ -22,7 +21,7 @@ import { applyAction, type RestoreLabels } from './apply.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
-import { RequestTally } from './request-tally.ts';
+import type { RequestTally } from './request-tally.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isGood } from './slot.ts';
@@ -47,20 +46,25 @@ export interface OrchestratorOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
-  /** The nodes' statistics, by which canaries and updates are judged. */
-  readonly stats?: { subscribe(onReport: (report: NodeReport) => void): () => void };
+  /** The visitors' requests, by which canaries and updates are judged. */
+  readonly requests: RequestTally;
   readonly proxies?: Proxies;
   readonly restoreLabels?: RestoreLabels;
 }
 
 /** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
-export function startOrchestrator({ store, clock, log, stats, proxies, restoreLabels }: OrchestratorOptions): Running {
+export function startOrchestrator({
+  store,
+  clock,
+  log,
+  requests,
+  proxies,
+  restoreLabels,
+}: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
   services.addAll(watcher.view);
-  const requests = new RequestTally(clock);
-  const unsubscribe = stats?.subscribe((report) => requests.observe(report));
-  const running = follow({
+  return follow({
     source: watcher,
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot store a service plan; retrying'),
@@ -82,7 +86,6 @@ export function startOrchestrator({ store, clock, log, stats, proxies, restoreLa
       },
     },
   });
-  return { stop: () => running.stop().finally(unsubscribe) };
 }
 
 /** Adds the other services of each service's member group, because any change to one member can end another member's wait for its turn. */

@@ -70,10 +70,17 @@ export class RequestTally {
   readonly open = new OpenRequests();
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry[]>();
+  readonly #unsubscribe: (() => void) | undefined;
 
-  constructor(clock: Clock) {
+  /** Follows the nodes' statistics in `stats` until `stop` is called. */
+  constructor(clock: Clock, stats?: { subscribe(onReport: (report: NodeReport) => void): () => void }) {
     this.#clock = clock;
     this.startedAtMs = clock.now();
+    this.#unsubscribe = stats?.subscribe((report) => this.observe(report));
+  }
+
+  async stop(): Promise<void> {
+    this.#unsubscribe?.();
   }
 
   observe({ requests, nodeId = '' }: Pick<NodeReport, 'requests'> & Partial<Pick<NodeReport, 'nodeId'>>): void {

@@ -130,7 +130,7 @@ export function visitorCheck(
   const wasVisited = requests.countSince(service.id, startedAtMs - windowMs / 2) >= failedRequestsMin;
   if (!isVisited && !wasVisited && reference.requests < requestsMin) return () => undefined;
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
-  // The tasks may be older than their counts: a new leader has none, and the proxies count for each task only during an update.
+  // The tasks may be older than their counts: a new leader has none, and those from before the update are not used.
   const countedSinceMs = Math.max(requests.startedAtMs, startedAtMs);
   const firstMs = fresh.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity);
   const isExpected = readLabel(service.spec.labels, label.expectStatus) !== undefined;

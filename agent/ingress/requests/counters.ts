@@ -14,7 +14,7 @@ import { latencyTable } from './haproxy-config.ts';
 import { knownRejectionsTable } from './known-requests.ts';
 
 /** A backend whose requests are counted. A service can have several backends. */
-export type CountedService = Pick<IngressService, 'id' | 'name' | 'canary'>;
+export type CountedService = Pick<IngressService, 'id' | 'name'>;
 
 interface Backend {
   readonly responses: readonly number[];
@@ -158,14 +158,13 @@ export function requestsBetween(
     const latencies = all.get(backend)?.latencies;
     if (latencies) latencies[at] = (latencies[at] ?? 0) + growth(before?.latencies.get(key), count);
   }
-  const canaries = new Set(services.filter(({ canary }) => canary).map(({ id }) => id));
   for (const [slot, server] of after.servers) {
     const { backend, taskId } = server;
     const earlier = before?.servers.get(slot);
     const counts = attemptsBetween(earlier, server);
     // Attribute the requests to the task only if it had the slot in both readings. Otherwise some may belong to the slot's previous task.
     const isOwn = (earlier?.taskId ?? taskId) === taskId;
-    const tasks = canaries.has(backend) ? all.get(backend)?.tasks : undefined;
+    const tasks = all.get(backend)?.tasks;
     const rejected = growth(earlier?.answered4xx, server.answered4xx);
     // The two counters are read at different moments, so the part could otherwise exceed the whole.
     const rejectedKnown = Math.min(rejected, growth(earlier?.answered4xxKnown, server.answered4xxKnown ?? 0));

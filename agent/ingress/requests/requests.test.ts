@@ -98,7 +98,7 @@ async function startProxy(t: TestContext) {
 }
 
 function counterOf(t: TestContext, { files }: Awaited<ReturnType<typeof startProxy>>): RequestCounter {
-  const services = ['shop', 'trial', 'trial.admin'].map((id) => ({ id, name: id, canary: id !== 'shop' }));
+  const services = ['shop', 'trial', 'trial.admin'].map((id) => ({ id, name: id }));
   const counter = new RequestCounter({ files, services: () => services, clock, log });
   t.after(() => counter.close());
   return counter;
@@ -125,41 +125,37 @@ test('every request is counted once across reloads, also one that an old worker 
   await until(() => counter.read().then(() => old.every((pid) => !existsSync(`/proc/${pid}`))));
   const reported = sumRequests([...first, ...(await counter.take())]);
   assert.deepEqual(reported[0]?.responses, [0, 10, 0, 3, 3]);
-  assert.deepEqual(counter.totals, reported);
+  assert.deepEqual(reported[0].tasks, { web1: { requests: 16, errors: 3, rejected: 3 } });
+  assert.deepEqual(counter.totals, [{ ...reported[0], tasks: {} }]);
   assert.deepEqual(await counter.take(), []);
 });
 
-test(
-  'latencies fall into their buckets, and a canary is charged for attempts that were retried',
-  options,
-  async (t) => {
-    const proxy = await startProxy(t);
-    // HAProxy reads the clock once per turn of its loop, which may have begun with the reading of its counters.
-    const startMs = performance.now();
-    const counter = counterOf(t, proxy);
-    await counter.read();
-    const slow = proxy.send('shop', '/held');
-    await until(() => proxy.held.length > 0);
-    await sleep(120);
-    proxy.held[0]?.end();
-    await slow;
-    const tookMs = performance.now() - startMs;
-    await proxy.send('trial.admin', '/200');
-    await proxy.send('trial.admin', '/404');
-    for (const path of ['/200', '/200', '/403', '/503']) await proxy.send('trial', path);
-    await until(() => counter.read().then(() => counter.totals[1]?.responses[4] === 1));
-    const [shop, trial] = await counter.take();
-    const at = shop?.latencies.indexOf(1) ?? -1;
-    assert.ok((latencyBoundsMs[at] ?? 0) > 120 && (latencyBoundsMs[at - 1] ?? 0) <= tookMs, `bucket ${at}`);
-    assert.deepEqual(shop?.tasks, {});
-    assert.deepEqual(trial?.responses, [0, 3, 0, 2, 1]);
-    // The proxy may not have ended the last request yet.
-    const { opened: _opened, ...old } = trial.tasks['old'] ?? assert.fail();
-    assert.deepEqual(old, { requests: 6, errors: 1, rejected: 2 });
-    const { requests = 0, errors } = trial.tasks['dead'] ?? {};
-    assert.ok(requests > 0 && errors === requests);
-  },
-);
+test('latencies fall into their buckets, and a task is charged for attempts that were retried', options, async (t) => {
+  const proxy = await startProxy(t);
+  // HAProxy reads the clock once per turn of its loop, which may have begun with the reading of its counters.
+  const startMs = performance.now();
+  const counter = counterOf(t, proxy);
+  await counter.read();
+  const slow = proxy.send('shop', '/held');
+  await until(() => proxy.held.length > 0);
+  await sleep(120);
+  proxy.held[0]?.end();
+  await slow;
+  const tookMs = performance.now() - startMs;
+  await proxy.send('trial.admin', '/200');
+  await proxy.send('trial.admin', '/404');
+  for (const path of ['/200', '/200', '/403', '/503']) await proxy.send('trial', path);
+  await until(() => counter.read().then(() => counter.totals[1]?.responses[4] === 1));
+  const [shop, trial] = await counter.take();
+  const at = shop?.latencies.indexOf(1) ?? -1;
+  assert.ok((latencyBoundsMs[at] ?? 0) > 120 && (latencyBoundsMs[at - 1] ?? 0) <= tookMs, `bucket ${at}`);
+  assert.deepEqual(trial?.responses, [0, 3, 0, 2, 1]);
+  // The proxy may not have ended the last request yet.
+  const { opened: _opened, ...old } = trial.tasks['old'] ?? assert.fail();
+  assert.deepEqual(old, { requests: 6, errors: 1, rejected: 2 });
+  const { requests = 0, errors } = trial.tasks['dead'] ?? {};
+  assert.ok(requests > 0 && errors === requests);
+});
 
 test(
   'an access log has each line once, also from while the agent was away, until it is turned off',

@@ -7,6 +7,7 @@ import { runTsctl } from '../../../cli/testing/run-tsctl.ts';
 import { stackWriter } from '../../../manager/api/index.ts';
 import { callingAs } from '../../../manager/api/rights/clients.ts';
 import { startDeployer } from '../../../manager/deployments/index.ts';
+import { RequestTally } from '../../../manager/orchestrator/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { createLog, systemClock } from '../../../proto/base/index.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
@@ -52,6 +53,7 @@ test('each change is recorded once, before and after an election, without its va
     log,
     proxies: { nodes: () => [] },
     writer,
+    requests: new RequestTally(systemClock),
   });
   t.after(() => deployer.stop());
   await tsctl('secret ls');

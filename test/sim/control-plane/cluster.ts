@@ -14,7 +14,7 @@ import { startCloner, startDeployer, startVolumeDeleter } from '../../../manager
 import { startPreviewExpiry } from '../../../manager/previews/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { StepRelay, dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
-import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
+import { RequestTally, startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import type { Proxies } from '../../../manager/routes/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
@@ -171,11 +171,13 @@ export class SimulatedCluster {
       findNode: (nodeId) => this.store.view().get('NODE', nodeId),
     });
     const proxies = { nodes: () => this.proxies?.() ?? [] };
+    const requests = new RequestTally(clock, this.stats);
     this.#components = [
+      requests,
       shutdowns,
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
-      startOrchestrator({ store, clock, log, proxies, stats: this.stats, restoreLabels: restoreMountLabels }),
+      startOrchestrator({ store, clock, log, proxies, requests, restoreLabels: restoreMountLabels }),
       startAutoscaler({ store, clock, log, stats: this.stats }),
       startSweeper({ store, clock, log }),
       startPreviewExpiry({
@@ -184,7 +186,7 @@ export class SimulatedCluster {
         log,
         submit: (request, actor) => submitDeployment(store, raft, request, actor),
       }),
-      startDeployer({ store, clock, log, proxies, writer, stats: this.stats }),
+      startDeployer({ store, clock, log, proxies, writer, requests }),
       startVolumeDeleter({ store, clock, log, writer, steps: relay.steps(deleteVolumeProtocol) }),
       startCloner({ store, clock, log, writer, steps: relay.steps(cloneProtocol) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),

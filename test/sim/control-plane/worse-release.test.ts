@@ -65,13 +65,10 @@ async function start(t: TestContext, first: DesiredStackInput, requestsPerReport
       ] as const;
     });
     const errors = counts.reduce((sum, [, one]) => sum + one.errors, 0);
-    const [backend] = ProxyFeed.build(cluster.store.view()).feed.list('ingressServices');
     const rejected = counts.reduce((sum, [, one]) => sum + one.rejected, 0);
     const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors - rejected), 0, rejected, errors];
     const open = counts.reduce((sum, [id]) => sum + (hanging.get(id) ?? 0), 0);
-    const requests = [
-      { serviceId: web().id, responses, open, tasks: backend?.canary ? Object.fromEntries(counts) : {} },
-    ];
+    const requests = [{ serviceId: web().id, responses, open, tasks: Object.fromEntries(counts) }];
     cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
     clock.after(traffic.periodMs, report);
   };
@@ -173,6 +170,13 @@ test("a release that fails a fifth of its visitors' requests fails, also when it
   assert.match((await stack.deploy(site('e20'))).error?.message ?? '', counts);
   assert.match(await update('e20b', {}, () => clock.advance(85_000).then(elect)), counts);
   await stack.mustDeploy(site('v2'));
+});
+
+test('the proxies are told not to eject a task only while an update is judged', async (t) => {
+  const { stack, clock, update } = await start(t, site('v1'), 25);
+  const isJudged = () => ProxyFeed.build(stack.cluster.store.view()).feed.list('ingressServices')[0]?.canary;
+  await update('v2', {}, () => clock.advance(3000).then(() => assert.equal(isJudged(), true)));
+  assert.equal(isJudged(), false);
 });
 
 test('errors that the previous release had too, or that end while the app starts, fail no release', async (t) => {

@@ -20,7 +20,7 @@ export interface RequestStatsInput {
    */
   'latencies'?: (number | string | Long)[];
   /**
-   * The request counts of each task, by task ID. They are reported only while `IngressService.canary` is set.
+   * The request counts of each task, by task ID. An agent before 0.4.0 reports them only while `IngressService.canary` is set.
    */
   'tasks'?: ({[key: string]: _tallship_v1_RequestCountsInput});
   /**
@@ -53,7 +53,7 @@ export interface RequestStats {
    */
   'latencies': (number)[];
   /**
-   * The request counts of each task, by task ID. They are reported only while `IngressService.canary` is set.
+   * The request counts of each task, by task ID. An agent before 0.4.0 reports them only while `IngressService.canary` is set.
    */
   'tasks': ({[key: string]: _tallship_v1_RequestCounts});
   /**
