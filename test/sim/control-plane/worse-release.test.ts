@@ -577,6 +577,18 @@ test('a release that fails as many requests as its predecessor is accepted with 
   assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version, .*\(30.0%\) on the previous one/);
 });
 
+test('an app that has always failed some requests, of which none is known, passes after a rollback has shown them', async (t) => {
+  const started = await start(t, site('e20'), 10);
+  const { clock, traffic, elect, update } = started;
+  traffic.visitors = 0;
+  await elect();
+  const resume = (): Promise<void> => clock.advance(11_000).then(() => void (traffic.visitors = 10));
+  assert.match(await update('e20b', {}, resume), /failed on the new version, and 0 of 0 requests/);
+  await rollBackService(started);
+  await clock.advance(60_000);
+  assert.equal(await update('e20b'), 'completed');
+});
+
 test('a fix that has yet to serve a request does not pass the errors before it on to a rolling update', async (t) => {
   const { stack, web, update } = await start(t, site('v1', {}, oneByOne), 60);
   const broken = { requests: { requests: 200, errors: 60 }, periodMs: 17_000, specVersion: web().specVersion + 1 };
