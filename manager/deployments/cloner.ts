@@ -23,7 +23,7 @@ import { deadlineOf, errorOf } from './plan.ts';
 import { builtImagesOf } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
 
-export interface ClonerOptions extends DeployerOptions {
+export interface ClonerOptions extends Omit<DeployerOptions, 'requests'> {
   readonly steps: Steps<CloneStep, unknown>;
 }
 

@@ -15,7 +15,7 @@ import type { DeployerOptions } from './loop.ts';
 import { errorOf } from './plan.ts';
 import { describeKept, keyOf, reasonToKeep } from './removal.ts';
 
-export interface VolumeDeleterOptions extends DeployerOptions {
+export interface VolumeDeleterOptions extends Omit<DeployerOptions, 'requests'> {
   readonly steps: Steps<DeleteVolumeStepRequest, unknown>;
 }
 
