@@ -71,6 +71,7 @@ test('your own wildcard is reported once, and only while it is served', async (t
 
 test('the expiry itself is announced at once, and the age of the entry counts from it', async (t) => {
   const notified = await startWithNodes(t);
+  await notified.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
   const expiresAtMs = notified.clock.now() + hourMs;
   await notified.store.update((tx) => tx.put('CERTIFICATE', { id: 'own/shop', names: [host], expiresAtMs }));
   await route(notified.store, 'web', host);

@@ -65,14 +65,9 @@ export type Verdict = (
       readonly listDelayMs?: number;
       /**
        * Set if the problem is a single event, such as a failed move. `end` is set once its consequences are over, which may be before
-       * anyone has seen it. `isWorse` is set if the event worsens the open problem, and does not repeat it.
+       * anyone has seen it.
        */
-      readonly occurrence?: {
-        readonly id: string;
-        readonly atMs: number;
-        readonly end: string | undefined;
-        readonly isWorse?: boolean;
-      };
+      readonly occurrence?: { readonly id: string; readonly atMs: number; readonly end: string | undefined };
     }
   /** The subject is healthy, or no longer exists. `removed` is certain, so it takes effect without a delay. */
   | { readonly state: 'ok' | 'removed'; readonly cause: string }

@@ -3,7 +3,7 @@ import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { clusterVersion, type Transaction } from '../store/index.ts';
-import { asText, weightOf, type Description, type Verdict } from './check.ts';
+import { asText, severityOf, weightOf, type Description, type Verdict } from './check.ts';
 import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
 export const problemsMax = 1000;
@@ -28,10 +28,14 @@ export type FailingFinding = Finding & { readonly verdict: { readonly state: 'fa
 
 type Failing = FailingFinding['verdict'];
 
-/** Whether a stored problem is about the same event as a verdict, and is still a fair description of it. */
+/**
+ * Whether a stored problem is about the same event as a verdict, and is still a fair description of it. A problem that was announced as
+ * critical stays so until it ends, so that one which alternates between two severities is announced again only once.
+ */
 function isSame(stored: Problem, { description, occurrence }: Failing): boolean {
   if (stored.occurrence !== (occurrence?.id ?? '')) return false;
   if (stored.acknowledgedWeight !== undefined) return weightOf(description) <= stored.acknowledgedWeight;
+  if (stored.wasCritical === false && severityOf(description) === 'critical') return false;
   return (stored.start.isRisk === true) === (description.isRisk === true);
 }
 
@@ -70,17 +74,20 @@ export function acknowledge(tx: Transaction, finding: FailingFinding, { undo }: 
     throw new AppError('unsupported', 'the managers are too old to store an acknowledgement; upgrade all of them');
   const { id, verdict, sinceMs } = finding;
   const stored = tx.get('PROBLEM', id);
-  const age = stored?.returnedAtMs !== undefined && { returnedAtMs: stored.returnedAtMs };
+  const kept = {
+    ...(stored?.returnedAtMs !== undefined && { returnedAtMs: stored.returnedAtMs }),
+    ...(stored?.wasCritical !== undefined && { wasCritical: stored.wasCritical }),
+  };
   if (undo) {
     if (stored?.acknowledgedWeight === undefined) return;
     // Forget a problem whose start was never announced, so that the targets are told of it.
     if (stored.hasEnded) tx.remove('PROBLEM', id);
-    else tx.put('PROBLEM', { id, start: stored.start, occurrence: stored.occurrence, hasEnded: false, ...age });
+    else tx.put('PROBLEM', { id, start: stored.start, occurrence: stored.occurrence, hasEnded: false, ...kept });
     return;
   }
   const start = stored?.start ?? startOf(tx, finding, verdict.description, sinceMs);
   const [occurrence, hasEnded] = [verdict.occurrence?.id ?? '', stored?.hasEnded ?? true];
-  tx.put('PROBLEM', { id, start, occurrence, hasEnded, acknowledgedWeight: weightOf(verdict.description), ...age });
+  tx.put('PROBLEM', { id, start, occurrence, hasEnded, acknowledgedWeight: weightOf(verdict.description), ...kept });
 }
 
 function startOf(tx: Transaction, { id, kind }: Finding, description: Description, startedAtMs: number): Notification {
@@ -115,8 +122,7 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
   }
   const { description } = verdict;
   const replaced = open.map((previous) => {
-    if (stored?.occurrence !== occurrence && verdict.occurrence?.isWorse !== true)
-      return endOf(previous, 'it has happened again');
+    if (stored?.occurrence !== occurrence) return endOf(previous, 'it has happened again');
     if (description.isRisk === true && previous.isRisk !== true) return endOf(previous, 'only a risk remains');
     return { ...endOf(previous, 'it has become worse'), hasWorsened: true };
   });
@@ -125,7 +131,8 @@ function record(tx: Transaction, finding: Finding, listeningSinceMs: number): No
     return replaced;
   }
   const start = startOf(tx, finding, description, startedAtMs);
-  tx.put('PROBLEM', { id, start, occurrence, hasEnded: end !== undefined });
+  const severity = clusterVersion(tx.view) >= 5 && { wasCritical: severityOf(description) === 'critical' };
+  tx.put('PROBLEM', { id, start, occurrence, hasEnded: end !== undefined, ...severity });
   if (end === undefined) return [...replaced, start];
   // Send no messages about an event that is over and that began before any notification target existed.
   return startedAtMs < listeningSinceMs ? replaced : [...replaced, start, endOf(start, end)];

@@ -68,10 +68,13 @@ export const certificateExpiring: Check = {
     const causedBy = [`certificate-failed/${object}`];
     const description = { object, title, cause, command, causedBy, serviceIds, isCritical: hasExpired };
     if (!hasExpired) return { state: 'failing', description, expiresAtMs };
-    // The expiry is an event of its own, so the entry's age counts from it, and targets that were warned hear of it at once.
-    const occurrence = { id: 'expired', atMs: expiresAtMs, end: undefined, isWorse: true };
+    // The entry's age counts from the expiry, and targets that were warned hear of the expiry at once.
     const wasWarned = view.get('PROBLEM', `${certificateExpiring.kind}/${id}`) !== undefined;
-    return { state: 'failing', description, occurrence, ...(wasWarned && { delayMs: 0 }) };
+    return {
+      state: 'failing',
+      description: { ...description, sinceMs: expiresAtMs },
+      ...(wasWarned && { delayMs: 0 }),
+    };
   },
 };
 

@@ -37,6 +37,10 @@ export interface ProblemInput {
    * When the entry last returned to the list after it had left. Any leader counts the entry's age from this time.
    */
   'returnedAtMs'?: (number | string | Long);
+  /**
+   * Whether the problem was critical when its start was announced. It is absent if an older cluster announced the start.
+   */
+  'wasCritical'?: (boolean);
 }
 
 /**
@@ -72,4 +76,8 @@ export interface Problem {
    * When the entry last returned to the list after it had left. Any leader counts the entry's age from this time.
    */
   'returnedAtMs'?: (number);
+  /**
+   * Whether the problem was critical when its start was announced. It is absent if an older cluster announced the start.
+   */
+  'wasCritical'?: (boolean);
 }
