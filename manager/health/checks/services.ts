@@ -11,6 +11,7 @@ import { isWanted } from '../../../proto/model/services/task-state.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
+import { exitedServerOf } from './exited-server.ts';
 import { deployAdvice, updateAdvice } from './release-advice.ts';
 import { covered, flapMs, tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
 
@@ -21,14 +22,17 @@ export function serviceOf(view: View, id: string): Service | undefined {
   return service === undefined || service.removing || optionsOf(service).oneOff ? undefined : service;
 }
 
-export function faultOf(view: View, { id, spec }: Service, nowMs: number): SlotFault | undefined {
+export function faultOf(view: View, service: Service, nowMs: number): SlotFault | undefined {
+  const { id, spec } = service;
   const faults = slotFaults(view.tasksOfService(id), {
     nodeOf: (nodeId) => view.get('NODE', nodeId),
     nowMs,
     isJob: isJob(spec.mode),
   });
   // An unplaced task with `stopFirst` is not a fault, because it only waits for its predecessor to stop.
-  return faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst);
+  return (
+    faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst) ?? exitedServerOf(view, service)
+  );
 }
 
 export const allServices = (view: View): string[] => view.list('SERVICE').map(({ id }) => id);

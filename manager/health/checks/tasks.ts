@@ -92,6 +92,8 @@ function repairOf(
   { kind, task, unpause }: SlotFault,
 ): Pick<Description, 'command' | 'logSource'> {
   if (unpause !== undefined) return { command: unpause };
+  if (task.status.state === 'COMPLETE')
+    return { command: tsctl('service', 'update', '--force', service.spec.name), logSource: task.id };
   return kind === 'unplaced' || kind === 'node-down'
     ? { command: strandedCommand(view, task) ?? tsctl('service', 'ps', '--no-trunc', task.serviceName) }
     : failureAdvice(service, task);
