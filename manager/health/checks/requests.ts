@@ -252,7 +252,8 @@ function replacedAtMs(view: View, serviceId: string): number {
 
 /**
  * The time from which the reports hold only requests to the present release, or 0 if no other release can have caused an incident that began
- * at `startMs`. The present release has either taken over since then, or was kept when a release that served at that time was rolled back.
+ * at `startMs`. The present release has either taken over since then, or was kept or restored when a release that served at that time
+ * was rolled back.
  */
 function releasedAtMs(view: View, service: Service, startMs: number): number {
   const tasks = view.tasksOfService(service.id);
@@ -261,17 +262,21 @@ function releasedAtMs(view: View, service: Service, startMs: number): number {
   const version = serving.reduce((first, { specVersion }) => Math.min(first, specVersion), Infinity);
   const replacedMs = replacedAtMs(view, service.id);
   const marginMs = 2 * reportPeriodMs;
-  // A task that is still stopping has had no requests since it was told to stop.
+  // A task that is still stopping ended, as far as requests go, when it was told to stop.
   const endMsOf = ({ status, updatedAtMs }: Task): number => (isFinal(status.state) ? status.atMs : updatedAtMs);
-  const withdrawn = tasks.filter((task) => task.specVersion > version && !isUpToDate(task, service));
+  // Count the present release's ended tasks too, because a release that is rolled back may have replaced all of them.
+  const firstVersion = Math.min(
+    version,
+    ...tasks.flatMap((task) => (isUpToDate(task, service) ? task.specVersion : [])),
+  );
+  const withdrawn = tasks.filter((task) => task.specVersion > firstVersion && !isUpToDate(task, service));
   const servedAtStart = (task: Task): boolean =>
     task.status.goodSinceMs > 0 && task.status.goodSinceMs <= startMs + marginMs && endMsOf(task) >= startMs;
   const isRolledBack = withdrawn.some(servedAtStart) && serving.every((task) => isUpToDate(task, service));
   const earlier = replacedMs > startMs + marginMs ? tasks.filter(({ specVersion }) => specVersion < version) : [];
   const others = isRolledBack ? withdrawn : earlier;
-  return others.length === 0
-    ? 0
-    : others.reduce((last, task) => Math.max(last, endMsOf(task) + reportPeriodMs), replacedMs);
+  // Allow for two more reports after a task's end, because the proxies need a moment to drop the task and to finish its open requests.
+  return others.length === 0 ? 0 : others.reduce((last, task) => Math.max(last, endMsOf(task) + marginMs), replacedMs);
 }
 
 /** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */

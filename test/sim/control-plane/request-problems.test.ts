@@ -125,7 +125,7 @@ test("a route's state after an update has only the errors of the new release", a
     update: { ...spec.update, order: 'START_FIRST' },
     task: { ...spec.task, container: { image: 'v2' } },
   }));
-  assert.deepEqual(await visit(20, { ok: 1 }), ['requests-failing']);
+  assert.deepEqual(await visit(25, { ok: 1 }), ['requests-failing']);
   assert.doesNotMatch(route()?.error ?? '', /requests/);
   await visit(10, { failed: 1 });
   const [, failed, all] = /^(\d+) of (\d+) requests/.exec(route()?.error ?? '') ?? [];
@@ -318,3 +318,33 @@ test('after the rollback of a release that ran beside the old tasks, its errors 
   await visit(10, { ok: 5 });
   assert.match(notified.problems()[0]?.wait ?? '', /^those requests went to an earlier release/);
 });
+
+for (const [name, delayMs, lateReports] of [
+  ['whose last errors are reported late', 0, 1],
+  ['that begins as soon as the errors do, and takes long', 15_000, 0],
+] as const) {
+  test(`after a rollback of several replicas ${name}, the errors are put down to the withdrawn release`, async (t) => {
+    const { cluster, notified, serviceId, visit } = await start(t, 4);
+    const deploy = (image: string, pauseMs: number): Promise<unknown> =>
+      cluster.update(serviceId, (spec) => ({
+        ...spec,
+        update: { ...spec.update, order: 'START_FIRST', parallelism: 1, delayMs: pauseMs },
+        task: { ...spec.task, container: { ...spec.task.container, image } },
+      }));
+    const isBadServing = (): boolean =>
+      cluster.tasks(serviceId).some((task) => isServing(task) && task.spec.container.image === 'v2');
+    const bad = { ok: 10, failed: 10 };
+    await deploy('v2', 0);
+    await visit(60, { ok: 20 });
+    await visit(delayMs === 0 ? 40 : 0, bad);
+    await deploy('v1', delayMs);
+    while (isBadServing()) await visit(5, bad);
+    await visit(5 * lateReports, bad);
+    for (let reports = 0; reports < 4; reports += 1) {
+      assert.match(notified.problems()[0]?.wait ?? '', /^those requests went to an earlier release/);
+      await visit(5, { ok: 2 });
+    }
+    await visit(5, bad);
+    assert.equal(notified.problems()[0]?.command, 'tsctl service logs --tail 50 web');
+  });
+}
