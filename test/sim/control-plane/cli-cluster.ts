@@ -21,6 +21,8 @@ export interface CliCluster {
   readonly cluster: SimulatedCluster;
   /** The working directory of `tsctl`. */
   readonly directory: string;
+  /** The environment of `tsctl`. */
+  readonly env: Readonly<Record<string, string>>;
   /** `file` is the command's standard input. */
   readonly tsctl: (line: string, file?: object, signal?: AbortSignal) => Promise<Outcome>;
   /** Runs a command on a terminal, and types the answer. */
@@ -78,6 +80,7 @@ export async function attachCli(
   return {
     cluster,
     directory,
+    env,
     tsctl: (line, file = {}, signal = stopped.signal) =>
       runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file), signal }),
     answer: (line, stdin) => runTsctl(line, { env, cwd: directory, stdin, interactive: true, signal: stopped.signal }),

@@ -1,7 +1,10 @@
 /** Everyday incidents: the entry has the cause, and its command is the next step itself. */
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Outcome } from '../../../cli/testing/run-tsctl.ts';
+import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
+import { checkTask } from '../../../cli/topology/trace/url-checks.ts';
 import { backupsService } from '../../../manager/api/backups/backups.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { createIngress } from '../../../manager/api/routes/ingress.ts';
@@ -18,6 +21,8 @@ import { BackupCluster } from './backup-cluster.ts';
 import { attachCli } from './cli-cluster.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { DataCluster } from './data-cluster.ts';
+import { suggestions } from './follow-advice.ts';
+import { sshOfSoundHost } from './sound-host.ts';
 import { chain, labels, service, Stack } from './stack.ts';
 
 async function watch(t: TestContext, cluster: SimulatedCluster) {
@@ -291,11 +296,46 @@ test('backup ls, and stack status of a stack with backups, print the entry of a 
     );
 });
 
-test('a proxy that fails suggests the checks of its host', async (t) => {
+test('a proxy that fails suggests the checks of its host, which fail although the host itself looks sound', async (t) => {
   const { cluster, notified, entry } = await startSite(t);
-  notified.reportProxy(cluster.agents[0]?.nodeId ?? '', { error: 'port 80 is in use on this node' });
+  const nodeId = cluster.agents[0]?.nodeId ?? '';
+  const type = async (command: string): Promise<Outcome> => {
+    const cli = await attachCli(cluster, {
+      Notifications: notificationsService(cluster.store, () => notified.detector),
+    });
+    await writeFile(join(cli.directory, 'ssh'), sshOfSoundHost('node1', nodeId), { mode: 0o755 });
+    const options = { env: { ...cli.env, PATH: cli.directory }, cwd: cli.directory };
+    const outcome = await runTsctl(command.replace(/^tsctl /, ''), options);
+    await cli.stop();
+    return outcome;
+  };
+  const before = await type('doctor node1');
+  assert.equal(before.code, 0, before.out + before.err);
+  notified.reportProxy(nodeId, { error: 'port 80 is in use on this node' });
   await cluster.clock.advance(15_000);
   assert.equal(entry('proxy-failed').command, 'tsctl doctor node1');
+  const { code, out } = await type(entry('proxy-failed').command);
+  assert.match(out, /^node1 +ports +error +the proxy of node node1 fails: port 80 is in use on this node$/m);
+  assert.equal(code, 1);
+  assert.equal((await type('status ack proxy-failed/node1')).code, 0);
+  assert.equal((await type('doctor node1')).code, 0);
+});
+
+test('the trace of a site that has stopped listening suggests commands that show its ports and replace its task', async (t) => {
+  const { cluster, notified, type, tasksOf } = await startSite(t);
+  const { id: taskId } = tasksOf('web').find(isServing) ?? assert.fail();
+  const reason = 'the proxy cannot connect to port 80: connection refused';
+  const faults = [{ taskId, routes: ['shop.test'], reason, kind: 'ROUTE_FAULT_REFUSED' as const, isUnreachable: true }];
+  const status = decode('ProxyStatus', encode('ProxyStatus', { serving: true, tasks: { faults } }));
+  const proxies = cluster.agents.map(({ nodeId }) => ({ nodeId, status, connected: true, current: true }));
+  const { routes } = ingressOverview(cluster.store.view(), proxies, cluster.clock.now(), notified.problems());
+  const commands = suggestions(checkTask(routes[0] ?? assert.fail(), undefined).advice ?? '');
+  assert.deepEqual(commands, ['stack status s', 'service update --force web']);
+  for (const command of commands) await type(command);
+  assert.deepEqual(
+    tasksOf('web').flatMap((task) => (isServing(task) ? task.id === taskId : [])),
+    [false],
+  );
 });
 
 test('ingress nodes prints the entry of a proxy whose port is blocked', async (t) => {
