@@ -13,6 +13,8 @@ import type { Failover } from './machine/context-failover.ts';
 
 /** The commands that act on the cluster if the target has a manager, and otherwise on the host alone. */
 const dualScopeCommands = /^(network|volume|inspect|events|system events)\b/;
+/** The commands that report a lost quorum themselves. */
+const quorumCommands = /^(status|(machine )?doctor|machine ls)$/;
 /** The commands that act on the host alone if its manager is locked by autolock, so that the host's data stays accessible. */
 const lockedHostCommands = /^(volume|inspect|events|system events)\b/;
 /** Commands for which any manager's Engine API will do. All others act on one particular host. */
@@ -218,11 +220,13 @@ export class Context {
   async #openControl(): Promise<Control> {
     const { manager, managerSocket } = settingsOf(this.io);
     const actor = this.#actor ?? actorOf(this.io, this.target);
+    const explainsQuorum = quorumCommands.test(this.#command);
     const load = async (): Promise<typeof Control> => (await import('./client/control.ts')).Control;
     if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket)))
       return new (await load())(this.io, actor, {
         watch: await this.#openWatch(),
         onInferredStack: this.noteInferredStack,
+        explainsQuorum,
       });
     const remote = await this.#openRemote();
     const first = this.#dialed ?? remote.dialManager();
@@ -240,6 +244,7 @@ export class Context {
       },
       watch,
       onInferredStack: this.noteInferredStack,
+      explainsQuorum,
     });
     try {
       await control.connected(first);

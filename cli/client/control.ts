@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemClock } from '../../proto/base/clock.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
 import {
@@ -43,6 +44,9 @@ const otherLeaderTimeoutMs = 5000;
 /** How long the connected manager has to show that it has found a leader too, before the client leaves it. */
 const ownLeaderTimeoutMs = 1000;
 
+/** How long a call may go unanswered before the client checks whether there is a leader, and how long that check may take. */
+const silenceMsMax = 2000;
+
 const nodeListTimeoutMs = 2000;
 
 /** An observer that receives the list of all nodes whenever a command has read that list or has changed a node. */
@@ -55,6 +59,8 @@ export interface NodeObserver {
 export interface ControlOptions {
   readonly relay?: Relay;
   readonly isOverSsh?: boolean;
+  /** Set for a command that explains a lost quorum itself, and so needs no notice while it waits for a leader. */
+  readonly explainsQuorum?: boolean;
   readonly observer?: NodeObserver | undefined;
   readonly watch?: ShortfallWatch | undefined;
   /** Called when `get` finds a service through the working directory's project. */
@@ -70,11 +76,13 @@ export class Control {
   readonly #observer: NodeObserver | undefined;
   readonly #watch: ShortfallWatch | undefined;
   readonly #onInferredStack: ControlOptions['onInferredStack'];
+  readonly #explainsQuorum: boolean;
   #isNodeListDue: boolean;
   readonly #services = new Map<ServiceName, { close(): void }>();
   #leaderlessSinceMs: number | undefined;
   #isSeekingLeader = false;
   #callCount = 0;
+  #endSilenceWatch: (() => void) | undefined;
   /** The notices already printed for the calls in progress, so that concurrent calls do not repeat them. */
   readonly #noted = new Set<'waiting' | 'lostMajority'>();
 
@@ -82,10 +90,11 @@ export class Control {
   constructor(
     io: Io,
     actor: string,
-    { relay, isOverSsh = false, observer, watch, onInferredStack }: ControlOptions = {},
+    { relay, isOverSsh = false, explainsQuorum = false, observer, watch, onInferredStack }: ControlOptions = {},
   ) {
     this.#onInferredStack = onInferredStack;
     this.#watch = watch;
+    this.#explainsQuorum = explainsQuorum;
     this.#observer = observer;
     this.#isNodeListDue = observer?.wantsNodes === true;
     this.#relay = relay;
@@ -116,6 +125,7 @@ export class Control {
   }
 
   close(): void {
+    this.#endSilenceWatch?.();
     this.api.close();
     for (const client of this.#services.values()) client.close();
     this.#relay?.close();
@@ -245,6 +255,7 @@ export class Control {
       if (attempt === 3) this.#noteOnce('waiting', `waiting for a manager: ${error.message.split('\n')[0]}`);
       return true;
     };
+    if (this.#callCount === 0 && !this.#explainsQuorum) this.#endSilenceWatch = this.#watchSilence();
     this.#callCount += 1;
     try {
       // Request the node list concurrently with the call, so that it adds no round trip.
@@ -261,8 +272,30 @@ export class Control {
       throw isTransient(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
     } finally {
       this.#callCount -= 1;
-      if (this.#callCount === 0) this.#noted.clear();
+      if (this.#callCount === 0) {
+        this.#noted.clear();
+        this.#endSilenceWatch?.();
+      }
     }
+  }
+
+  /**
+   * Tells the user if the calls in progress wait for a leader, and returns the function that ends the watch. A manager without a leader
+   * holds a call for many seconds before it fails, so a separate read tells that wait from a call that is merely slow.
+   */
+  #watchSilence(): () => void {
+    const ended = new AbortController();
+    const cancel = systemClock.after(silenceMsMax, () => {
+      const options = { signal: AbortSignal.any([this.signal, ended.signal]), timeoutMs: silenceMsMax };
+      this.api.list({ kind: 'CLUSTER' }, options).catch((error: unknown) => {
+        if (!options.signal.aborted && ['unavailable', 'timeout'].includes(toAppError(error).code))
+          note(this.#io, "waiting for the managers' leader, which does not answer; `tsctl status` explains why");
+      });
+    });
+    return () => {
+      cancel();
+      ended.abort();
+    };
   }
 
   /** Prints a notice once for all concurrent calls, which would otherwise each report the same failure. */

@@ -90,3 +90,26 @@ test('a command that finds a leader after all has suggested no remedy', async (t
   const { code, err } = await runTsctl('secret ls', { env: isolated.env });
   assert.deepEqual([code, err], [0, 'waiting for a manager: the managers have no quorum\n']);
 });
+
+test('a command says what it waits for while a manager without a leader holds its call, but not if the call is only slow', async (t) => {
+  const notice = "waiting for the managers' leader, which does not answer; `tsctl status` explains why\n";
+  const run = async (hasLeader: boolean): Promise<unknown> => {
+    const answered = Promise.withResolvers<void>();
+    const manager = await FakeManager.start({
+      methods: {
+        async List({ kind }) {
+          if (hasLeader && kind === 'CLUSTER') setTimeout(answered.resolve, 2500);
+          else await answered.promise;
+          return { objects: [] };
+        },
+      },
+    });
+    t.after(() => manager.stop());
+    const { code, err } = await runTsctl('secret ls', { env: manager.env, onOutput: () => answered.resolve() });
+    return [code, err];
+  };
+  assert.deepEqual(await Promise.all([run(false), run(true)]), [
+    [0, notice],
+    [0, ''],
+  ]);
+});

@@ -17,8 +17,9 @@ export function rebalanceCommand(context: Context): Command {
     const control = await context.control();
     const { io } = context;
     const { signal } = io;
-    const { moves } = await control.api.rebalance({ services, dryRun: flags.dryRun ?? false }, { signal });
+    // List the nodes first, because that call waits out an election, and the next one must not be repeated.
     const nodes = new Map((await control.list('NODE')).map(({ id, description }) => [id, description.hostname]));
+    const { moves } = await control.api.rebalance({ services, dryRun: flags.dryRun ?? false }, { signal });
     const nameOf = (id: string): string => nodes.get(id) ?? id;
     const [staying, leaving] = [moves.filter(({ stays }) => stays !== ''), moves.filter(({ stays }) => stays === '')];
     if (leaving.length === 0) printMessage(io, 'nothing to move: all services are balanced within their constraints');
