@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { isOfNodes } from '../../proto/model/health/problem-scope.ts';
 import { unmatchedLabels } from '../../proto/base/text/unmatched-removal.ts';
 import { buildName } from '../../proto/base/version.ts';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
@@ -13,7 +14,7 @@ import { note, print } from '../base/io.ts';
 import type { Listing } from '../output/list.ts';
 import { binarySize, labelText, pairLines, shortId, timestamp } from '../output/units.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
-import { isOfNodes, noteListed, noteProblems } from './shared/problems.ts';
+import { noteListed, noteProblems } from './shared/problems.ts';
 import { removeObjectCommand } from './shared/remove-object.ts';
 import { repeated } from './shared/repeated-option.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
@@ -106,6 +107,8 @@ export function nodeCommand(context: Context): Command {
     load: (reference) => findNode(context, reference),
     docker: ({ id }) => dockerObject(context, `/nodes/${id}`),
     pretty: prettyNode,
+    afterPretty: (nodes) =>
+      noteProblems(context, {}, (entry) => isOfNodes(entry) && nodes.some(({ id }) => entry.nodeIds.includes(id))),
   });
   return new Command('node')
     .description('Manage cluster nodes')

@@ -1,4 +1,5 @@
 /** The types of the data that the dashboard server sends to the page. The data holds no environment variables, secrets or configs. */
+import type { ProblemScope } from '../../proto/model/health/problem-scope.ts';
 
 /**
  * How an object is drawn. `unknown` means not measured, still starting or otherwise neither healthy nor a fault. Only the leader's list of
@@ -198,17 +199,13 @@ export interface FailedLookup {
 }
 
 /** An entry of the leader's list of cluster problems, which `tsctl status` also prints. */
-export interface Problem {
+export interface Problem extends ProblemScope {
   readonly id: string;
-  readonly kind: string;
   readonly health: Health;
-  readonly object: string;
   readonly title: string;
   readonly cause: string;
   /** The command that the user should run next. */
   readonly command: string;
-  readonly serviceIds: readonly string[];
-  readonly nodeIds: readonly string[];
   readonly sinceMs: number;
   /** Why waiting is enough, if it is. `command` then only shows the progress. */
   readonly wait?: string | undefined;

@@ -3,7 +3,7 @@ import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
-import type { WritesTo } from './disks.ts';
+import type { Disk } from './disks.ts';
 
 export { tsctl } from '../../proto/base/text/command-line.ts';
 
@@ -35,8 +35,10 @@ export interface Description extends Text {
   readonly forStack?: (view: View, stack: string) => Description | undefined;
   readonly serviceIds?: readonly string[];
   readonly nodeIds?: readonly string[];
+  /** The volumes of an entry that may be about several, so that `object` cannot name them. */
+  readonly volumes?: readonly string[];
   /** Set if the entry is about a disk of a node. The entry concerns only the stacks whose tasks write to that disk. */
-  readonly disk?: { readonly writesTo: WritesTo; readonly isFull: boolean };
+  readonly disk?: Disk & { readonly isFull: boolean };
   /** The IDs of the services whose failed writes would explain the entry. The entry is shown under a full disk that one of them writes to. */
   readonly writerIds?: readonly string[];
   /** Whether the host of a node that is down still answers. */

@@ -1,10 +1,11 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
-import { isFinal } from '../../proto/model/index.ts';
+import { isFinal, type Service } from '../../proto/model/index.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
 import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
+import { volumesOn, writesTo } from './disks.ts';
 import { isAcknowledged, type FailingFinding, type Listing } from './record-findings.ts';
 
 /**
@@ -261,8 +262,22 @@ function stacksOf(view: View, { stack, serviceIds = [] }: Description): string[]
 /** Whether an entry belongs in a stack's list. An empty `stack` means the whole list. */
 function concerns(view: View, description: Description, stack: string): boolean {
   if (stack === '' || stacksOf(view, description).includes(stack)) return true;
-  const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
-  return isOfNodes && (description.nodeIds ?? []).some((nodeId) => runsStack(view, nodeId, stack, description));
+  return servicesOnNodes(view, description).some(({ spec }) => stackOf(spec) === stack);
+}
+
+/** The objects whose views show an entry. Its stacks are those for which `list` returns the entry. */
+function affectedBy(view: View, description: Description): OpenProblem['affected'] {
+  const { forStack, disk, nodeIds = [] } = description;
+  const services = servicesOnNodes(view, description);
+  const stacksWith = (members: readonly Service[]): string[] => members.flatMap(({ spec }) => stackOf(spec) ?? []);
+  const stacks =
+    forStack === undefined
+      ? [...new Set([...stacksOf(view, description), ...stacksWith(services)])]
+      : [...new Set(stacksWith(view.list('SERVICE')))].filter((stack) => forStack(view, stack) !== undefined);
+  const volumes =
+    disk === undefined ? [...(description.volumes ?? [])] : nodeIds.flatMap((nodeId) => volumesOn(view, nodeId, disk));
+  if (stacks.length + services.length + volumes.length === 0) return undefined;
+  return { stacks, serviceIds: services.map(({ id }) => id), volumes };
 }
 
 /** Returns an entry as clients see it. */
@@ -277,6 +292,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const severity = severityOf(description);
   const { logSource, isHostUp, failedChecks } = description;
   const text = asText({ ...description, cause });
+  const affected = stack === '' ? affectedBy(view, description) : undefined;
   return {
     id,
     kind: check.kind,
@@ -287,20 +303,21 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
     ...(logSource !== undefined && { logSource }),
     ...(isHostUp === true && { isHostUp }),
     ...(failedChecks !== undefined && { failedChecks: { names: [...failedChecks] } }),
+    ...(affected !== undefined && { affected }),
   };
 }
 
 /**
- * Whether a node has unfinished tasks of the stack. A node that is down keeps its tasks' last states, even after they were replaced
- * elsewhere.
+ * For an entry that is only about nodes, the services that have unfinished tasks there. A node that is down keeps its tasks' last states,
+ * even after they were replaced elsewhere.
  */
-function runsStack(view: View, nodeId: string, stack: string, { disk }: Description): boolean {
-  return view.tasksOfNode(nodeId).some((task) => {
-    const { serviceId, status } = task;
-    if (disk?.writesTo(view, task) === false) return false;
-    const service = view.get('SERVICE', serviceId);
-    return !isFinal(status.state) && service !== undefined && stackOf(service.spec) === stack;
-  });
+function servicesOnNodes(view: View, { stack, serviceIds, nodeIds = [], disk }: Description): Service[] {
+  if (stack !== undefined || serviceIds !== undefined) return [];
+  const ids = nodeIds
+    .flatMap((nodeId) => view.tasksOfNode(nodeId))
+    .filter((task) => !isFinal(task.status.state) && (disk === undefined || writesTo(view, task, disk)))
+    .map(({ serviceId }) => serviceId);
+  return [...new Set(ids)].flatMap((id) => view.get('SERVICE', id) ?? []);
 }
 
 /** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */
@@ -312,7 +329,7 @@ function isWrittenBy(
   return writerIds
     .flatMap((id) => view.tasksOfService(id))
     .filter((task) => nodeIds.includes(task.nodeId) && (isActive(task) || task.id === logSource))
-    .some((task) => disk?.writesTo(view, task) === true);
+    .some((task) => disk !== undefined && writesTo(view, task, disk));
 }
 
 /**

@@ -6,6 +6,7 @@ import type * as AddCertificateResponse_ from './tallship/v1/AddCertificateRespo
 import type * as AddFloatingIpRequest_ from './tallship/v1/AddFloatingIpRequest.ts';
 import type * as AddressList_ from './tallship/v1/AddressList.ts';
 import type * as AddressPool_ from './tallship/v1/AddressPool.ts';
+import type * as AffectedObjects_ from './tallship/v1/AffectedObjects.ts';
 import type * as AgentMessage_ from './tallship/v1/AgentMessage.ts';
 import type * as AnonymousHolder_ from './tallship/v1/AnonymousHolder.ts';
 import type * as AnonymousMount_ from './tallship/v1/AnonymousMount.ts';
@@ -467,6 +468,7 @@ export interface MessageTypes {
   AddFloatingIpRequest: { input: AddFloatingIpRequest_.AddFloatingIpRequestInput; output: AddFloatingIpRequest_.AddFloatingIpRequest };
   AddressList: { input: AddressList_.AddressListInput; output: AddressList_.AddressList };
   AddressPool: { input: AddressPool_.AddressPoolInput; output: AddressPool_.AddressPool };
+  AffectedObjects: { input: AffectedObjects_.AffectedObjectsInput; output: AffectedObjects_.AffectedObjects };
   AgentMessage: { input: AgentMessage_.AgentMessageInput; output: AgentMessage_.AgentMessage };
   AnonymousHolder: { input: AnonymousHolder_.AnonymousHolderInput; output: AnonymousHolder_.AnonymousHolder };
   AnonymousMount: { input: AnonymousMount_.AnonymousMountInput; output: AnonymousMount_.AnonymousMount };

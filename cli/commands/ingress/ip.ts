@@ -10,6 +10,7 @@ import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { ago } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
+import { noteProblems } from '../shared/problems.ts';
 
 export function ipCommand(context: Context): Command {
   return new Command('ip')
@@ -84,6 +85,7 @@ function listCommand(context: Context): Command {
       for (const [name, reason] of Object.entries(obstacles).slice(0, obstaclesShownMax))
         note(context.io, `${address}: ${name}: ${reason}`);
     }
+    await noteProblems(context, flags, ({ kind }) => kind === 'floating-ip-down');
   });
 }
 

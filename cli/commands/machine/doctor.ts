@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { isOfNodes } from '../../../proto/model/health/problem-scope.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -16,7 +17,7 @@ import { resolveLogin } from '../../machine/destination.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { localNodeId } from '../shared/nodes.ts';
-import { isOfNodes, listIfKnown, noteEntries } from '../shared/problems.ts';
+import { listIfKnown, noteEntries } from '../shared/problems.ts';
 import { listNodes } from './list-nodes.ts';
 import { identityOption } from './options.ts';
 

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { isOfNodes } from '../../../proto/model/health/problem-scope.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { contactOf } from '../../../proto/model/health/quorum.ts';
 import type { Node } from '../../../proto/model/index.ts';
@@ -13,7 +14,7 @@ import { LoginStore } from '../../machine/logins.ts';
 import { VmGroup } from '../../machine/vms/vm-group.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { nodeStates } from '../shared/nodes.ts';
-import { isOfNodes, noteListed } from '../shared/problems.ts';
+import { noteListed } from '../shared/problems.ts';
 import { selectedGroups, withPlaceFlags, type PlaceFlags } from './groups.ts';
 import { listNodes } from './list-nodes.ts';
 

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
+import { noteProblemsOfServices } from '../shared/problems.ts';
 import { removeObjectCommand } from '../shared/remove-object.ts';
 import { serviceStatsCommand } from '../stats/index.ts';
 import { createCommand } from './create.ts';
@@ -18,6 +19,7 @@ export function serviceCommand(context: Context): Command {
     load: async (reference) => (await context.control()).get('SERVICE', reference),
     docker: ({ id }) => dockerObject(context, `/services/${id}?insertDefaults=true`),
     pretty: async (service) => prettyService(await context.control(), service),
+    afterPretty: (services) => noteProblemsOfServices(context, {}, services),
   });
   return new Command('service')
     .description('Manage services')

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import {
   compareTaskStates,
@@ -14,6 +15,7 @@ import {
   type Task,
 } from '../../../proto/model/index.ts';
 import { describeCrashLoop } from '../../../proto/model/services/crash-loop.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
 import { nodesByAnyId } from '../../../proto/model/cluster/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/cluster/outage.ts';
 import { appliesPolicies, isEnforced } from '../../../proto/model/network/policy-problems.ts';
@@ -27,11 +29,14 @@ import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts'
 import { ago, shortId, shorten } from '../../output/units.ts';
 import { withListedAdvice } from '../shared/listed-advice.ts';
 import { findNode } from '../shared/nodes.ts';
-import { isForReading, noteProblemsOfServices } from '../shared/problems.ts';
+import { concerning, isForReading, noteProblemsOfServices, noteSelected, problemsIfKnown } from '../shared/problems.ts';
 
-export type ServiceRow = CountedService;
+export interface ServiceRow extends CountedService {
+  /** How many tasks are ready. It is read only for a service that has a listed problem. */
+  readonly ready?: number;
+}
 
-export const serviceListing: Listing<ServiceRow> = {
+const serviceListing: Listing<ServiceRow> = {
   id: ({ service }, full) => shortId(service.id, full),
   labels: ({ service }) => service.spec.labels,
   raw: ({ service }) => service,
@@ -68,9 +73,10 @@ function replicasOf({ service, counts: { running, desired, completed } }: Servic
   return isJob(mode) ? `${counts} (${completed} completed)` : counts;
 }
 
-function remarkOf({ service, counts: { crashing } }: ServiceRow): string {
+function remarkOf({ service, ready = Infinity, counts: { running, crashing } }: ServiceRow): string {
   if (service.stopped === true) return ' (stopped)';
   if (crashing !== undefined) return ` (${crashing} in a crash loop)`;
+  if (ready < running) return ` (${ready} ready)`;
   const policy = optionsOf(service).autoscale;
   if (policy === undefined || service.autoscale === undefined) return '';
   const state = service.spec.replicas === 0 ? ', off' : service.autoscale.limited ? ', limited' : '';
@@ -306,15 +312,42 @@ async function resolveNodeFilter(context: Context, filter: string): Promise<stri
   return node === undefined || other !== undefined ? filter : `node=${node.id}`;
 }
 
+/** Prints a table of services, and below it their listed problems. */
+export async function showServices(
+  context: Context,
+  loadRows: () => Promise<ServiceRow[]>,
+  flags: ShowFlags,
+): Promise<void> {
+  const show = (load: () => Promise<ServiceRow[]>): Promise<void> =>
+    showList(context, { listing: serviceListing, load, from: 'cluster' }, flags);
+  if (flags.watch === true || !isForReading(flags)) return show(loadRows);
+  const rows = (await loadRows()).filter(matcherOf(serviceListing, flags.filter ?? []));
+  const problems = rows.length === 0 ? [] : await problemsIfKnown(context);
+  await show(() => withReadyCounts(context, rows, problems));
+  noteSelected(context, problems, concerning(rows.map(({ service }) => service)));
+}
+
+/** Adds the count that a service's problem and the dashboard show, because REPLICAS also counts running tasks that are not ready. */
+async function withReadyCounts(
+  context: Context,
+  rows: ServiceRow[],
+  problems: readonly OpenProblem[],
+): Promise<ServiceRow[]> {
+  const listed = new Set(problems.flatMap((entry) => entry.serviceIds));
+  const serviceIds = rows.flatMap(({ service: { id, spec } }) => (listed.has(id) && !isJob(spec.mode) ? id : []));
+  if (serviceIds.length === 0) return rows;
+  const tasks = await (await context.control()).list('TASK', { serviceIds });
+  const ready = Map.groupBy(tasks.filter(isServing), ({ serviceId }) => serviceId);
+  return rows.map((row) =>
+    serviceIds.includes(row.service.id) ? { ...row, ready: ready.get(row.service.id)?.length ?? 0 } : row,
+  );
+}
+
 export function listCommand(context: Context): Command {
   const command = new Command('ls').alias('list').description('List services');
-  return withShowFlags(command).action(async (flags: ShowFlags) => {
-    let rows: ServiceRow[] = [];
-    const load = async (): Promise<ServiceRow[]> => (rows = await loadServices(context, requestOf(flags)));
-    await showList(context, { listing: serviceListing, load, from: 'cluster' }, flags);
-    const serviceIds = rows.filter(matcherOf(serviceListing, flags.filter ?? [])).map(({ service }) => service.id);
-    if (flags.watch !== true && serviceIds.length > 0) await noteProblemsOfServices(context, flags, serviceIds);
-  });
+  return withShowFlags(command).action((flags: ShowFlags) =>
+    showServices(context, () => loadServices(context, requestOf(flags)), flags),
+  );
 }
 
 export function tasksCommand(context: Context): Command {
@@ -326,6 +359,6 @@ export function tasksCommand(context: Context): Command {
     await showTasks(context, (narrow) => control.list('TASK', { ...narrow, serviceIds }), flags);
     for (const { spec, autoscale } of flags.quiet ? [] : services)
       if (autoscale !== undefined) note(context.io, `autoscaling of ${spec.name}: ${autoscale.message}`);
-    if (flags.watch !== true) await noteProblemsOfServices(context, flags, serviceIds);
+    await noteProblemsOfServices(context, flags, services);
   });
 }

@@ -13,6 +13,8 @@ export interface ObjectInspector<Stored> {
   /** The same object as the Docker Engine API shows it. */
   readonly docker: (object: Stored) => Promise<unknown>;
   readonly pretty?: (object: Stored) => Promise<string> | string;
+  /** Prints the listed problems of the objects below their summaries. */
+  readonly afterPretty?: (objects: readonly Stored[]) => Promise<void>;
 }
 
 /** An inspect command for cluster objects, which have a stored form and a Docker form. */
@@ -33,6 +35,7 @@ export function inspectObjectCommand<Stored>(context: Context, inspector: Object
     const loadDocker = (): Promise<unknown[]> => Promise.all(objects.map(docker));
     if (pretty !== undefined && (flags.pretty || format === 'pretty')) {
       print(io, (await Promise.all(objects.map(async (object) => pretty(object)))).join('\n\n'));
+      await inspector.afterPretty?.(objects);
     } else if ((hasOutput ? flags.output : io.env['TALLSHIP_INSPECT']) === 'docker') {
       await printInspected(context, await loadDocker(), flags);
     } else if (format === undefined || format === 'json') {

@@ -1,10 +1,14 @@
 import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { concernsService } from '../../../proto/model/health/problem-scope.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { columnsOf, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import type { ListFlags } from '../../output/list.ts';
 import { drawEntries } from './draw-status.ts';
+import type { ShowFlags } from './show-list.ts';
 
 const timeoutMs = 5000;
 
@@ -67,6 +71,19 @@ export function isForReading({ output = 'table', format, quiet }: ListFlags): bo
   return (output === 'table' || output === 'wide') && format === undefined && quiet !== true;
 }
 
+/** Prints the selected problems, each under the problem that causes it. */
+export function noteSelected(
+  context: Context,
+  problems: readonly OpenProblem[],
+  isWanted: (entry: OpenProblem) => boolean,
+): void {
+  const own = problems.filter(isWanted);
+  noteEntries(
+    context,
+    problems.filter((entry) => own.some((one) => one === entry || one.causedBy === entry.id)),
+  );
+}
+
 /** Prints the problems that belong to a table, so that its rows do not seem healthy while `tsctl status` says otherwise. */
 export async function noteProblems(
   context: Context,
@@ -76,33 +93,29 @@ export async function noteProblems(
   if (isForReading(flags)) noteEntries(context, (await problemsIfKnown(context)).filter(isWanted));
 }
 
+/** Selects the entries about services, and about the nodes and disks that they use. */
+export function concerning(services: readonly Service[]): (entry: OpenProblem) => boolean {
+  const scopes = services.map(({ id, spec, update }) => ({
+    id,
+    stack: stackOf(spec),
+    isPaused: update.state.endsWith('_PAUSED'),
+  }));
+  return (entry) => scopes.some((scope) => concernsService(entry, scope));
+}
+
 /** Prints the problems of services, each under the problem that causes it. */
 export async function noteProblemsOfServices(
   context: Context,
-  flags: ListFlags,
-  serviceIds: readonly string[],
+  flags: ShowFlags,
+  services: readonly Service[],
 ): Promise<void> {
-  if (!isForReading(flags)) return;
-  const problems = await problemsIfKnown(context);
-  const own = problems.filter((entry) => entry.serviceIds.some((id) => serviceIds.includes(id)));
-  noteEntries(
-    context,
-    problems.filter((entry) => own.some((one) => one === entry || one.causedBy === entry.id)),
-  );
-}
-
-/** Whether an entry is about nodes themselves, and not about the services on them. */
-export function isOfNodes({ kind, nodeIds, serviceIds }: OpenProblem): boolean {
-  return (nodeIds.length > 0 && serviceIds.length === 0) || /^(proxy-|versions-)/.test(kind);
+  if (isForReading(flags) && flags.watch !== true)
+    noteSelected(context, await problemsIfKnown(context), concerning(services));
 }
 
 /** Whether an entry says that no backup can be made or restored. A stack's own list has the backups that failed. */
 export function isOfRepository({ kind }: OpenProblem): boolean {
   return kind === 'backup-unreachable';
-}
-
-export function isOfVolumes({ kind }: OpenProblem): boolean {
-  return /^(data-missing|volume-unavailable|copy-late|failover|move-failed|restore-failed|pool-low)$/.test(kind);
 }
 
 export function isOfNetwork({ kind }: OpenProblem): boolean {

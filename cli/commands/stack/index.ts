@@ -1,15 +1,19 @@
 import { Command } from 'commander';
+import { concernsStack } from '../../../proto/model/health/problem-scope.ts';
+import type { Service } from '../../../proto/model/index.ts';
 import { inStack, stackLabel, stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
+import { matcherOf } from '../../output/match.ts';
 import {
   loadServices,
-  serviceListing,
+  showServices,
   showTasks,
   withTaskFlags,
   type ServiceRow,
   type TaskFlags,
 } from '../service/show.ts';
+import { noteProblems, noteProblemsOfServices } from '../shared/problems.ts';
 import { repeated } from '../shared/repeated-option.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { copyCommand, execCommand } from './run/process-commands.ts';
@@ -95,9 +99,13 @@ function listCommand(context: Context): Command {
     return rows.toSorted((a, b) => a.name.localeCompare(b.name));
   };
   const command = new Command('ls').alias('list').description('List stacks');
-  return withShowFlags(command).action((flags: ShowFlags) =>
-    showList(context, { listing, load, from: 'cluster' }, flags),
-  );
+  return withShowFlags(command).action(async (flags: ShowFlags) => {
+    let rows: StackRow[] = [];
+    await showList(context, { listing, load: async () => (rows = await load()), from: 'cluster' }, flags);
+    const shown = rows.filter(matcherOf(listing, flags.filter ?? []));
+    if (flags.watch !== true && shown.length > 0)
+      await noteProblems(context, flags, (entry) => shown.some(({ name }) => concernsStack(entry, name)));
+  });
 }
 
 type ListFlags = StackFlags & { readonly service?: string[] };
@@ -120,14 +128,17 @@ function tasksCommand(context: Context): Command {
   const command = listingCommand('ps', 'List the tasks of a stack');
   return withTaskFlags(command).action(async (given: string | undefined, flags: TaskFlags & ListFlags) => {
     const stack = await resolveStack(context, flags, given);
+    let services: Service[] = [];
     await showTasks(
       context,
       async (narrow) => {
-        const serviceIds = (await servicesOf(context, stack, flags)).map(({ service }) => service.id);
+        services = (await servicesOf(context, stack, flags)).map(({ service }) => service);
+        const serviceIds = services.map(({ id }) => id);
         return (await context.control()).list('TASK', { ...narrow, serviceIds });
       },
       flags,
     );
+    await noteProblemsOfServices(context, flags, services);
   });
 }
 
@@ -135,7 +146,6 @@ function servicesCommand(context: Context): Command {
   const command = listingCommand('services', 'List the services of a stack');
   return withShowFlags(command).action(async (given: string | undefined, flags: ShowFlags & ListFlags) => {
     const stack = await resolveStack(context, flags, given);
-    const load = (): Promise<ServiceRow[]> => servicesOf(context, stack, flags);
-    await showList(context, { listing: serviceListing, load, from: 'cluster' }, flags);
+    await showServices(context, () => servicesOf(context, stack, flags), flags);
   });
 }

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { concernsVolume, isOfVolumes } from '../../../proto/model/health/problem-scope.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
@@ -16,7 +17,7 @@ import type { Column } from '../../output/table.ts';
 import { ago, labelText } from '../../output/units.ts';
 import type { FilterFlags } from '../shared/filters.ts';
 import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
-import { isOfVolumes, noteProblems } from '../shared/problems.ts';
+import { noteProblems } from '../shared/problems.ts';
 
 const listing: Listing<VolumeCopy> = {
   id: ({ source }) => source,
@@ -73,8 +74,17 @@ export async function printClusterVolumes(context: Context, flags: ListFlags & F
   const rows = (await withoutEndedRuns(control, copies)).filter(matches);
   await printList(context.io, listingOf(rows), rows, flags);
   const isWhole = (flags.filter ?? []).length + node.length === 0;
-  const isShown = (name: string): boolean => isWhole || rows.some(({ source }) => source === name);
-  await noteProblems(context, flags, (entry) => isOfVolumes(entry) && isShown(entry.object));
+  await noteProblems(
+    context,
+    flags,
+    (entry) =>
+      (isWhole && (isOfVolumes(entry) || entry.kind === 'pool-low')) ||
+      rows.some((copy) => concernsVolume(entry, copy.source, hostsOf(copy))),
+  );
+}
+
+function hostsOf({ hostname, protection }: VolumeCopy): string[] {
+  return [hostname, ...(protection?.standbys.map((standby) => standby.hostname) ?? [])];
 }
 
 /** Removes ended `stack run` jobs from each copy's list of services. A volume's record keeps the names of all its past users. */

@@ -4,8 +4,10 @@ import { shortName, type Group } from './groups.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { describeLastRun } from './jobs.ts';
 import { describeFlows, type Connection, type Model } from './model.ts';
-import { describeErrors, requestFigures, requestHealth, requestsOf } from './requests.ts';
+import { ofGroup } from './problems.ts';
+import { describeErrors, requestFigures, requestsOf } from './requests.ts';
 import { describeProgress, phaseOf } from './rollout.ts';
+import { errorHealth, harmedDomains } from './service-domains.ts';
 import { counted } from './text.ts';
 
 /**
@@ -49,8 +51,12 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
   // The errors of a service that has a problem are a symptom of it, and no further fault.
   const unexplained = members.flatMap((service) => (isFaulty(service) ? [] : (errorLine(model, service) ?? [])));
   const faults = [...failing, ...unexplained, ...faultyLines];
+  const shared = worstFirst(ofGroup(model.problems ?? [], members));
+  const [harmed] = harmedDomains(model, members);
   const [note] = [
     ...(faults.length > 0 ? [`${faults.length} failing`] : []),
+    ...(shared.length > 0 ? [counted(shared.length, 'problem')] : []),
+    ...(harmed ? [`domain ${harmed.state}`] : []),
     ...rolling.flatMap(({ progress }) => (progress ? phaseOf(progress) : [])),
     ...denied.map(({ denial }) => (denial === 'denied' ? 'traffic denied' : 'would be denied')),
   ];
@@ -59,7 +65,7 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
     id,
     name,
     detail: note ?? counted(members.length, 'service'),
-    health: worstHealth([...members, ...faults]),
+    health: worstHealth([...members, ...faults, ...shared, ...(harmed ? [harmed] : [])]),
     dots: members.map(({ health }) => health),
     members: [...own.keys()],
     zone: zones.cards,
@@ -67,6 +73,7 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
       ...failing.map(serviceLine),
       ...erring,
       ...faultyLines.map(connectionLine),
+      ...shared.map(({ health, title }) => ({ mark: health, name: title, detail: '' })),
       ...rolling.map(serviceLine),
       ...denied.map(connectionLine),
       ...domainLines(
@@ -79,11 +86,9 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
 }
 
 /** The line for a service whose requests fail, in place of the coloured edge from its domain. */
-function errorLine(
-  model: Model,
-  { id, name, domains, requests }: Service,
-): (CardLine & { health: Health }) | undefined {
-  const health = requestHealth(requests);
+function errorLine(model: Model, service: Service): (CardLine & { health: Health }) | undefined {
+  const { id, name, domains, requests } = service;
+  const health = errorHealth(model, service);
   const isInMaintenance = model.domainsOf(id).some(({ route }) => route.state === 'maintenance');
   if (requests === undefined || !isFaulty({ health }) || isInMaintenance) return undefined;
   return { mark: health, health, name: domains[0] ?? name, detail: describeErrors(requests) };
@@ -95,12 +100,7 @@ function domainLines(model: Model, services: readonly Service[]): CardLine[] {
   const requests = requestsOf(services);
   const lines: CardLine[] = [];
   const others = more.length > 0 ? `+${more.length}` : '';
-  const [harmed] = worstFirst(
-    services
-      .filter(isFaulty)
-      .flatMap(({ id }) => model.domainsOf(id).map(({ name, route }) => ({ name, ...route })))
-      .filter(isFaulty),
-  );
+  const [harmed] = harmedDomains(model, services);
   if (harmed !== undefined)
     lines.push({ mark: harmed.health, name: harmed.name, detail: `${harmed.state} ${others}`.trim() });
   else if (domain !== undefined) lines.push({ mark: 'domain', name: domain, detail: others });

@@ -1,4 +1,4 @@
-import type { Health, Network, Progress, Requests } from '../api.ts';
+import type { Health, Network, Problem, Progress, Requests } from '../api.ts';
 
 /** How a network policy treated traffic: `denied` if it blocked the traffic, `audit` if it would have. Neither counts as a fault. */
 export type Denial = 'denied' | 'audit';
@@ -78,6 +78,8 @@ export interface Frame {
   readonly id: string;
   readonly name: string;
   readonly networks: readonly Network[];
+  /** The stack's problems that colour none of its services, worst first. */
+  readonly problems: readonly Problem[];
 }
 
 export interface Graph {

@@ -2,7 +2,7 @@ import type { Flow, Health, Host, Peer, Problem, Snapshot, Task, Traffic, Tunnel
 import type { Domain } from '../tables-api.ts';
 import type { Denial } from './graph.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
-import { ofCertificates, ofFlow, ofHost, ofLink, ofServiceOrDeploy, rated, withContact } from './problems.ts';
+import { ofFlow, ofHost, ofLink, ofServiceOrDeploy, rated, withContact } from './problems.ts';
 import { byName, byteRate, latency } from './text.ts';
 
 export interface RatedFlow extends Flow {
@@ -37,8 +37,8 @@ export interface Model extends Snapshot {
   readonly tasksOf: (id: string) => readonly Task[];
   /** Returns the domains of the service with this ID. The list is empty while the page shows a past time. */
   readonly domainsOf: (id: string) => readonly Domain[];
-  /** Returns the listed problems of the certificates that the service with this ID is served with. */
-  readonly certificateProblemsOf: (id: string) => readonly Problem[];
+  /** The leader's problems. Undefined if they are unknown, as they are for a past time. */
+  readonly problems: readonly Problem[] | undefined;
   readonly links: readonly Link[];
   readonly connections: readonly Connection[];
 }
@@ -88,7 +88,7 @@ export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domai
     hostsById,
     tasksOf: (id) => tasksById.get(id) ?? [],
     domainsOf: (id) => domainsById.get(id) ?? [],
-    certificateProblemsOf: (id) => ofCertificates(problems ?? [], id),
+    problems,
     links: worstFirst(links.sort(byName)),
     connections: connectionsOf(flows),
   };

@@ -1,4 +1,11 @@
 /** Filters of the leader's list of problems and risks. None of them judges anything. */
+import {
+  concernsService,
+  concernsStack,
+  isOfNodes,
+  isOfService,
+  type ServiceScope,
+} from '../../../proto/model/health/problem-scope.ts';
 import { contactOf, quorumLostKind } from '../../../proto/model/health/quorum.ts';
 import type { Flow, Health, Host, Named, Problem, ProblemList, Service } from '../api.ts';
 import type { Selection } from './graph.ts';
@@ -20,22 +27,35 @@ export function ofService(entries: readonly Problem[], id: string): Problem[] {
   return entries.filter(({ serviceIds }) => serviceIds.includes(id));
 }
 
-/** The entries of a service, and the failed deploy of its stack if the service's update is paused. That entry names only the stack. */
-export function ofServiceOrDeploy(entries: readonly Problem[], { id, stack, progress }: Service): Problem[] {
-  const isPaused = progress?.state.endsWith('paused') === true;
-  const deploys = entries.filter(({ kind, object }) => isPaused && kind === 'deploy-failed' && object === stack);
-  return [...ofService(entries, id), ...deploys];
+function scopeOf({ id, stack, progress }: Service): ServiceScope {
+  return { id, stack, isPaused: progress?.state.endsWith('paused') === true };
 }
 
-/** The entries about the certificates of a service's domains. */
-export function ofCertificates(entries: readonly Problem[], serviceId: string): Problem[] {
-  return ofService(entries, serviceId).filter(({ kind }) => kind.startsWith('certificate-'));
+/** The entries that say that a service is faulty. */
+export function ofServiceOrDeploy(entries: readonly Problem[], service: Service): Problem[] {
+  return entries.filter((entry) => isOfService(entry, scopeOf(service)));
+}
+
+/** The entries of a service, and those of the hosts and disks that it uses. */
+export function aroundService(entries: readonly Problem[], service: Service): Problem[] {
+  return entries.filter((entry) => concernsService(entry, scopeOf(service)));
+}
+
+/** The entries that `stack status` has for a group of services, but that colour none of them, such as a full disk of their host. */
+export function ofGroup(entries: readonly Problem[], services: readonly Service[]): Problem[] {
+  const scopes = services.map(scopeOf);
+  return entries.filter(
+    (entry) =>
+      entry.serviceIds.length === 0 &&
+      !scopes.some((scope) => isOfService(entry, scope)) &&
+      scopes.some((scope) => concernsService(entry, scope) || concernsStack(entry, scope.stack ?? '')),
+  );
 }
 
 /** The entries about a host itself. An entry about a link or a service also names nodes, but says nothing against them. */
-export function ofHost(entries: readonly Problem[], { id, name }: Named): Problem[] {
+export function ofHost(entries: readonly Problem[], { id }: Named): Problem[] {
   const isOfHost = (entry: Problem): boolean =>
-    entry.object === name || entry.kind === quorumLostKind || selectionOf(entry)?.kind === 'host';
+    entry.kind === quorumLostKind || (isOfNodes(entry) && !entry.kind.startsWith('link-'));
   return entries.filter((entry) => entry.nodeIds.includes(id) && isOfHost(entry));
 }
 

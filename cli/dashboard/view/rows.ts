@@ -1,8 +1,9 @@
 /** Applies the leader's list to the rows of the tables, so that none seems fine while the list has an entry about it. */
+import { concernsVolume } from '../../../proto/model/health/problem-scope.ts';
 import type { Health, Named, Problem, ProblemList } from '../api.ts';
 import type { Domain, Rated, Volume } from '../tables-api.ts';
 import { worstFirst } from './health.ts';
-import { ofService, rated } from './problems.ts';
+import { rated } from './problems.ts';
 
 type Listed = Partial<Pick<ProblemList, 'problems' | 'risks'>>;
 
@@ -39,13 +40,14 @@ export function volumeRow(volume: Volume, list: Listed, services: readonly Named
   const hasBackup = volume.backup.atMs !== undefined;
   const users = services.filter(({ name }) => volume.services.includes(name));
   const isOfUsers = ({ serviceIds }: Problem): boolean => users.some(({ id }) => serviceIds.includes(id));
+  const hostnames = [volume.host, ...volume.standbys.map(({ host }) => host)];
   const isOwn = (entry: Problem): boolean => {
     if (backupFaults.has(entry.kind)) return false;
-    if (entry.object === volume.source || entry.object === volume.name) return true;
+    if (concernsVolume(entry, volume.source, hostnames) || concernsVolume(entry, volume.name, [])) return true;
     // These entries are about the data of a group of services, and name only the services.
     if (entry.kind === 'no-backup') return !hasBackup && volume.verdict.text !== 'Left out' && isOfUsers(entry);
     if (entry.kind === 'backup-on-same-host') return hasBackup && isOfUsers(entry);
-    return /^(lost-writes|failover-unready|restore-failed)$/.test(entry.kind) && isOfUsers(entry);
+    return /^(lost-writes|failover-unready)$/.test(entry.kind) && isOfUsers(entry);
   };
   // A failed backup that names services has saved the other volumes.
   const ofBackup = ofBackups(list).filter(
@@ -62,7 +64,9 @@ export function volumeRow(volume: Volume, list: Listed, services: readonly Named
     ...volume,
     verdict,
     backup: unchecked(volume.backup, ofBackup.length > 0),
-    standbys: volume.standbys.map((standby) => unchecked(standby, isCopyDoubted)),
+    standbys: volume.standbys.map((standby) =>
+      unchecked(standby, isCopyDoubted || entries.some(({ object }) => object === standby.host)),
+    ),
     health: rated(verdict, [...problems.filter(isOwn), ...faults]).health,
     entries,
   };
@@ -73,9 +77,18 @@ export function volumeRow(volume: Volume, list: Listed, services: readonly Named
  * problem harms this domain.
  */
 export function domainHealth({ name, serviceId, route }: Domain, problems: readonly Problem[]): Health {
-  // The object of a certificate's problem is the host name.
-  const own = [...ofService(problems, serviceId), ...problems.filter(({ object }) => object === name.split('/')[0])];
-  return own.length > 0 && route.health !== 'unknown' ? route.health : rated(route, own).health;
+  // The object of a certificate's problem is the host name. An ingress node that is down harms every route, but its entry names no service.
+  const own = problems.filter(
+    ({ kind, object, serviceIds }) =>
+      serviceIds.includes(serviceId) ||
+      object === name.split('/')[0] ||
+      (kind === 'node-down' && route.state !== 'maintenance'),
+  );
+  if (own.length > 0 && route.health !== 'unknown') return route.health;
+  return rated(
+    route,
+    own.filter(({ kind }) => kind !== 'node-down'),
+  ).health;
 }
 
 /** Counts states by their text, worst first, so that a summary has the words of its rows. */

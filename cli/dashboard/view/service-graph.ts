@@ -6,9 +6,10 @@ import { descend, shortName, stacksOf, type Group, type Scope } from './groups.t
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { describeLastRun, describeNextRun } from './jobs.ts';
 import { denialOf, describeFlows, total, type Connection, type Model } from './model.ts';
-import { rated } from './problems.ts';
-import { describeErrors, requestHealth, requestsOf } from './requests.ts';
+import { ofGroup, ofService } from './problems.ts';
+import { describeErrors, requestsOf } from './requests.ts';
 import { describeProgress } from './rollout.ts';
+import { errorHealth, harmedDomains } from './service-domains.ts';
 import { counted } from './text.ts';
 
 /**
@@ -51,9 +52,14 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
   };
 }
 
-function frameOf({ networks }: Model, { id, name, members }: Group<Service>): Frame {
+function frameOf({ networks, problems = [] }: Model, { id, name, members }: Group<Service>): Frame {
   const used = new Set(members.flatMap(({ networkIds }) => networkIds));
-  return { id, name, networks: networks.filter((network) => used.has(network.id)) };
+  return {
+    id,
+    name,
+    networks: networks.filter((network) => used.has(network.id)),
+    problems: worstFirst(ofGroup(problems, members)),
+  };
 }
 
 function serviceNode(model: Model, service: Service, zone: string): MapNode {
@@ -98,8 +104,10 @@ function domainNodes(model: Model, services: readonly Service[], countMax: numbe
         requests: requestsOf(group),
         selection: isShared ? { kind: 'peer', id: 'clients' } : { kind: 'service', id },
       };
-      const problems = group.flatMap((service) => model.certificateProblemsOf(service.id));
-      const shown = rated(node, problems);
+      const certificates = group
+        .flatMap((service) => ofService(model.problems ?? [], service.id))
+        .filter(({ kind }) => kind.startsWith('certificate-'));
+      const shown = { ...node, health: worstHealth([...certificates, ...harmedDomains(model, group)]) };
       return group.map((service) => [service.id, shown] as const);
     }),
   );
@@ -108,7 +116,7 @@ function domainNodes(model: Model, services: readonly Service[], countMax: numbe
 /** The edge from a domain to its service. It shows the state of the service's worst route, or the share of errors if that is worse. */
 function routeEdge(model: Model, { id: source, name: sourceName }: MapNode, target: string): MapEdge {
   const domains = model.domainsOf(target);
-  const { requests } = model.services.find(({ id }) => id === target) ?? {};
+  const service = model.services.find(({ id }) => id === target);
   const [route] = worstFirst(domains.map((domain) => domain.route).filter(isFaulty));
   const affected = domains.filter((domain) => domain.route.state === route?.state);
   const share = affected.length < domains.length ? `${affected.length} of ${domains.length} ` : '';
@@ -119,7 +127,11 @@ function routeEdge(model: Model, { id: source, name: sourceName }: MapNode, targ
   };
   // The maintenance page has the status 503, so those errors are no news.
   const ofErrors = route?.state !== 'maintenance' &&
-    requests && { name: sourceName, label: describeErrors(requests), health: requestHealth(requests) };
+    service?.requests && {
+      name: sourceName,
+      label: describeErrors(service.requests),
+      health: errorHealth(model, service),
+    };
   const [fault] = worstFirst([ofRoute || [], ofErrors || []].flat().filter(isFaulty));
   return {
     id: `${source} ${target}`,

@@ -12,7 +12,7 @@ import { logReads } from './scoped-logs.ts';
 import { objectReads } from './scoped-objects.ts';
 import { usageReads } from './scoped-usage.ts';
 import { volumeReads } from './scoped-volumes.ts';
-import { visibleIndex } from './visibility.ts';
+import { isVolumeVisible, visibleIndex } from './visibility.ts';
 
 /** The ingress settings that a scoped credential may read. The other settings describe the ACME account, or name other stacks' zones. */
 const publicSettings = new Set(['acmeDirectory', 'skipDnsCheck', 'constraints', 'trustedProxies', 'proxyProtocol']);
@@ -101,7 +101,14 @@ function requireStack<Request extends { readonly stack: string }>(
  * Reduces a problem to the stacks and services in the scope, or returns undefined if it concerns none of them. One problem, such as a
  * failing proxy, may concern several stacks.
  */
-function narrowProblem(view: View, scope: CredentialScope, problem: OpenProblemInput): OpenProblemInput | undefined {
+function narrowProblem(view: View, scope: CredentialScope, whole: OpenProblemInput): OpenProblemInput | undefined {
+  const { stacks: affectedStacks = [], serviceIds = [], volumes = [] } = whole.affected ?? {};
+  const affected = {
+    stacks: affectedStacks.filter((stack) => hasStack(scope, stack)),
+    serviceIds: serviceIds.filter((id) => visibleIndex(view, scope).get('SERVICE', id) !== undefined),
+    volumes: volumes.filter((source) => isVolumeVisible(view, scope, source)),
+  };
+  const problem = whole.affected === undefined ? whole : { ...whole, affected };
   if (nodeProblems.has(problem.kind ?? '')) return problem;
   const services = (problem.serviceIds ?? []).flatMap((id) => visibleIndex(view, scope).get('SERVICE', id) ?? []);
   const stacks = [problem.stack, ...services.map((service) => stackOfObject(view, service))];

@@ -2,7 +2,7 @@ import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdo
 import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
-import { writesToNodeDisk, writesToPool, type WritesTo } from '../disks.ts';
+import { nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
 import { bytesText } from '../risks/risk.ts';
 import { spaceAdvice } from '../risks/space.ts';
@@ -78,7 +78,7 @@ interface Usage {
 function spaceCheck(
   kind: string,
   what: string,
-  writesTo: WritesTo,
+  disk: Disk,
   causeOf: (description: Node['description']) => string | undefined,
   usageOf: (stats: StatsReport['stats']) => Usage,
 ): Check {
@@ -107,7 +107,7 @@ function spaceCheck(
         title,
         ...spaceAdvice(object, cause, prunableBytes),
         nodeIds: [nodeId],
-        disk: { writesTo, isFull },
+        disk: { ...disk, isFull },
       },
       ...(usage !== undefined && { expiresAtMs: usage.atMs + reportMsMax }),
     };
@@ -130,7 +130,7 @@ export function diskLow(): Check {
   return spaceCheck(
     'disk-low',
     'disk',
-    writesToNodeDisk,
+    nodeDisk,
     ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
     ({ diskBytes, diskTotalBytes, prunableBytes }) => ({
       usedBytes: diskBytes,
@@ -144,7 +144,7 @@ export function poolLow(): Check {
   return spaceCheck(
     'pool-low',
     'volume pool',
-    writesToPool,
+    poolDisk,
     ({ poolPressure }) => poolPressure,
     ({ poolBytes, poolTotalBytes }) => ({ usedBytes: poolBytes, totalBytes: poolTotalBytes }),
   );

@@ -41,6 +41,7 @@ export const moveFailed: Check = {
       command: absentIds.length === 0 ? retry : tsctl('node', 'ls'),
       causedBy: absentIds.map((nodeId) => `node-down/${nodeId}`),
       serviceIds: members.map(({ serviceId }) => serviceId),
+      volumes: sources,
     };
     const occurrence = { id, atMs: failedAtMs, end: undefined };
     return { state: 'failing', description, occurrence, expiresAtMs: failedAtMs + failureListedMs };
@@ -72,6 +73,7 @@ export const restoreFailed: Check = {
         : { command: tsctl('operation', 'wait', retry.id), wait: 'a later restore is running' }),
       causedBy: [`backup-unreachable/${backupConfigId}`],
       serviceIds: [...new Set(names)].flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
+      volumes: items.map(({ data }) => data.source),
     };
     const occurrence = { id, atMs: restore.updatedAtMs, end: undefined };
     return { state: 'failing', description, occurrence, expiresAtMs };

@@ -1,7 +1,7 @@
 import type { Node } from '../../../proto/model/index.ts';
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import { covered, flapMs, nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
-import { writesToNodeDisk, writesToPaths, writesToPool, type WritesTo } from '../disks.ts';
+import { bindDisk, nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
 import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
 
@@ -21,7 +21,7 @@ interface Sample {
   readonly prunableBytes: number | undefined;
   /** The bind-mounted path, if the file system is not one of the node's own. */
   readonly path: string | undefined;
-  readonly writesTo: WritesTo;
+  readonly disk: Disk;
 }
 
 interface History {
@@ -91,19 +91,19 @@ interface Space {
     prunable?: number | undefined,
     path?: string | undefined,
   ];
-  readonly writersOf: (stats: StatsReport['stats']) => WritesTo;
+  readonly diskOf: (stats: StatsReport['stats']) => Disk;
   /** Whether the space is so short that a problem is listed in place of the risk. */
   readonly isLow: (description: Node['description']) => boolean;
 }
 
-function fillingCheck({ kind, what, usageOf, writersOf, isLow }: Space): Check {
+function fillingCheck({ kind, what, usageOf, diskOf, isLow }: Space): Check {
   return nodeStatsCheck<History | undefined>({
     kind,
     remember({ stats, endMs }, history) {
       const [usedBytes = 0, totalBytes = 0, prunableBytes, path] = usageOf(stats);
       return totalBytes === 0
         ? undefined
-        : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes, path, writesTo: writersOf(stats) });
+        : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes, path, disk: diskOf(stats) });
     },
     judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
@@ -138,7 +138,7 @@ function fillingCheck({ kind, what, usageOf, writersOf, isLow }: Space): Check {
           ? spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined)
           : bindAdvice(object, cause, path)),
         nodeIds: [node.id],
-        disk: { writesTo: last.writesTo, isFull },
+        disk: { ...last.disk, isFull },
         grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
       };
       return isFull ? { state: 'failing', description, delayMs: flapMs } : risk(description);
@@ -151,7 +151,7 @@ export function diskFilling(): Check {
     kind: 'disk-filling',
     what: 'disk',
     usageOf: ({ diskBytes, diskTotalBytes, prunableBytes }) => [diskBytes, diskTotalBytes, prunableBytes],
-    writersOf: () => writesToNodeDisk,
+    diskOf: () => nodeDisk,
     isLow: ({ diskPressure }) => diskPressure !== undefined,
   });
 }
@@ -161,7 +161,7 @@ export function poolFilling(): Check {
     kind: 'pool-filling',
     what: 'volume pool',
     usageOf: ({ poolBytes, poolTotalBytes }) => [poolBytes, poolTotalBytes],
-    writersOf: () => writesToPool,
+    diskOf: () => poolDisk,
     isLow: ({ poolPressure }) => poolPressure !== undefined,
   });
 }
@@ -171,7 +171,7 @@ export function bindFilling(): Check {
     kind: 'bind-filling',
     what: 'disk of a bind mount',
     usageOf: ({ bindBytes, bindTotalBytes, bindPath }) => [bindBytes, bindTotalBytes, undefined, bindPath],
-    writersOf: ({ bindPath = '', otherBinds }) => writesToPaths([bindPath, ...(otherBinds?.paths ?? [])]),
+    diskOf: ({ bindPath = '', otherBinds }) => bindDisk([bindPath, ...(otherBinds?.paths ?? [])]),
     isLow: () => false,
   });
 }

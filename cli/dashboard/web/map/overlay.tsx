@@ -18,9 +18,18 @@ interface FrameProps {
  * its networks would hide the traffic.
  */
 export function FrameCaptions({ frame, box, selection, onSelect }: FrameProps): VNode {
+  const [problem, ...others] = frame.problems;
   return (
     <div class="captions" role="group" aria-label={`stack ${frame.name}`} style={placeAt(box)}>
-      <b>{frame.name}</b>
+      <b title={frame.problems.map(({ title }) => title).join('\n') || undefined}>
+        {frame.name}
+        {problem && (
+          <span class={problem.health}>
+            <Mark mark={problem.health} /> {problem.title}
+            {others.length > 0 && ` +${others.length}`}
+          </span>
+        )}
+      </b>
       <span>
         {frame.networks.map(({ id, name, encrypted }) => (
           <button

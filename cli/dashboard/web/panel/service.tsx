@@ -4,7 +4,7 @@ import type { Autoscale, Policy } from '../../api.ts';
 import { networkEntry, taskEntry } from '../../view/entries.ts';
 import { isFaulty, worstFirst } from '../../view/health.ts';
 import { jobFacts } from '../../view/jobs.ts';
-import { ofServiceOrDeploy } from '../../view/problems.ts';
+import { aroundService } from '../../view/problems.ts';
 import { clockTime } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
 import { Graphs } from './graphs.tsx';
@@ -31,7 +31,7 @@ export function ServicePanel(props: ObjectProps): VNode {
     <>
       <h2>{service.name}</h2>
       {actions?.({ kind: 'service', id: service.id })}
-      <OwnEntries page={props.page} select={(entries) => ofServiceOrDeploy(entries, service)} />
+      <OwnEntries page={props.page} select={(entries) => aroundService(entries, service)} />
       {service.progress && <RolloutDetails progress={service.progress} />}
       <Facts
         facts={{

@@ -2,6 +2,7 @@
 // Original file: notifications.proto
 
 import type { FailedChecksInput as _tallship_v1_FailedChecksInput, FailedChecks as _tallship_v1_FailedChecks } from '../../tallship/v1/FailedChecks.ts';
+import type { AffectedObjectsInput as _tallship_v1_AffectedObjectsInput, AffectedObjects as _tallship_v1_AffectedObjects } from '../../tallship/v1/AffectedObjects.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface OpenProblemInput {
@@ -65,6 +66,10 @@ export interface OpenProblemInput {
    * True on a risk or an acknowledged entry if the caller's credential may neither acknowledge it nor undo that.
    */
   'needsAdminToAcknowledge'?: (boolean);
+  /**
+   * The objects whose views show the entry, besides those that it names. Absent if there are none, and in the list of one stack.
+   */
+  'affected'?: (_tallship_v1_AffectedObjectsInput);
 }
 
 export interface OpenProblem {
@@ -128,4 +133,8 @@ export interface OpenProblem {
    * True on a risk or an acknowledged entry if the caller's credential may neither acknowledge it nor undo that.
    */
   'needsAdminToAcknowledge'?: (boolean);
+  /**
+   * The objects whose views show the entry, besides those that it names. Absent if there are none, and in the list of one stack.
+   */
+  'affected'?: (_tallship_v1_AffectedObjects);
 }
