@@ -5,7 +5,8 @@ import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitGoal } from '../../../proto/gen/tallship/v1/WaitGoal.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
-import { runOn } from './cli-cluster.ts';
+import type { Implementations } from '../../../proto/rpc/index.ts';
+import { attachCli, runOn } from './cli-cluster.ts';
 import { service, Stack } from './stack.ts';
 
 interface Options {
@@ -74,6 +75,16 @@ for (const [name, options] of [
     await notified.expectListed(120_000, []);
   });
 }
+
+test('stack status calls a listed exit failed, and not completed', async (t) => {
+  const { cluster, notified, exit } = await start(t, { port: 8080 });
+  await exit();
+  await notified.expectListed(15_000, ['tasks-failing worker']);
+  const ListProblems = async (): Promise<object> => ({ problems: notified.problems() });
+  const cli = await attachCli(cluster, { Notifications: { ListProblems } } as unknown as Implementations);
+  t.after(() => cli.stop());
+  assert.match((await cli.tsctl('stack status s')).out, /^worker .* failed /m);
+});
 
 test('the targets hear again when the last replica of a server has exited too', async (t) => {
   const { notified, exit } = await start(t, { port: 8080, replicas: 2 });

@@ -136,7 +136,9 @@ export function withProblems({ fact, ...row }: ServiceStatus, problems: readonly
   const isDescribed = !isFine && row.cause !== '';
   if (isDescribed && !taskKinds.includes(kind)) return { ...row, problems };
   const isDown = isDomainDown(problem);
-  const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : row.health;
+  // The list tells a server that has exited with code 0 from a job that has completed.
+  const own = row.health === 'completed' && kind === 'tasks-failing' ? 'failed' : row.health;
+  const health = isFine ? (isDown ? 'unhealthy' : 'degraded') : own;
   // The list offers no way to give up a node whose host still answers, so the row must not either.
   const described = fact === problem.cause ? problem.cause : row.cause;
   const cause = isDescribed ? described : `${title}: ${problem.cause}`;
