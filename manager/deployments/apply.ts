@@ -4,6 +4,7 @@ import type { DeploymentState } from '../../proto/gen/tallship/v1/DeploymentStat
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import { isRolledBack } from '../../proto/model/services/convergence.ts';
 import { describeRollbackHazard, isUpgradedDatabase } from '../../proto/model/services/rollback-hazard.ts';
@@ -91,7 +92,7 @@ export class DeploymentUpdate {
         this.#warn(decision.warnings);
         return decision.error === undefined ? this.#next() : this.#fail(decision.error);
       case 'superseded':
-        return this.#abandon(decision.message);
+        return this.#giveWay(decision.name, decision.message);
       case 'finish':
         return this.#end('DEPLOYMENT_SUCCEEDED');
     }
@@ -247,7 +248,7 @@ export class DeploymentUpdate {
     this.#set({ services: [...others, ...services.map((service) => expectationOf(service, 0))] });
   }
 
-  #record(status: string, error = '', keep = 0): Revision[] {
+  #record(status: string, error = '', keep = 0, ownSpecs: readonly ServiceSpec[] = []): Revision[] {
     const { targetRevision: restored, optionalServices, options, recorded, steps, status: own } = this.#deployment;
     const isUnproven = status === 'healthy' && this.#deployment.hasRouteDown;
     const awaitsUnchanged = status === 'healthy' && !isUnproven && steps.some(isRunningCheck);
@@ -264,6 +265,7 @@ export class DeploymentUpdate {
     };
     const history = this.#writer.record(this.#tx, request, own.actor, {
       awaitsUnchanged,
+      ownSpecs,
       hasRouteDown: status !== 'failed' && this.#deployment.hasRouteDown,
       // An automatic rollback begins long after its deployment.
       ...((restored === 0 || own.error === undefined) && { startedAtMs: this.#deployment.createdAtMs }),
@@ -426,6 +428,38 @@ export class DeploymentUpdate {
     };
     const { revision, changes } = status;
     return revision === working.summary.revision + 1 && changes.length > 0 && changes.every(isUndone);
+  }
+
+  /**
+   * Ends the deployment because another client has changed or removed the service `name`. The revision gets the specs that the deployment
+   * has left, so that the other client's change is recorded apart from it, as `untracked`.
+   */
+  #giveWay(name: string, message: string): void {
+    const { recorded, services, startVersion, options, status } = this.#deployment;
+    const isGone = this.#tx.view.lookup('SERVICE', 'stack', status.stack).every(({ removing }) => removing);
+    if (isGone || (recorded !== '' && recorded !== 'unverified')) return this.#abandon(message);
+    const hasWritten = services.some(({ specVersion }) => specVersion > startVersion);
+    const ownSpecs = services.map(({ spec }) => spec);
+    if (hasWritten || recorded === 'unverified') this.#record('unverified', message, 0, ownSpecs);
+    if (status.rollback !== undefined) return this.#abandon(message);
+    if (!hasWritten)
+      return this.#abandon(`${message}; the deploy was cancelled before it changed a service; deploy again`);
+    this.#set(sinceVersion5(this.#tx.view, { blamedServices: this.#unreached() }));
+    const outcome = `the deploy was cancelled${options.rollbackOnFailure ? ' and not rolled back' : ''}`;
+    const text = `${message}; ${outcome}, so the stack may be partly updated; see \`tsctl stack status ${status.stack}\``;
+    this.#setError({ ...errorOf('conflict', text), serviceName: name });
+    this.#end('DEPLOYMENT_SUPERSEDED');
+  }
+
+  /** The names of the services that the remaining steps would have changed, started or removed. */
+  #unreached(): string[] {
+    const { steps, status } = this.#deployment;
+    const names = steps.flatMap(({ action, services, ids }) =>
+      action === 'STEP_PRUNE'
+        ? ids.map((id) => this.#tx.view.get('SERVICE', id)?.spec.name)
+        : services.map(({ name }) => name),
+    );
+    return status.changes.flatMap(({ kind, name }) => (kind === 'service' && names.includes(name) ? name : []));
   }
 
   /** Ends the deployment as superseded. Nothing is rolled back, because that would also undo the change that superseded it. */

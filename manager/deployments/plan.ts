@@ -89,15 +89,15 @@ export type Decision =
       readonly warnings: readonly string[];
       readonly error: DeploymentError | undefined;
     }
-  | { readonly type: 'superseded'; readonly message: string }
+  | { readonly type: 'superseded'; readonly name: string; readonly message: string }
   | { readonly type: 'finish' };
 
 /** Decides what a running deployment does next. */
 export function decide(view: View, deployment: Deployment, moment: Moment): Decision {
   const [step] = deployment.steps;
   if (step === undefined) return { type: 'finish' };
-  const message = foreignChange(view, deployment);
-  if (message !== undefined) return { type: 'superseded', message };
+  const superseded = foreignChange(view, deployment);
+  if (superseded !== undefined) return superseded;
   const routes = routesBefore(view, deployment, moment.proxies);
   if (routes !== undefined) return noteRoutes(view, deployment, routes, moment);
   if (step.action === 'STEP_WAIT') return decideWait(view, deployment, step, moment);
@@ -352,18 +352,23 @@ function isStopping(view: View, stack: string): boolean {
     );
 }
 
-/** Describes how another client has changed or removed one of the deployment's services. Undefined if none has. */
-function foreignChange(view: View, deployment: Deployment): string | undefined {
+/** Decides to give way if another client has changed or removed one of the deployment's services. */
+function foreignChange(view: View, deployment: Deployment): Decision | undefined {
+  const giveWay = (name: string, verb: string): Decision => ({
+    type: 'superseded',
+    name,
+    message: `${name} was ${verb} by another client during the deployment`,
+  });
   for (const { id, name, spec, specVersion } of deployment.services) {
     const service = view.get('SERVICE', id);
-    if (service === undefined || service.removing) return `${name} was removed by another client during the deployment`;
+    if (service === undefined || service.removing) return giveWay(name, 'removed');
     // Scaling by another client is harmless, except to 0 replicas, because a broken spec without any task would count as healthy.
     const isEmptied = service.spec.replicas === 0 && spec.replicas > 0;
     const isSame =
       service.specVersion === (specVersion || deployment.version) ||
       isEqual(withoutRegistryAuth(service.spec), { ...spec, replicas: service.spec.replicas });
     if (isSame && !isEmptied) continue;
-    if (!isExpectedRollback(service, deployment)) return `${name} was changed by another client during the deployment`;
+    if (!isExpectedRollback(service, deployment)) return giveWay(name, 'changed');
   }
   return undefined;
 }

@@ -2,6 +2,7 @@ import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Service } from '../../proto/model/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 
@@ -16,6 +17,8 @@ export interface RecordOptions {
    * one.
    */
   readonly isEarly?: boolean;
+  /** The specs as the deployment has left them. They are recorded instead of those that another client has stored since. */
+  readonly ownSpecs?: readonly ServiceSpec[];
   /** When the deploy or rollback began, which is the date of its revision. Default: now. */
   readonly startedAtMs?: number;
   /** Whether the revision is unverified only because an unchanged service has not been seen to run; see `StackRevision.awaitsUnchanged`. */

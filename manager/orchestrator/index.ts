@@ -9,3 +9,4 @@ export { declareReplicas, scaleService } from './scale.ts';
 export { crashPeriodMsMax } from './restart.ts';
 export { startTaskDateRepair } from './task-dates.ts';
 export { protectionLostBy } from './lost-protection.ts';
+export { doubtMsMax, isWatchingRequests } from './visitor-check.ts';

@@ -48,7 +48,7 @@ const latestMs = 2 * reportPeriodMs;
 /** The update waits for `requests` requests to its new tasks, but only for the time that `sampleMsOf` returns. */
 const sample = { requests: 2 * requestsMin, msMin: 3 * reportPeriodMs, idleRequests: 2 * failedRequestsMin };
 /** How long an update waits at most while its new tasks seem to serve their visitors worse, but the requests are too few for a verdict. */
-const doubtMsMax = 3 * windowMs;
+export const doubtMsMax = 3 * windowMs;
 /** A release that takes this long for some responses has long polls or the like, beside which a request that hangs does not stand out. */
 const longRequestMs = 10_000;
 
@@ -66,6 +66,11 @@ const rejectionDoubt =
 /** The value of the label `expect-status` that allows requests to stay unanswered. It is the status Request Timeout. */
 const timeoutStatus = 408;
 const waitDoubt = 'watching the requests, because visitors wait longer for the new version than for the previous one';
+
+/** Whether an update is held because its requests are in doubt. `visitorCheck` limits how long that lasts. */
+export function isWatchingRequests({ update }: Service): boolean {
+  return update.state === 'UPDATING' && [errorDoubt, rejectionDoubt, waitDoubt].includes(update.message);
+}
 
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
 export function visitorCheck(

@@ -1,5 +1,6 @@
 import type { RecordStackRevisionRequest } from '../../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StackHistory } from '../../../proto/gen/tallship/v1/StackHistory.ts';
 import { hadRouteDown } from '../../../proto/model/legacy/error-kinds.ts';
 import { isInCrashLoop } from '../../../proto/model/services/crash-loop.ts';
@@ -111,7 +112,14 @@ export function recordRevision(
   tx: Transaction,
   request: RecordStackRevisionRequest,
   actor: string,
-  { amends = 0, isEarly = false, awaitsUnchanged = false, hasRouteDown = false, startedAtMs }: RecordOptions = {},
+  {
+    amends = 0,
+    isEarly = false,
+    awaitsUnchanged = false,
+    hasRouteDown = false,
+    startedAtMs,
+    ownSpecs,
+  }: RecordOptions = {},
 ): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
@@ -122,7 +130,7 @@ export function recordRevision(
     ...(awaitsUnchanged && { awaitsUnchanged }),
     ...(hasRouteDown && sinceVersion5(tx.view, { hasRouteDown })),
   };
-  const live = liveSpecs(tx.view, stack);
+  const live = liveSpecs(tx.view, stack, ownSpecs);
   if (live.services.length === 0) return records;
   const remaining = (): Revision[] => records.flatMap(({ id }) => tx.get('REVISION', id) ?? []);
   if (last?.summary.status === 'unverified' && last.summary.revision === amends) {
@@ -259,14 +267,16 @@ function oneLine(text: string): string {
 
 /**
  * The stack's current specs, in the form that a revision stores. Scaled replica counts are kept apart from the specs, so that scaling
- * creates no revision.
+ * creates no revision. Each of `ownSpecs` takes the place of a service that differs from it or is gone.
  */
-function liveSpecs(view: View, stack: string): RevisionSpecs {
+function liveSpecs(view: View, stack: string, ownSpecs: readonly ServiceSpec[] = []): RevisionSpecs {
   const services = servicesOfStack(view, stack);
-  const specs = services.map(({ spec, declaredReplicas }) => ({
-    ...spec,
-    replicas: declaredReplicas ?? spec.replicas,
-  }));
+  const specs = services.map(({ spec, declaredReplicas }) => {
+    const own = ownSpecs.find(({ name }) => name === spec.name);
+    const recorded = own === undefined || isEqual(own, withoutRegistryAuth(spec)) ? spec : own;
+    return { ...recorded, replicas: declaredReplicas ?? recorded.replicas };
+  });
+  specs.push(...ownSpecs.filter(({ name }) => !services.some(({ spec }) => spec.name === name)));
   const scaled = services.filter(({ spec, declaredReplicas }) => declaredReplicas !== undefined && spec.replicas > 0);
   const networkIds = new Set(specs.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const networks = [...networkIds].flatMap((id) => view.get('NETWORK', id)?.spec ?? []);

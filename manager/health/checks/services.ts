@@ -170,26 +170,46 @@ function reasonText(last: Task['status'] | undefined): string {
   return reason === '' ? '' : `: ${reason}`;
 }
 
-/** The newest deploy or rollback that has a result. Stops and starts have none, and neither has one that was merely superseded. */
-function lastResult(view: View, stack: string): Deployment | undefined {
-  return view
-    .lookup('DEPLOYMENT', 'stack', stack)
-    .findLast(
-      ({ recorded, status: { state, rollback } }) =>
-        recorded !== 'exempt' &&
-        state !== 'DEPLOYMENT_RUNNING' &&
-        (state !== 'DEPLOYMENT_SUPERSEDED' || rollback !== undefined),
-    );
+/** Whether another client's change to a service ended a deploy that had already changed the stack. Only then does the error name a service. */
+function wasInterrupted({ status: { state, error, rollback } }: Deployment): boolean {
+  return state === 'DEPLOYMENT_SUPERSEDED' && rollback === undefined && Boolean(error?.serviceName);
 }
 
-function failureOf({ status: { error, rollback } }: Deployment): string | undefined {
+/** The newest deploy or rollback that has a result. Stops and starts have none, and neither has one that a later deployment superseded. */
+function lastResult(view: View, stack: string): Deployment | undefined {
+  return view.lookup('DEPLOYMENT', 'stack', stack).findLast((deployment) => {
+    const { state, rollback } = deployment.status;
+    if (deployment.recorded === 'exempt' || state === 'DEPLOYMENT_RUNNING') return false;
+    return state !== 'DEPLOYMENT_SUPERSEDED' || rollback !== undefined || wasInterrupted(deployment);
+  });
+}
+
+/** An interrupted deploy is a problem only if it did not reach every service. Otherwise the services' updates say whether the stack works. */
+function judgeInterrupted(view: View, deployment: Deployment): Verdict {
+  const { status, blamedServices, updatedAtMs: sinceMs } = deployment;
+  const { stack, error } = status;
+  if (blamedServices.length === 0) return { state: 'ok', cause: 'a later deploy has updated the stack' };
+  const cause =
+    `another client's change to ${error?.serviceName} cancelled the deploy before it reached ${blamedServices.join(', ')}; ` +
+    'deploy again to finish the release, which overwrites that change';
+  const title = `the deploy of stack ${stack} was cancelled and left it partly updated`;
+  const command = tsctl('stack', 'history', '--no-trunc', stack);
+  return {
+    state: 'failing',
+    description: { object: stack, title, command, ...deployAdvice(view, deployment, cause), stack, sinceMs },
+  };
+}
+
+function failureOf(view: View, { status: { stack, error, rollback, revision } }: Deployment): string | undefined {
   if (error === undefined) return rollback?.error?.message;
   if (rollback === undefined) return error.message;
   if (rollback.error !== undefined) return `${error.message} (the rollback failed)`;
-  return (
-    `the previous version (revision ${rollback.revision}) serves, and the next successful deploy clears this problem; ` +
-    `the error before the rollback was: ${error.message}`
-  );
+  const newest = view.lookup('REVISION', 'stack', stack).at(-1)?.summary.revision ?? 0;
+  const state =
+    newest > revision
+      ? `the stack has changed since the rollback to revision ${rollback.revision}`
+      : `the previous version (revision ${rollback.revision}) serves`;
+  return `${state}, and the next successful deploy clears this problem; the error before the rollback was: ${error.message}`;
 }
 
 const servicesOf = (view: View, stack: string): Service[] =>
@@ -256,11 +276,12 @@ export const deployFailed: Check = {
   },
   judge(view, stack, { isOpen }) {
     const last = lastResult(view, stack);
-    const cause = last && failureOf(last);
+    const cause = last && failureOf(view, last);
     if (cause === undefined && !isOpen) return unknown;
     if (servicesOf(view, stack).length === 0) return { state: 'removed', cause: 'the stack was removed' };
     if (last === undefined) return unknown;
     if (cause === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
+    if (wasInterrupted(last)) return judgeInterrupted(view, last);
     const culprits = changedCulprits(view, last);
     if (culprits?.every(isRepaired))
       return { state: 'ok', cause: 'a later update or rollback of its services completed' };
@@ -319,8 +340,9 @@ function isReportedByDeploy(view: View, service: Service): boolean {
   if (stack === undefined) return false;
   if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return true;
   const last = lastResult(view, stack);
-  if (last === undefined || changedCulprits(view, last)?.some(({ id }) => id === service.id)) return false;
+  if (last === undefined || wasInterrupted(last)) return false;
+  if (changedCulprits(view, last)?.some(({ id }) => id === service.id)) return false;
   // The stack's last deploy has already reported on the update if that deploy failed, or if it waited for its services and succeeded after
   // the update began.
-  return failureOf(last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);
+  return failureOf(view, last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);
 }

@@ -5,6 +5,7 @@ import { judge, progressProblem } from '../../../proto/model/services/convergenc
 import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
+import { doubtMsMax, isWatchingRequests } from '../../orchestrator/index.ts';
 import { describeJobWait, isJobTask, type View } from '../../store/index.ts';
 import { tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
 import { allServices, logsCommand, serviceRemoved } from '../checks/services.ts';
@@ -46,6 +47,11 @@ export function deployStuck(): Check {
       if (service === undefined || (deployment === undefined && !isUpdating(service))) {
         stages.delete(id);
         return service === undefined ? serviceRemoved : notWaiting;
+      }
+      if (isWatchingRequests(service)) {
+        // The end of the watch counts as progress, because these states match no others.
+        stages.set(id, { states: '', sinceMs: nowMs, isWitnessed: true });
+        return { state: 'ok', cause: 'the update watches the requests' };
       }
       const tasks = view.tasksOfService(id);
       const startMs = Math.max(deployment?.stepStartedAtMs ?? 0, service.update.startedAtMs);
@@ -114,7 +120,9 @@ function expectedMs(view: View, service: Service, tasks: readonly Task[]): numbe
     // Only the agent knows the start period of an image's own health check, so wait for its verdict.
     return error === '' ? Infinity : checkIntervalMs;
   };
-  return pauseMs + Math.max(0, ...tasks.map(ofTask));
+  // An update with a canary does not say when it watches the requests.
+  const watchMs = service.update.state === 'UPDATING' && service.update.canary?.startedAtMs ? doubtMsMax : 0;
+  return pauseMs + watchMs + Math.max(0, ...tasks.map(ofTask));
 }
 
 /** Why the deployment's current step waits for the service, in the words of the error that its timeout would give. */

@@ -115,7 +115,7 @@ test('a deploy ends when another client changes or removes one of its services',
     await stack.change({ action, object: { service: { id: 'db', spec: service('db', 'other') } } });
     const { state, error } = await stack.ended(number);
     assert.deepEqual(
-      [state, error?.message],
+      [state, error?.message.split(';')[0]],
       ['DEPLOYMENT_SUPERSEDED', `db was ${verb} by another client during the deployment`],
     );
   }

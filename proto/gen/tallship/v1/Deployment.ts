@@ -64,7 +64,7 @@ export interface DeploymentInput {
    */
   'hasRouteDown'?: (boolean);
   /**
-   * The services whose problems the last error describes.
+   * The services whose problems the last error describes, or those that a cancelled deploy did not reach.
    */
   'blamedServices'?: (string)[];
 }
@@ -124,7 +124,7 @@ export interface Deployment {
    */
   'hasRouteDown': (boolean);
   /**
-   * The services whose problems the last error describes.
+   * The services whose problems the last error describes, or those that a cancelled deploy did not reach.
    */
   'blamedServices': (string)[];
 }
