@@ -83,11 +83,18 @@ describe('the audit log', () => {
     for (let count = 0; count < 5000; count += 1) refuse('ci', String(count >> 1));
     refuse('bob', '');
     const entries = await stored();
-    assert.equal(new Set(entries.map(({ object }) => object)).size, 22);
+    assert.equal(entries.length, 22);
     assert.match(entries.at(-2)?.reason ?? '', /more than 20 failures/);
     await clock.advance(60_000);
     refuse('ci', '0');
     assert.equal((await stored()).length, 23);
+  });
+
+  it('records a repeated refusal, but leaves room for other refusals', async () => {
+    const { audit, stored } = await start();
+    for (let count = 0; count < 100; count += 1) audit.record(() => [{ ...deploy, object: 'a', outcome: 'refused' }]);
+    audit.record(() => [{ ...deploy, object: 'b', outcome: 'refused' }]);
+    assert.equal((await stored()).map(({ object }) => object).join(''), 'aaaaab');
   });
 
   it('limits each kind of outcome by itself, at the cost of the busiest actor', async () => {

@@ -25,6 +25,8 @@ export const textLengthMax = 300;
 const repeatWindowMs = 60_000;
 /** How many failures are recorded for each actor within `repeatWindowMs`. */
 const failuresMax = 20;
+/** How many of those failures may be identical, so that a client's retries leave room for its other failures. */
+const identicalFailuresMax = 5;
 /** Old entries are pruned only after this many new entries or this much time, because pruning reads the whole log. */
 const prunePeriod = { entries: 500, ms: 3_600_000 };
 
@@ -36,7 +38,7 @@ export class AuditLog {
   /** A counter in the entry ID, which orders entries that are recorded in the same millisecond. */
   #sequence = 0;
   readonly #idSuffix = newId().slice(0, 8);
-  #window = { startMs: 0, seen: new Set<string>(), failures: new Map<string, number>() };
+  #window = { startMs: 0, seen: new Map<string, number>(), failures: new Map<string, number>() };
   #pruned = { atMs: 0, count: 0 };
   #cancelPause: (() => void) | undefined;
   #droppedCount = 0;
@@ -72,8 +74,8 @@ export class AuditLog {
   };
 
   /**
-   * Queues the entries that `describe` returns, without blocking or throwing. Identical failures are recorded once a minute. With
-   * `isRepetitive`, so are identical successful actions.
+   * Queues the entries that `describe` returns, without blocking or throwing. Failures are limited for each minute. With
+   * `isRepetitive`, identical successful actions are recorded once a minute.
    */
   record(describe: () => readonly AuditRecord[], { isRepetitive = false } = {}): void {
     if (!this.#isEnabled) return;
@@ -111,12 +113,13 @@ export class AuditLog {
   #limit(record: AuditRecord): AuditRecord | undefined {
     const nowMs = this.#options.clock.now();
     if (Math.abs(nowMs - this.#window.startMs) >= repeatWindowMs)
-      this.#window = { startMs: nowMs, seen: new Set(), failures: new Map() };
+      this.#window = { startMs: nowMs, seen: new Map(), failures: new Map() };
     const { seen, failures } = this.#window;
     const key = JSON.stringify(record);
     const count = isFailure(record) ? (failures.get(record.actor) ?? 0) + 1 : 0;
-    if (seen.has(key) || count > failuresMax + 1) return undefined;
-    seen.add(key);
+    const repeats = seen.get(key) ?? 0;
+    if (repeats >= (isFailure(record) ? identicalFailuresMax : 1) || count > failuresMax + 1) return undefined;
+    seen.set(key, repeats + 1);
     if (count > 0) failures.set(record.actor, count);
     if (count <= failuresMax) return record;
     return { ...record, reason: `more than ${failuresMax} failures in a minute; the rest are not recorded` };
