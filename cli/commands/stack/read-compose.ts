@@ -140,7 +140,7 @@ export async function readCompose(
     ...(options.isLocal ? [] : sources.list(log, io.env)),
     ...kept.keys().map((name): VariableSource => ({ name, status: 'kept', source: 'last-deploy' })),
   ];
-  if (!options.isLocal) sources.refuseIncomplete(log);
+  if (!options.isLocal) sources.refuseIncomplete(log, { isPreview: options.preview !== undefined });
   const { name: own } = loaded.project;
   sources.refuseLocked(options.preview === undefined ? own : previewStackOf(own, options.preview), listed);
   for (const line of options.hasPlan ? [] : describeSources(listed)) note(io, `note: the ${line}`);

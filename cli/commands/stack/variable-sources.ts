@@ -127,7 +127,7 @@ export class VariableSources {
   }
 
   /** Throws if a missing env file gave a service variables in the last deploy that the stored ones cannot replace. */
-  refuseIncomplete(log: VariableLog): void {
+  refuseIncomplete(log: VariableLog, { isPreview }: { readonly isPreview: boolean }): void {
     for (const [absolutePath, { isMissing, names }] of log.serviceFiles) {
       const path = relative(this.#directory, absolutePath);
       const deployed = this.#deployed(path);
@@ -136,10 +136,15 @@ export class VariableSources {
       if (!isMissing || (lacking.length === 0 && !isUnknown)) continue;
       const unstored = isUnknown ? '' : `, and no value is stored for its ${lacking.join(', ')}`;
       const drop = isUnknown ? 'create an empty file' : `run ${this.#command('unset', '--for', path, ...lacking)}`;
+      // A preview inherits the names from the original's last deploy. It can override their values, but only the original can unset them.
+      const bypass =
+        isPreview && !isUnknown
+          ? `to deploy with empty values, run ${this.#command('set', '--for', path, ...lacking.map((name) => `${name}=`))}`
+          : `to deploy without these variables, ${drop}`;
       throw new AppError(
         'invalid',
         `the env file ${path} is missing, but the last deploy read it${unstored}\n` +
-          `${this.adviceForFile(absolutePath)}; to deploy without these variables, ${drop}`,
+          `${this.adviceForFile(absolutePath)}; ${bypass}`,
       );
     }
   }

@@ -96,6 +96,20 @@ describe('a missing env file', { concurrency: true }, () => {
     assert.deepEqual(shop.container.env, ['A=a']);
   });
 
+  it('is refused for a preview too, with a command that leaves the original as it is', async (t) => {
+    const shop = await Checkout.start(t, { env_file: 'app.env' });
+    await shop.write('app.env', 'A=a');
+    await shop.run('stack env import --for app.env');
+    await shop.write('app.env', 'A=a\nB=b\nC=c');
+    await shop.run(deploy);
+    await shop.write('app.env');
+    const original = shop.cli.cluster.store.view().get('STACK', 'shop');
+    await shop.run(suggestion(await shop.run(`${deploy} --preview try`, 2), 'stack env set'));
+    await shop.run(`${deploy} --preview try`);
+    assert.deepEqual(environmentOf(shop, 'shop-try_app'), ['A=a', 'B=', 'C=']);
+    assert.deepEqual(shop.cli.cluster.store.view().get('STACK', 'shop'), original);
+  });
+
   for (const version of [3, 4]) {
     it(`is refused after a deploy in format version ${version}, until it is imported`, async (t) => {
       const shop = await Checkout.start(t, { env_file: '.env' }, {}, version);
