@@ -53,6 +53,8 @@ export interface Description extends Text {
   readonly sinceMs?: number;
   /** The ID of the task, or else of the service, whose log probably has the cause. `tsctl` quotes a line of that log. */
   readonly logSource?: string;
+  /** The tasks that show the fault. If `logSource` is a service, the line is quoted from these tasks. */
+  readonly suspectTaskIds?: readonly string[];
   /** For an application that hangs, and so seldom logs anything: the command that replaces `service logs` if no dependency is the cause. */
   readonly insteadOfLog?: string;
 }

@@ -6,6 +6,7 @@ import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
 import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
 import { volumesOn, writesTo } from './disks.ts';
+import { logScopeOf } from './log-scope.ts';
 import { isAcknowledged, type FailingFinding, type Listing } from './record-findings.ts';
 
 /**
@@ -291,6 +292,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const cause = description.cause + laterText(starts, sinceMs);
   const severity = severityOf(description);
   const { logSource, isHostUp, failedChecks } = description;
+  const logScope = logScopeOf(view, description, sinceMs);
   const text = asText({ ...description, cause });
   const affected = stack === '' ? affectedBy(view, description) : undefined;
   return {
@@ -301,6 +303,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
     ...scope,
     sinceMs,
     ...(logSource !== undefined && { logSource }),
+    ...(logScope !== undefined && { logScope }),
     ...(isHostUp === true && { isHostUp }),
     ...(failedChecks !== undefined && { failedChecks: { names: [...failedChecks] } }),
     ...(affected !== undefined && { affected }),

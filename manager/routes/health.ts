@@ -36,6 +36,8 @@ export interface RouteFault {
   readonly kind?: RouteFaultKind;
   /** The ingress nodes that report the fault. If failed client requests show it, the nodes without traffic are included too. */
   readonly nodeIds?: readonly string[];
+  /** The tasks that have the fault. */
+  readonly taskIds?: readonly string[];
   /** Whether a proxy cannot connect to the task. */
   readonly isUnreachable?: boolean;
   /** Whether some of the route's ready tasks do not have the fault. */
@@ -262,7 +264,8 @@ function judgeRequests(
   if (first === undefined) return undefined;
   const nameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const nodeIds = [...new Set(faults.map(({ nodeId }) => nodeId))];
-  const failing = new Set(faults.map(({ task }) => task.id)).size;
+  const taskIds = [...new Set(faults.map(({ task }) => task.id))];
+  const failing = taskIds.length;
   // Attribute the fault to particular proxies only if they cannot connect. Failed requests do not show that, because a proxy without
   // clients sees none fail. When a link between nodes is down, every proxy may miss some tasks and still reach others.
   const proxies = proxiesOf(view).length;
@@ -286,6 +289,7 @@ function judgeRequests(
     error: `${which}${which === '' ? ofTasks(first.reason, failing, ready) : first.reason}${where}`,
     kind: routeFaultKindOf(first.kind, first.reason),
     nodeIds,
+    taskIds,
     isUnreachable: first.isUnreachable,
     hasSoundTasks: failing < ready,
     ...(hungNodeId !== undefined && { hungNodeId }),

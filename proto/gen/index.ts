@@ -199,6 +199,7 @@ import type * as LogBatch_ from './tallship/v1/LogBatch.ts';
 import type * as LogCursor_ from './tallship/v1/LogCursor.ts';
 import type * as LogDriver_ from './tallship/v1/LogDriver.ts';
 import type * as LogRecord_ from './tallship/v1/LogRecord.ts';
+import type * as LogScope_ from './tallship/v1/LogScope.ts';
 import type * as Logins_ from './tallship/v1/Logins.ts';
 import type * as LogsRequest_ from './tallship/v1/LogsRequest.ts';
 import type * as Maintenance_ from './tallship/v1/Maintenance.ts';
@@ -661,6 +662,7 @@ export interface MessageTypes {
   LogCursor: { input: LogCursor_.LogCursorInput; output: LogCursor_.LogCursor };
   LogDriver: { input: LogDriver_.LogDriverInput; output: LogDriver_.LogDriver };
   LogRecord: { input: LogRecord_.LogRecordInput; output: LogRecord_.LogRecord };
+  LogScope: { input: LogScope_.LogScopeInput; output: LogScope_.LogScope };
   Logins: { input: Logins_.LoginsInput; output: Logins_.Logins };
   LogsRequest: { input: LogsRequest_.LogsRequestInput; output: LogsRequest_.LogsRequest };
   Maintenance: { input: Maintenance_.MaintenanceInput; output: Maintenance_.Maintenance };

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Context } from '../../context.ts';
-import { ofLiveTasks, readEvidence, tellingLine } from './log-evidence.ts';
+import { readEvidence, tellingLine } from './log-evidence.ts';
 
 const ofTask = (text: string): string | undefined => tellingLine(text.split('\n'), { isOfTask: true });
 
@@ -30,17 +30,8 @@ test('a log that is not read in time is quoted as far as it has arrived, or said
   }
   const io = { signal: new AbortController().signal };
   const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
-  const entryOf = (id: string): OpenProblem => decode('OpenProblem', encode('OpenProblem', { id, logSource: id }));
+  const entryOf = (id: string): OpenProblem =>
+    decode('OpenProblem', encode('OpenProblem', { id, logSource: id, logScope: { taskIds: [id] } }));
   const found = await readEvidence(context, ['partial', 'silent'].map(entryOf), AbortSignal.abort());
   assert.deepEqual(Object.fromEntries(found), { partial: 'FATAL: no space', silent: '(not read in time)' });
-});
-
-test('the last words of a task that ended before the entry began are not its evidence', () => {
-  const [old, early, late] = [
-    { taskId: 'old', atMs: 90 },
-    { taskId: 'new', atMs: 95 },
-    { taskId: 'new', atMs: 105 },
-  ];
-  assert.deepEqual(ofLiveTasks([old, early, late], 100), [early, late]);
-  assert.deepEqual(ofLiveTasks([old, early], 100), [old, early]);
 });

@@ -8,8 +8,6 @@ const entriesMax = 10;
 const linesMax = 50;
 const lengthMax = 240;
 const waitMsMax = 4000;
-/** A running service's lines count from this long before its entry began, because a fault is seen only after it has lasted. */
-const leadMs = 60_000;
 const errorWords =
   /(error|exception)\b|\b(fatal|panic|emerg|crit(ical)?|fail(ed|ure)|denied|refused|cannot|unable to|not found|no such)\b/i;
 /** Matches the frames of stack traces, and the request lines of access logs, whose paths and statuses may have any word. */
@@ -23,15 +21,6 @@ export function tellingLine(lines: readonly string[], { isOfTask }: { isOfTask: 
   return line && oneLine(line, lengthMax);
 }
 
-/** The records of the tasks that have logged since an entry began, or all if none has. The others may belong to an earlier release. */
-export function ofLiveTasks<Line extends { readonly taskId: string; readonly atMs: number }>(
-  records: readonly Line[],
-  sinceMs: number,
-): readonly Line[] {
-  const live = new Set(records.flatMap(({ taskId, atMs }) => (atMs >= sinceMs ? taskId : [])));
-  return live.size === 0 ? records : records.filter(({ taskId }) => live.has(taskId));
-}
-
 /** The telling log line of each entry that has one, by the entry's ID. It never throws, and says so if a log is not read in time. */
 export async function readEvidence(
   context: Context,
@@ -40,21 +29,20 @@ export async function readEvidence(
 ): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   const signal = AbortSignal.any([context.io.signal, timeout]);
-  const read = async ({ id, logSource = '', serviceIds, sinceMs }: OpenProblem): Promise<void> => {
+  const read = async ({ id, logSource = '', logScope, serviceIds }: OpenProblem): Promise<void> => {
+    const { taskIds, sinceMs } = logScope ?? { taskIds: [], sinceMs: 0 };
+    if (taskIds.length === 0) return;
     const isOfTask = !serviceIds.includes(logSource);
-    const selector = isOfTask
-      ? { taskIds: [logSource] }
-      : { serviceIds: [logSource], sinceMs: Math.floor(sinceMs - leadMs) };
     const { api } = await context.control();
     const records = [];
     let isLate = false;
     try {
-      for await (const record of api.logs({ ...selector, tail: linesMax }, { signal })) records.push(record);
+      for await (const record of api.logs({ taskIds, sinceMs, tail: linesMax }, { signal })) records.push(record);
     } catch {
       // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
       isLate = timeout.aborted;
     }
-    const lines = (isOfTask ? records : ofLiveTasks(records, sinceMs))
+    const lines = records
       .filter(({ gap }) => !gap)
       .toSorted((a, b) => a.atMs - b.atMs)
       .map(({ line }) => line.toString());

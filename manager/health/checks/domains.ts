@@ -226,7 +226,13 @@ const states = {
 function failing(
   { id, spec }: Service,
   routes: readonly DomainRoute[],
-  { health, error, nodeIds = [], links = [] }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
+  {
+    health,
+    error,
+    nodeIds = [],
+    taskIds = [],
+    links = [],
+  }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
   command: string,
 ): Failing {
   const title = `${routesText(routes)} ${states[health]}`;
@@ -237,6 +243,7 @@ function failing(
     command,
     serviceIds: [id],
     nodeIds,
+    suspectTaskIds: taskIds,
     parts: routes.map(formatRoute),
     causedBy: [...new Set(links.map((link) => `link-down/${link.toSorted().join('/')}`))],
     isCritical: health === 'inactive' || health === 'down',

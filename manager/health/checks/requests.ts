@@ -93,6 +93,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   const excusedUntil = new Map<string, number>();
   /** When the proxies' connections to a service were last found to time out. */
   const timeouts = new Map<string, number>();
+  const failedTasks = new FailedTasks();
   const aftermath = new Aftermath();
   const repairs = new Repairs();
   let startedAtMs: number | undefined;
@@ -144,6 +145,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
         if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs, nodeId);
         if (kind === kinds[0]) aftermath.add(requests, nowMs);
+        if (kind === kinds[0]) failedTasks.add(requests, nowMs);
         return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
       },
       judge(view, id, { nowMs, isOpen }) {
@@ -154,6 +156,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           for (const map of [incidents, endedAt, interruptedAt, idleSince, wasOpen, excusedUntil, timeouts])
             map.delete(id);
           aftermath.forget(id);
+          failedTasks.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
         if (!wasOpen.has(id)) wasOpen.set(id, isOpen);
@@ -202,7 +205,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, earlierMs);
           const durationMs = nowMs - (recent.errors > 0 ? fromMs : earlierMs);
           const isRecent = Math.abs(nowMs - (timeouts.get(id) ?? -Infinity)) < timedOutMs;
-          const described = describe(service, kind, incident, counts, durationMs, isRecent);
+          const described = {
+            ...describe(service, kind, incident, counts, durationMs, isRecent),
+            suspectTaskIds: failedTasks.since(id, nowMs - durationMs),
+          };
           const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
           if (sequel === 'undecided') {
             const waiting = { ...described, ...calmAdvice(service, 'a node or a link has come back') };
@@ -228,7 +234,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const since = { startMs: 0, measure: { past: noRequests } };
           return {
             state: 'failing',
-            description: describe(service, kind, since, counts, aftermathWindowMs),
+            description: {
+              ...describe(service, kind, since, counts, aftermathWindowMs),
+              suspectTaskIds: failedTasks.since(id, nowMs - aftermathWindowMs),
+            },
             expiresAtMs,
           };
         }
@@ -238,6 +247,29 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       },
     };
   });
+}
+
+/** Remembers when each task last failed a request. */
+class FailedTasks {
+  readonly #byService = new Map<string, Map<string, number>>();
+
+  add(requests: readonly RequestStats[], nowMs: number): void {
+    for (const { serviceId, tasks } of requests) {
+      const failed = Object.entries(tasks).filter(([, counts]) => counts.errors > 0);
+      if (failed.length === 0) continue;
+      const recent = [...(this.#byService.get(serviceId) ?? [])].filter(([, atMs]) => nowMs - atMs <= shownMs);
+      this.#byService.set(serviceId, new Map([...recent, ...failed.map(([id]) => [id, nowMs] as const)]));
+    }
+  }
+
+  /** The IDs of a service's tasks that have failed a request since a time. */
+  since(serviceId: string, fromMs: number): string[] {
+    return [...(this.#byService.get(serviceId) ?? [])].flatMap(([id, atMs]) => (atMs >= fromMs ? id : []));
+  }
+
+  forget(serviceId: string): void {
+    this.#byService.delete(serviceId);
+  }
 }
 
 function isInMaintenance(view: View, service: Service): boolean {

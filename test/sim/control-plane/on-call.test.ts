@@ -27,13 +27,16 @@ import { chain, labels, service, Stack } from './stack.ts';
 
 async function watch(t: TestContext, cluster: SimulatedCluster) {
   const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
-  /** The log lines of each task or service, by its ID. */
+  /** The log lines of each task, by its ID. */
   const logs = new Map<string, string[]>();
   const type = async (command: string, code = 0, more: Implementations = {}): Promise<Outcome> => {
     const services = { Notifications: notificationsService(cluster.store, () => notified.detector), ...more };
     const cli = await attachCli(cluster, services, undefined, {
       async *Logs({ taskIds, serviceIds }) {
-        for (const line of [...taskIds, ...serviceIds].flatMap((id) => logs.get(id) ?? []))
+        for (const line of [
+          ...taskIds,
+          ...serviceIds.flatMap((id) => cluster.tasks(id).map((task) => task.id)),
+        ].flatMap((id) => logs.get(id) ?? []))
           yield { line: Buffer.from(line) };
       },
     });
@@ -65,8 +68,8 @@ async function startSite(t: TestContext, replicas = 1) {
   const web = { ...service('web', 'v1', { network: 'net' }), replicas, labels: { ...labels, ...domain } };
   const desired = chain(service('db', 'postgres:17', { volume: 'data' }), web);
   await stack.deploy({ ...desired, dependencies: [{ service: 'web', on: { name: 'db' } }] });
-  const report = async (reason: string, isUnreachable: boolean): Promise<void> => {
-    const faults = tasksOf('web').map(({ id }) => ({
+  const report = async (reason: string, isUnreachable: boolean, failing = tasksOf('web')): Promise<void> => {
+    const faults = failing.map(({ id }) => ({
       taskId: id,
       routes: ['shop.test'],
       reason,
@@ -109,7 +112,7 @@ test('a domain with the wrong port names the right one, and the command restores
 test('a site that answers 500 quotes its error, and names a database without disk space', async (t) => {
   const { cluster, logs, type, entry, report, tasksOf } = await startSite(t);
   await report('the task responds with HTTP 500', false);
-  logs.set(entry('domain-failing').logSource ?? '', ['FATAL: no space left', '"GET / HTTP/1.1" 500']);
+  logs.set(tasksOf('web').find(isServing)?.id ?? '', ['FATAL: no space left', '"GET / HTTP/1.1" 500']);
   assert.match((await type('status', 1)).out, /log: FATAL: no space left/);
   const { nodeId } = tasksOf('db').find(isServing) ?? assert.fail();
   await cluster.store.update((tx) => {
@@ -119,6 +122,17 @@ test('a site that answers 500 quotes its error, and names a database without dis
   await cluster.clock.advance(11_000);
   assert.match(entry('domain-failing').cause, /it needs db, whose node \S+ is low on disk space/);
   assert.equal(entry('domain-failing').causedBy, entry('disk-low').id);
+});
+
+test('a site that fails in part quotes only the task that fails', async (t) => {
+  const { cluster, logs, type, report, tasksOf } = await startSite(t, 2);
+  const [failing = assert.fail(), sound = assert.fail()] = tasksOf('web').filter(isServing);
+  logs.set(sound.id, ['cannot import prices']);
+  await report('the task responds with HTTP 500', false, [failing]);
+  await cluster.clock.advance(5000);
+  assert.doesNotMatch((await type('status', 1)).out, /log:/);
+  logs.set(failing.id, ['error: no cart']);
+  assert.match((await type('status', 1)).out, /log: error: no cart/);
 });
 
 test('machine ls marks a drained node, and keeps the status in JSON', async (t) => {

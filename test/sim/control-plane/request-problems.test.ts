@@ -13,6 +13,8 @@ interface Traffic {
   readonly slow?: number;
   readonly notFound?: number;
   readonly failed?: number;
+  /** The ID of the task that served the failed requests. */
+  readonly failedBy?: string;
   /** The number of open requests, by the seconds since the visit began. */
   readonly open?: (seconds: number) => number;
 }
@@ -38,7 +40,7 @@ async function start(t: TestContext, replicas = 1) {
   /** Sends traffic through every proxy. Returns the kinds that were listed, once for each change. */
   const visit = async (
     seconds: number,
-    { ok = 0, slow = 0, notFound = 0, failed = 0, open }: Traffic,
+    { ok = 0, slow = 0, notFound = 0, failed = 0, failedBy, open }: Traffic,
   ): Promise<string[]> => {
     const seen: string[] = [];
     for (let at = 0; at < seconds; at += 5) {
@@ -52,6 +54,7 @@ async function start(t: TestContext, replicas = 1) {
           serviceId,
           responses: [0, ok + slow, 0, notFound, failed],
           latencies,
+          ...(failedBy && { tasks: { [failedBy]: { requests: failed, errors: failed } } }),
           ...(open && { open: open(at), opened: open(at) - open(at - 5) }),
         },
       ];
@@ -83,6 +86,13 @@ test('errors are summed over the proxies, listed within 30 s, and sent once alth
   assert.deepEqual(await visit(60, fifth), ['requests-failing']);
   assert.deepEqual(await visit(110, { ok: 5 }), ['requests-failing', '']);
   await notified.expect(0, ['started requests-failing web', 'ended requests-failing web']);
+});
+
+test('an entry points to the log of the task that fails the requests', async (t) => {
+  const { cluster, notified, serviceId, visit } = await start(t, 2);
+  const { id } = cluster.tasks(serviceId).find(isServing) ?? assert.fail();
+  await visit(30, { ok: 4, failed: 1, failedBy: id });
+  assert.deepEqual(notified.problems()[0]?.logScope?.taskIds, [id]);
 });
 
 test('an entry says to wait once its errors have stopped, and does not blame an update of minutes ago', async (t) => {

@@ -72,10 +72,12 @@ export class Applications {
     return undefined;
   }
 
-  /** The last `tail` lines of each task of a service, oldest first. */
-  logsOf(serviceIds: readonly string[], tail = logLinesMax): LogRecord[] {
+  /** The last `tail` lines of each task that `ids` names by itself or by its service, oldest first. */
+  logsOf(ids: readonly string[], tail = logLinesMax): LogRecord[] {
     const all = [...this.#logs.values()].flatMap((lines) => lines.slice(-tail));
-    return all.filter(({ serviceId }) => serviceIds.includes(serviceId)).toSorted((a, b) => a.atMs - b.atMs);
+    return all
+      .filter(({ serviceId, taskId }) => ids.includes(serviceId) || ids.includes(taskId))
+      .toSorted((a, b) => a.atMs - b.atMs);
   }
 
   /** Whether packets pass between two hosts. */

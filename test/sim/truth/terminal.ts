@@ -114,8 +114,8 @@ export class Terminal {
       raft: { ...raft, linearizableRead: async () => undefined },
       openTunnel: unused,
       readMetrics: unused,
-      async *readLogs({ serviceIds, tail }) {
-        yield* applications.logsOf(serviceIds, tail);
+      async *readLogs({ serviceIds, taskIds, tail }) {
+        yield* applications.logsOf([...serviceIds, ...taskIds], tail);
       },
     });
     const reports = (): NodeReport[] => {

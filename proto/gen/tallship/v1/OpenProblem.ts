@@ -3,6 +3,7 @@
 
 import type { FailedChecksInput as _tallship_v1_FailedChecksInput, FailedChecks as _tallship_v1_FailedChecks } from '../../tallship/v1/FailedChecks.ts';
 import type { AffectedObjectsInput as _tallship_v1_AffectedObjectsInput, AffectedObjects as _tallship_v1_AffectedObjects } from '../../tallship/v1/AffectedObjects.ts';
+import type { LogScopeInput as _tallship_v1_LogScopeInput, LogScope as _tallship_v1_LogScope } from '../../tallship/v1/LogScope.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface OpenProblemInput {
@@ -70,6 +71,10 @@ export interface OpenProblemInput {
    * The objects whose views show the entry, besides those that it names. Absent if there are none, and in the list of one stack.
    */
   'affected'?: (_tallship_v1_AffectedObjectsInput);
+  /**
+   * The part of the log of `log_source` that the entry is about. Set whenever `log_source` is.
+   */
+  'logScope'?: (_tallship_v1_LogScopeInput);
 }
 
 export interface OpenProblem {
@@ -137,4 +142,8 @@ export interface OpenProblem {
    * The objects whose views show the entry, besides those that it names. Absent if there are none, and in the list of one stack.
    */
   'affected'?: (_tallship_v1_AffectedObjects);
+  /**
+   * The part of the log of `log_source` that the entry is about. Set whenever `log_source` is.
+   */
+  'logScope'?: (_tallship_v1_LogScope);
 }

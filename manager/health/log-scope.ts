@@ -1,0 +1,49 @@
+/** Chooses the tasks and the time from which `tsctl` may quote a log line for an entry. */
+import type { LogScope } from '../../proto/gen/tallship/v1/LogScope.ts';
+import { isFinal, isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { isServing } from '../../proto/model/services/task-status.ts';
+import { hasSameRuntime } from '../../proto/model/services/up-to-date.ts';
+import type { View } from '../store/index.ts';
+import type { Description } from './check.ts';
+
+/** A running service's lines count from this long before its entry began, because a fault is seen only after it has lasted. */
+const serviceLeadMs = 60_000;
+/** A task's lines count from this long before it failed, because its health check may have to fail several times. */
+const taskLeadMs = 5 * 60_000;
+const tasksMax = 100;
+
+/** `sinceMs` is when the entry began. */
+export function logScopeOf(
+  view: View,
+  { logSource, suspectTaskIds = [] }: Pick<Description, 'logSource' | 'suspectTaskIds'>,
+  sinceMs: number,
+): LogScope | undefined {
+  if (logSource === undefined) return undefined;
+  const service = view.get('SERVICE', logSource);
+  if (service === undefined) return { taskIds: [logSource], sinceMs: faultStartOf(view, logSource, sinceMs) };
+  const fromMs = Math.floor(sinceMs - serviceLeadMs);
+  const tasks = tasksOfLiveReleases(view, service).filter(
+    ({ status }) => !isFinal(status.state) || status.atMs >= fromMs,
+  );
+  const suspects = tasks.filter(({ id }) => suspectTaskIds.includes(id));
+  const chosen = (suspects.length > 0 ? suspects : tasks).toSorted((a, b) => b.createdAtMs - a.createdAtMs);
+  return { taskIds: chosen.slice(0, tasksMax).map(({ id }) => id), sinceMs: fromMs };
+}
+
+/** The time from which a task's log is about its fault. That is the whole log for a job's run, and for a task that never worked. */
+function faultStartOf(view: View, taskId: string, sinceMs: number): number {
+  const task = view.get('TASK', taskId);
+  const service = task && view.get('SERVICE', task.serviceId);
+  if (task === undefined || service === undefined || isJob(service.spec.mode) || task.status.goodSinceMs === 0)
+    return 0;
+  return Math.floor(Math.min(sinceMs, isFinal(task.status.state) ? task.status.atMs : sinceMs) - taskLeadMs);
+}
+
+/** The tasks of the releases that serve, or else of the service's current release. */
+function tasksOfLiveReleases(view: View, service: Service): Task[] {
+  const tasks = view.tasksOfService(service.id);
+  const releases = [...new Map(tasks.filter(isServing).map(({ specVersion, spec }) => [specVersion, spec])).values()];
+  return tasks.filter((task) =>
+    releases.length > 0 ? releases.some((spec) => hasSameRuntime(task.spec, spec)) : isUpToDate(task, service),
+  );
+}
