@@ -145,6 +145,11 @@ export function assessRollout(
   return { ...base, isOnTrial, allowance: Math.max(0, allowance) };
 }
 
+/** Whether an update waits for a verdict on running tasks whose responses are in doubt. The regression check limits that wait. */
+export function isWatchingRequests({ update }: Service): boolean {
+  return update.state === 'UPDATING' && update.canary === undefined && update.message !== '';
+}
+
 /** Says in the update's message why the update waits for a running task, and clears that message once the reason is gone. */
 function withStartWait(update: UpdateStatus, slots: readonly Slot[], regression: RegressionCheck): UpdateStatus {
   // Only a canary gives a running update any other message.

@@ -67,11 +67,6 @@ const rejectionDoubt =
 const timeoutStatus = 408;
 const waitDoubt = 'watching the requests, because visitors wait longer for the new version than for the previous one';
 
-/** Whether an update is held because its requests are in doubt. `visitorCheck` limits how long that lasts. */
-export function isWatchingRequests({ update }: Service): boolean {
-  return update.state === 'UPDATING' && [errorDoubt, rejectionDoubt, waitDoubt].includes(update.message);
-}
-
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
 export function visitorCheck(
   slots: readonly Slot[],
