@@ -33,7 +33,9 @@ export function assessFirstRequests(
   const { createdAtMs } = deployment;
   const samples = all
     .flatMap(({ condition }) => (condition.unchanged ? [] : (view.byName('SERVICE', condition.name) ?? [])))
-    .filter((service) => lacksPredecessor(service, deployment) && requests.countSince(service.id, createdAtMs) > 0)
+    .filter(
+      (service) => lacksPredecessor(service, deployment) && requests.countSince(service.id, createdAtMs).requests > 0,
+    )
     .map((service) => ({ name: service.spec.name, ...sampleOf(view, service, requests, createdAtMs, nowMs) }));
   return {
     isSampling: samples.some((sample) => sample.requests < requestsMin),

@@ -5,6 +5,7 @@ import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import {
   addCounts,
   countSlow,
+  errorShare,
   isClearlyWorse,
   isElevated,
   requestsMin,
@@ -21,6 +22,9 @@ const releasesMax = 5;
 const warmUpMs = 120_000;
 /** How long the clients with long requests take to reconnect after a switch of releases or an election. */
 const reconnectMs = 30_000;
+
+/** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
+const outage = { periodMs: 30_000, share: 0.5 };
 
 export function isSameRelease(a: TaskSpec, b: TaskSpec): boolean {
   return isEqual({ ...a.container, registryAuth: '' }, { ...b.container, registryAuth: '' });
@@ -81,6 +85,16 @@ export function baselineRequests(
   const [taskId = ''] = acceptedIds;
   const others = releases.filter((one) => one !== same && all.some((task) => task.id === one.taskId));
   return { sample, releases: [{ ...sample, taskId }, ...others].slice(0, releasesMax) };
+}
+
+/**
+ * Returns what visitors get from a release that has no working route, if that release is down. Its repair is compared with these requests,
+ * because a rollback would bring back the outage, and not the release's better past.
+ */
+export function outageRequests(serviceId: string, tally: RequestTally, nowMs: number): RequestSample | undefined {
+  const { periodMs, share } = outage;
+  const requests = tally.countSince(serviceId, nowMs - periodMs);
+  return errorShare(requests) >= share ? { requests, periodMs } : undefined;
 }
 
 /**

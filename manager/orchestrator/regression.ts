@@ -16,7 +16,7 @@ import {
   startMsOf,
 } from '../routes/index.ts';
 import type { Plan } from './action.ts';
-import { baselineRequests } from './baseline-requests.ts';
+import { baselineRequests, outageRequests } from './baseline-requests.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
@@ -67,12 +67,14 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const known = optionsOf(earlier).domain?.routes.map(formatRoute) ?? [];
   const all = slots.flatMap(({ tasks }) => tasks);
   const { sample, releases } = baselineRequests(service, { old, all }, requests, nowMs);
+  const workingRoutes = routes.filter(
+    (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
+  );
   const baseline: ReleaseBaseline = {
-    workingRoutes: routes.filter(
-      (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
-    ),
+    workingRoutes,
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
     ...sample,
+    ...(workingRoutes.length === 0 && outageRequests(service.id, requests, nowMs)),
     specVersion: service.specVersion,
   };
   plan.add({

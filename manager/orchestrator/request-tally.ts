@@ -126,10 +126,11 @@ export class RequestTally {
     });
   }
 
-  /** The number of requests that a service has had since `sinceMs`, whichever release or proxy answered them. */
-  countSince(serviceId: string, sinceMs: number): number {
-    const entries = this.#entries.get(serviceId) ?? [];
-    return entries.reduce((sum, { receivedAtMs, total }) => sum + (receivedAtMs >= sinceMs ? total.requests : 0), 0);
+  /** The requests that a service has had since `sinceMs`, whichever release or proxy answered them. */
+  countSince(serviceId: string, sinceMs: number): RequestCounts {
+    return (this.#entries.get(serviceId) ?? [])
+      .filter(({ receivedAtMs }) => receivedAtMs >= sinceMs)
+      .reduce((sum, { total }) => addCounts(sum, total), addCounts());
   }
 
   /** A service's latencies since `sinceMs`. Reports that count requests to a task outside `taskIds`, if that is given, are left out. */

@@ -127,7 +127,7 @@ export function visitorCheck(
   const isThin = isVisited && Math.min(total.requests, reference.requests) < requestsMin;
   const thinness = `the requests were too few to compare the versions: ${total.requests} to the new one and ${reference.requests} to the previous one, but each needs ${requestsMin}`;
   // The first report about the new tasks may arrive after a short update would have ended, so earlier visitors are a reason to wait for it.
-  const wasVisited = requests.countSince(service.id, startedAtMs - windowMs / 2) >= failedRequestsMin;
+  const wasVisited = requests.countSince(service.id, startedAtMs - windowMs / 2).requests >= failedRequestsMin;
   if (!isVisited && !wasVisited && reference.requests < requestsMin) return () => undefined;
   const isStarted = (task: Task): boolean => nowMs >= startEndOf(task);
   // The tasks may be older than their counts: a new leader has none, and those from before the update are not used.

@@ -65,6 +65,8 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
     const errors = counts.reduce((sum, [, one]) => sum + one.errors, 0);
     const rejected = counts.reduce((sum, [, one]) => sum + one.rejected, 0);
     const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors - rejected), 0, rejected, errors];
+    // Without a task, the proxy itself answers 503.
+    if (counts.length === 0) responses[4] = traffic.visitors;
     const open = counts.reduce((sum, [id]) => sum + (hanging.get(id) ?? 0), 0);
     const requests = [{ serviceId: web().id, responses, open, tasks: Object.fromEntries(counts) }];
     cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));

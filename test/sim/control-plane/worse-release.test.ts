@@ -496,6 +496,19 @@ test('an app that has always failed some requests, of which none is known, passe
   assert.equal(await update('e20b'), 'completed');
 });
 
+test('the repair of a release that is down is accepted with a warning, although it fails more than that release once did', async (t) => {
+  const { stack, clock, web, update } = await start(t, site('v1'), 20);
+  const { cluster } = stack;
+  assert.equal(await update('v2'), 'completed');
+  await clock.advance(60_000);
+  cluster.fate = ({ spec }) => (spec.container.image === 'v2' ? 'FAILED' : 'RUNNING');
+  for (const { nodeId, status } of cluster.tasks(web().id).filter(isServing))
+    cluster.agents.find((agent) => agent.nodeId === nodeId)?.containers.exit(status.containerId, 137);
+  await clock.advance(40_000);
+  assert.equal(await update('e30'), 'completed');
+  assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version/);
+});
+
 test('a fix that has yet to serve a request does not pass the errors before it on to a rolling update', async (t) => {
   const { stack, web, update } = await start(t, site('v1', {}, oneByOne), 60);
   const broken = { requests: { requests: 200, errors: 60 }, periodMs: 17_000, specVersion: web().specVersion + 1 };
