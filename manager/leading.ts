@@ -179,6 +179,10 @@ export function startLeading({
     notifier,
     startEvents({ ...common('events'), raft, audit, publish }),
   ];
-  const restores = new RestoreRequests({ ...restoring, latestReports });
+  const restores = new RestoreRequests({
+    ...restoring,
+    latestReports,
+    onUnreadable: () => notifier.suspectRepository(),
+  });
   return { dispatcher, floating, backups, restores, detector: notifier, running };
 }

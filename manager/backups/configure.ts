@@ -41,7 +41,7 @@ export async function configureTarget(
   const listing = await client.list();
   signal.throwIfAborted();
   await store.update((tx) => {
-    const { verification, ...config } = tx.get('BACKUP_CONFIG', backupConfigId) ?? before;
+    const { verification, fault: _fault, ...config } = tx.get('BACKUP_CONFIG', backupConfigId) ?? before;
     const kept = repositoryId === before.repositoryId && verification && { verification };
     tx.put('BACKUP_CONFIG', { ...config, ...kept, ...repository, repositoryId });
     applySettings(tx, { ...request, isPaused: request.isPaused ?? false });

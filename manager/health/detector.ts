@@ -66,6 +66,7 @@ export class Detector {
   readonly #options: DetectorOptions;
   readonly #checks: readonly Check[];
   readonly #reconciler: Reconciler;
+  readonly #repositoryProbe: RepositoryProbe | undefined;
   readonly #list = new ProblemList();
   readonly #startedAtMs: number;
   /** The nodes that have reported their links in this term. */
@@ -103,7 +104,9 @@ export class Detector {
     this.#options = options;
     this.#startedAtMs = clock.now();
     const hostProbes = new HostProbes(clock, options.isHostAlive);
-    const repositoryProbe = options.openRepository && new RepositoryProbe(clock, options.openRepository);
+    const { openRepository: open } = options;
+    const repositoryProbe = open && new RepositoryProbe({ store, clock, log, open, onChange: () => this.judgeAll() });
+    this.#repositoryProbe = repositoryProbe;
     this.#checks = createChecks({ proxyReports, pastStats: options.pastStats, hostProbes, repositoryProbe });
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
@@ -118,11 +121,17 @@ export class Detector {
     const view = this.#options.store.view();
     if (overflow) this.judgeAll();
     for (const event of events) {
+      this.#repositoryProbe?.observe(event);
       for (const check of this.#checks) this.#mark(check, check.affected(event, view));
       if (event.kind !== 'PROBLEM') continue;
       const weight = event.action === 'removed' ? undefined : event.object.acknowledgedWeight;
       if (weight !== event.previous?.acknowledgedWeight) this.#markId(event.object.id);
     }
+  }
+
+  /** Tests the backup repository at once, because a request could not read it. */
+  suspectRepository(): void {
+    this.#repositoryProbe?.suspect();
   }
 
   /** The whole list, or one stack's part of it. */

@@ -1,6 +1,10 @@
-import type { Clock } from '../../proto/base/index.ts';
-import type { BackupConfig } from '../../proto/model/backups/backups.ts';
-import { toAppError } from '../../proto/rpc/error.ts';
+import type { Clock, Log } from '../../proto/base/index.ts';
+import type { RepositoryFault } from '../../proto/gen/tallship/v1/RepositoryFault.ts';
+import { backupConfigId, isRestorable, type BackupConfig } from '../../proto/model/backups/backups.ts';
+import { wasCancelled } from '../../proto/model/legacy/error-kinds.ts';
+import { NotLeaderError, toAppError } from '../../proto/rpc/index.ts';
+import { repositoryHostOf } from '../protection/index.ts';
+import { clusterVersion, type ChangeEvent, type Store, type View } from '../store/index.ts';
 
 /** How often a repository that works is opened. Each time, one node runs restic for about a second and reads two small files. */
 const periodMs = { directory: 120_000, remote: 300_000 };
@@ -14,51 +18,134 @@ const failuresMin = 2;
 export interface RepositoryState {
   /** `unknown` until the first probe has ended, and while a failure is unconfirmed. */
   readonly state: 'ok' | 'failing' | 'unknown';
-  readonly error: string;
+  readonly fault: RepositoryFault | undefined;
+  readonly isRunning: boolean;
   readonly askAgainAtMs: number;
 }
 
-/** Opens the backup repository now and then, so that its loss is noticed before a backup or a restore needs it. */
+export interface RepositoryProbeOptions {
+  readonly store: Store;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly log: Log;
+  /** Rejects if the repository cannot be opened. */
+  readonly open: () => Promise<void>;
+  /** Called when the state has changed in a way that the entries must show at once. */
+  readonly onChange: () => void;
+}
+
+/**
+ * Opens the backup repository now and then, so that its loss is noticed before a backup or a restore needs it. A fault is stored, so that
+ * only a probe or a backup that succeeds can end it, and an election cannot.
+ */
 export class RepositoryProbe {
-  readonly #clock: Pick<Clock, 'now'>;
-  readonly #open: () => Promise<void>;
+  readonly #options: RepositoryProbeOptions;
   #repository = '';
   #endedAtMs = 0;
-  #result: { readonly failures: number; readonly error: string } | undefined;
-  #isRunning = false;
+  /** The number of consecutive failures. It is undefined until this leader has a result. */
+  #failures: number | undefined;
+  #fault: RepositoryFault | undefined;
+  /** The probe whose result counts. One that was started before the latest news of the repository is ignored. */
+  #running: { readonly followsFailure: boolean } | undefined;
 
-  /** `open` rejects if the repository cannot be opened. */
-  constructor(clock: Pick<Clock, 'now'>, open: () => Promise<void>) {
-    this.#clock = clock;
-    this.#open = open;
+  constructor(options: RepositoryProbeOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a backup or a restore has failed, and the probe that tells whether the repository is to blame has not ended. */
+  get isInDoubt(): boolean {
+    return this.#running?.followsFailure === true;
   }
 
   /**
    * Returns the latest result, and starts the next probe if one is due.
-   * With `isSuspect`, the first probe starts at once.
+   * With `isSuspect` or a stored fault, the first probe starts at once.
    */
   stateOf(config: BackupConfig, { isSuspect }: { isSuspect: boolean }): RepositoryState {
-    const nowMs = this.#clock.now();
-    const repository = JSON.stringify([config.repositoryId, config.target]);
-    if (repository !== this.#repository)
-      [this.#repository, this.#result, this.#endedAtMs] = [repository, undefined, nowMs];
-    const { failures = 0, error = '' } = { ...this.#result };
-    const isUrgent = this.#result === undefined && isSuspect;
-    const pauseMs = failures > 0 ? retryMs : periodMs[config.target?.directory === undefined ? 'remote' : 'directory'];
+    const nowMs = this.#options.clock.now();
+    this.#select(config);
+    const fault = this.#fault;
+    const isUrgent = this.#failures === undefined && (isSuspect || fault !== undefined);
+    const pauseMs = this.#failures
+      ? retryMs
+      : periodMs[config.target?.directory === undefined ? 'remote' : 'directory'];
     // Use the absolute difference, so that a clock which is set back does not suspend the probes.
-    if (!this.#isRunning && (isUrgent || Math.abs(nowMs - this.#endedAtMs) >= pauseMs)) void this.#probe(failures);
-    const state = failures >= failuresMin ? 'failing' : this.#result?.failures === 0 ? 'ok' : 'unknown';
-    return { state, error, askAgainAtMs: this.#isRunning ? nowMs + resultMs : this.#endedAtMs + pauseMs };
+    if (this.#running === undefined && (isUrgent || Math.abs(nowMs - this.#endedAtMs) >= pauseMs))
+      void this.#probe({ followsFailure: false });
+    const state = fault === undefined ? (this.#failures === 0 ? 'ok' : 'unknown') : 'failing';
+    const isRunning = this.#running !== undefined;
+    return { state, fault, isRunning, askAgainAtMs: isRunning ? nowMs + resultMs : this.#endedAtMs + pauseMs };
   }
 
-  async #probe(failures: number): Promise<void> {
-    const repository = this.#repository;
-    this.#isRunning = true;
-    const result = await this.#open().then(
-      () => ({ failures: 0, error: '' }),
-      (error: unknown) => ({ failures: failures + 1, error: toAppError(error).message }),
-    );
-    this.#isRunning = false;
-    if (repository === this.#repository) [this.#result, this.#endedAtMs] = [result, this.#clock.now()];
+  /** Takes a saved backup for a probe that succeeded, and starts a probe after a backup or a restore that failed. */
+  observe({ kind, action, object, previous }: ChangeEvent): void {
+    if (action !== 'updated' || previous === undefined) return;
+    if (kind === 'RESTORE' && object.status.phase !== previous.status.phase)
+      if (object.status.phase === 'RESTORE_FAILED' && !wasCancelled(object.status)) this.suspect();
+    if (kind !== 'BACKUP_RUN' || previous.state !== 'BACKUP_RUNNING') return;
+    if (object.state === 'BACKUP_FAILED' && object.isCancelled !== true) this.suspect();
+    else if (isRestorable(object) && !isRestorable(previous) && this.#selectCurrent()) this.#end(0, '');
   }
+
+  /** Starts a probe at once, because something that needed the repository has failed. That counts as the first failure. */
+  suspect(): void {
+    const host = repositoryHostOf(this.#options.store.view());
+    // The loss of the directory's node is reported without a probe, and ends when that node is back.
+    if ((host !== undefined && host.node?.status.state !== 'READY') || !this.#selectCurrent()) return;
+    void this.#probe({ followsFailure: true });
+    this.#options.onChange();
+  }
+
+  /** Returns false if backups are off. */
+  #selectCurrent(): boolean {
+    const config = this.#options.store.view().get('BACKUP_CONFIG', backupConfigId);
+    if (config?.target === undefined || config.paused !== '') return false;
+    this.#select(config);
+    return true;
+  }
+
+  #select(config: BackupConfig): void {
+    if (keyOf(config) === this.#repository) return;
+    [this.#repository, this.#fault, this.#endedAtMs] = [keyOf(config), config.fault, this.#options.clock.now()];
+    [this.#failures, this.#running] = [undefined, undefined];
+  }
+
+  async #probe(probe: { readonly followsFailure: boolean }): Promise<void> {
+    this.#running = probe;
+    const error = await this.#options.open().then(() => undefined, toAppError);
+    // A probe that the end of the term has aborted says nothing about the repository.
+    if (this.#running !== probe || error instanceof NotLeaderError) return;
+    if (error === undefined) this.#end(0, '');
+    else this.#end(probe.followsFailure ? failuresMin : (this.#failures ?? 0) + 1, error.message);
+  }
+
+  #end(failures: number, error: string): void {
+    const { clock, log, onChange } = this.#options;
+    const [before, wasInDoubt] = [this.#fault, this.isInDoubt];
+    const isFaulty = failures >= (before === undefined ? failuresMin : 1);
+    this.#fault = isFaulty ? { error, sinceMs: before?.sinceMs ?? Math.floor(clock.now()) } : undefined;
+    [this.#failures, this.#running, this.#endedAtMs] = [failures, undefined, clock.now()];
+    this.#save().catch((err: unknown) => log.warn({ err }, 'cannot store the state of the backup repository'));
+    if (wasInDoubt || isFaulty !== (before !== undefined)) onChange();
+  }
+
+  /** Stores the start or the end of a fault. If that fails, the end of the next probe tries again. */
+  async #save(): Promise<void> {
+    const { store } = this.#options;
+    const outdatedIn = (view: View): BackupConfig | undefined => {
+      const config = view.get('BACKUP_CONFIG', backupConfigId);
+      if (config === undefined || keyOf(config) !== this.#repository || clusterVersion(view) < 5) return undefined;
+      return config.fault?.sinceMs === this.#fault?.sinceMs ? undefined : config;
+    };
+    if (outdatedIn(store.view()) === undefined) return;
+    await store.update((tx) => {
+      const config = outdatedIn(tx.view);
+      if (config === undefined) return;
+      const { fault: _old, ...kept } = config;
+      tx.put('BACKUP_CONFIG', { ...kept, ...(this.#fault && { fault: this.#fault }) });
+    });
+  }
+}
+
+function keyOf({ repositoryId, target }: BackupConfig): string {
+  return JSON.stringify([repositoryId, target]);
 }

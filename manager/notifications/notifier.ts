@@ -6,7 +6,7 @@ import { Sender, type SenderOptions } from './sender.ts';
 export type NotifierOptions = DetectorOptions & SenderOptions;
 
 /** Runs the detector, and a sender for each target. Runs on the leader, for one term. */
-export function startNotifier(options: NotifierOptions): Running & HealthList {
+export function startNotifier(options: NotifierOptions): Running & HealthList & Pick<Detector, 'suspectRepository'> {
   const { store, clock, log } = options;
   const senders = new Map<string, Sender>();
   const source = store.watch();
@@ -56,6 +56,7 @@ export function startNotifier(options: NotifierOptions): Running & HealthList {
     list: (stack) => detector.list(stack),
     acknowledge: (tx, name, how) => detector.acknowledge(tx, name, how),
     gap: () => detector.gap(),
+    suspectRepository: () => detector.suspectRepository(),
     async stop() {
       await following.stop();
       await Promise.all([detector.stop(), ...[...senders.values()].map((sender) => sender.stop())]);

@@ -321,6 +321,7 @@ import type * as ReplicationStepRequest_ from './tallship/v1/ReplicationStepRequ
 import type * as ReplicationStepResponse_ from './tallship/v1/ReplicationStepResponse.ts';
 import type * as ReportActionRequest_ from './tallship/v1/ReportActionRequest.ts';
 import type * as ReportBatch_ from './tallship/v1/ReportBatch.ts';
+import type * as RepositoryFault_ from './tallship/v1/RepositoryFault.ts';
 import type * as RepositoryKeys_ from './tallship/v1/RepositoryKeys.ts';
 import type * as RequestCounts_ from './tallship/v1/RequestCounts.ts';
 import type * as RequestStats_ from './tallship/v1/RequestStats.ts';
@@ -784,6 +785,7 @@ export interface MessageTypes {
   ReplicationStepResponse: { input: ReplicationStepResponse_.ReplicationStepResponseInput; output: ReplicationStepResponse_.ReplicationStepResponse };
   ReportActionRequest: { input: ReportActionRequest_.ReportActionRequestInput; output: ReportActionRequest_.ReportActionRequest };
   ReportBatch: { input: ReportBatch_.ReportBatchInput; output: ReportBatch_.ReportBatch };
+  RepositoryFault: { input: RepositoryFault_.RepositoryFaultInput; output: RepositoryFault_.RepositoryFault };
   RepositoryKeys: { input: RepositoryKeys_.RepositoryKeysInput; output: RepositoryKeys_.RepositoryKeys };
   RequestCounts: { input: RequestCounts_.RequestCountsInput; output: RequestCounts_.RequestCounts };
   RequestStats: { input: RequestStats_.RequestStatsInput; output: RequestStats_.RequestStats };

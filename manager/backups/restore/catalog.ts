@@ -2,7 +2,12 @@
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { problemOfTarget } from '../../../proto/model/backups/backup-target.ts';
 import { backupConfigId, isRestorable, isSaved, newestFirst, orderOf } from '../../../proto/model/backups/backups.ts';
-import type { BackupItem, BackupRun, Repository } from '../../../proto/model/backups/backups.ts';
+import {
+  describeTarget,
+  type BackupItem,
+  type BackupRun,
+  type Repository,
+} from '../../../proto/model/backups/backups.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
@@ -19,6 +24,8 @@ import { RepositoryReader, SavedState, type ReaderPorts } from './repository.ts'
 export interface CatalogOptions extends ReaderPorts {
   readonly request: StartRestoreRequest & Scope;
   readonly signal: AbortSignal;
+  /** Called if the cluster's own repository cannot be read. */
+  readonly onUnreadable?: () => void;
 }
 
 export interface Found {
@@ -30,6 +37,8 @@ export interface Found {
   /** Lists every run in the repository. A run that cannot be read causes only a warning, because it must not prevent this restore. */
   readonly allRuns: () => Promise<{ readonly runs: readonly BackupRun[]; readonly warning?: string }>;
   readonly warnings: readonly string[];
+  /** Why `state` is empty, if it could not be read. Only the restore of a single source goes on without it. */
+  readonly stateError?: string | undefined;
 }
 
 function usableNodes(view: View): Node[] {
@@ -57,8 +66,14 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
       return { runs, warning: `the repository's other backups cannot be listed: ${toAppError(error).message}` };
     }
   };
+  const stateOf = (run: BackupRun): Promise<SavedState> =>
+    reader.state(nodeId, run).catch((error: unknown) => {
+      signal.throwIfAborted();
+      if (request.repository === undefined) options.onUnreadable?.();
+      throw error;
+    });
   const choose = (among: readonly BackupRun[], history = async () => among): Promise<Chosen> =>
-    chooseRun(among, request, { stateOf: (run) => reader.state(nodeId, run), history });
+    chooseRun(among, request, { stateOf, history });
   if (request.repository === undefined) {
     const hasOthers = (view.get('BACKUP_CONFIG', backupConfigId)?.unlistedRuns ?? 0) > 0;
     const chooseOther = async (): Promise<Chosen | undefined> => {
@@ -74,18 +89,16 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
   const isForeign = ({ clusterId }: BackupRun): boolean => clusterId !== view.cluster()?.id;
   const isEligible = (run: BackupRun): boolean => isForeign(run) === runs.some(isForeign);
   const eligible = runs.filter(isEligible);
-  const { run, state, names, warnings } = await choose(eligible, async () =>
-    (await withOthers()).runs.filter(isEligible),
-  );
+  const { run, warnings, ...chosen } = await choose(eligible, async () => (await withOthers()).runs.filter(isEligible));
   const others = newestFirst(eligible)
     .filter(({ clusterId }) => clusterId !== run.clusterId)
     .slice(0, 1)
     .map(({ id }) => `the repository also has backups of another cluster, such as ${id}`);
   const allRuns = request.backup === '' ? async () => ({ runs }) : withOthers;
-  return { repository, run, state, names, allRuns, warnings: [...warnings, ...others] };
+  return { ...chosen, repository, run, allRuns, warnings: [...warnings, ...others] };
 }
 
-type Chosen = Pick<Found, 'run' | 'state' | 'names' | 'warnings'>;
+type Chosen = Pick<Found, 'run' | 'state' | 'names' | 'warnings' | 'stateError'>;
 
 interface RunReader {
   readonly stateOf: (run: BackupRun) => Promise<SavedState>;
@@ -108,10 +121,11 @@ async function chooseRun(all: readonly BackupRun[], given: Choice, { stateOf, hi
     const place = request.backup === '' ? 'no backup has' : `backup ${request.backup} does not have`;
     throw new AppError('notFound', `${place} any service or data of ${describeScope(request)}`);
   }
-  const { run, base, state, warnings } = match;
+  const { run, base, state, stateError, warnings } = match;
   return {
     run,
     state,
+    stateError,
     names,
     warnings: [
       ...(run === base ? [] : [explainOlderParts(run, base, request)]),
@@ -127,10 +141,10 @@ async function newestMatch(runs: readonly BackupRun[], request: Choice, reader: 
   const later: BackupRun[] = [];
   let match: Match | undefined;
   for (const run of candidates.runs) {
-    const unread: string[] = [];
+    let stateError: string | undefined;
     const state = await reader.stateOf(run).catch((error: unknown) => {
       if (request.source === '') throw error;
-      unread.push(`the backup's volume labels, images, secrets and configs are unknown: ${toAppError(error).message}`);
+      stateError = toAppError(error).message;
       return new SavedState();
     });
     if (savedServices(state, request.stack).length === 0 && !itemsIn(run, request).some(isSaved)) {
@@ -141,7 +155,7 @@ async function newestMatch(runs: readonly BackupRun[], request: Choice, reader: 
       .filter((other) => orderOf(other) > orderOf(run))
       .slice(0, 1)
       .map((newer) => explainPassedOver(newer, request));
-    match = { run, base: run, state, warnings: [...warnings, ...unread] };
+    match = { run, base: run, state, stateError, warnings };
     break;
   }
   if (request.stack === '') return match;
@@ -226,6 +240,44 @@ async function open(
     }
   }
   throw errors[0] ?? new AppError('internal', 'no node was asked');
+}
+
+/**
+ * For a backup whose state could not be read, opens the repository on the nodes that would download the data. Throws if the restore is
+ * certain to fail, and otherwise returns the warnings. The manager's own failure proves nothing, because each node may mount the directory.
+ */
+export async function checkUnread(
+  options: ReaderPorts,
+  { repository, run, stateError }: Pick<Found, 'repository' | 'run' | 'stateError'>,
+  nodeIds: readonly string[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  if (stateError === undefined) return [];
+  const view = options.store.view();
+  const { directory } = repository.target;
+  const server = view.get('NODE', directory?.nodeId ?? '');
+  if (directory?.nodeId && (server === undefined || server.status.state === 'DOWN')) {
+    const where = server === undefined ? 'a node that was removed' : `${server.description.hostname}, which is down`;
+    throw new AppError('failedPrecondition', `the backup directory ${directory.path} is on ${where}`);
+  }
+  const reader = new RepositoryReader(options, repository, signal);
+  const warnings = [`the backup's volume labels, images, secrets and configs are unknown: ${stateError}`];
+  for (const nodeId of new Set(nodeIds)) {
+    // The run counts as known, so that no manifest is read, which a worker could not do.
+    const reply = await reader.run(nodeId, { type: 'runs', prefix: run.id, knownIds: [run.id] }).catch(toAppError);
+    signal.throwIfAborted();
+    if (reply instanceof AppError) {
+      warnings.push(`the repository could not be opened, so the restore may fail: ${reply.message}`);
+    } else if (reply.runs === undefined) {
+      const host = (server ?? view.get('NODE', nodeId))?.description.hostname ?? nodeId;
+      const advice = directory === undefined ? '' : ` on ${host}; check that its disk is mounted`;
+      throw new AppError(
+        'failedPrecondition',
+        `there is no repository at ${describeTarget(repository.target)}${advice}`,
+      );
+    }
+  }
+  return warnings;
 }
 
 /**

@@ -13,7 +13,7 @@ import { clusterVersion, previewTransaction, type NewObject, type Transaction, t
 import { requireNoHold } from '../../volumes/hold.ts';
 import { requireNoOtherWriter, type LatestReports } from '../../volumes/recovery/other-writer.ts';
 import { currentCopies, Volumes } from '../../volumes/volumes.ts';
-import { contentItemsOf, findBackup, readerOf } from './catalog.ts';
+import { checkUnread, contentItemsOf, findBackup, readerOf, type CatalogOptions } from './catalog.ts';
 import { describeScope, skipping } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
 import {
@@ -34,9 +34,10 @@ import { undoItems, undoSubjectOf } from './undo.ts';
 /** How many restore records are kept, and so how many restores can still be undone. */
 const restoresMax = 20;
 
-type RequestsOptions = Pick<RestorerOptions, 'store' | 'clock' | 'steps' | 'writer'> & {
-  readonly latestReports?: LatestReports;
-};
+type RequestsOptions = Pick<RestorerOptions, 'store' | 'clock' | 'steps' | 'writer'> &
+  Pick<CatalogOptions, 'onUnreadable'> & {
+    readonly latestReports?: LatestReports;
+  };
 
 interface Draft {
   readonly restore: Restore;
@@ -101,6 +102,8 @@ export class RestoreRequests {
       state,
       node,
     });
+    const nodeIds = items.map(({ nodeId }) => nodeId);
+    const unread = await checkUnread(this.#options, { ...found, repository, run }, nodeIds, signal);
     const digests = objects.services.flatMap(({ task }) => contentOf(task.container));
     const needsAll = request.cluster || contentItemsOf([run], digests).missing.length > 0;
     const { runs, warning = [] } = needsAll ? await allRuns() : { runs: [] };
@@ -154,9 +157,15 @@ export class RestoreRequests {
       unrestored: clusterVersion(view) >= 4 ? [...unrestored] : [],
       created: namesOf(objects),
       stacks,
-      warnings: [...found.warnings, ...warnings, ...lacking, ...newer, ...advice, ...(cluster?.warnings ?? [])].concat(
-        warning,
-      ),
+      warnings: [
+        ...found.warnings,
+        ...unread,
+        ...warnings,
+        ...lacking,
+        ...newer,
+        ...advice,
+        ...(cluster?.warnings ?? []),
+      ].concat(warning),
     };
     return { restore: complete(request.id, { repository, work, status }, view), builds };
   }

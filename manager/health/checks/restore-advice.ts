@@ -1,26 +1,29 @@
 /** Keeps the entries from offering a restore while `backup-unreachable` says that none can work. */
 import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { restoreDeferred } from '../../../proto/model/data/recovery-advice.ts';
-import { tsctl, type Check, type Description } from '../check.ts';
+import { delayMsOf, tsctl, type Check, type Description } from '../check.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupUnreachable } from '../risks/backups.ts';
 
 /** How often an entry that offers a restore is judged again, because no event of its own subject tells that the repository has changed. */
 const recheckMs = 5000;
+/** How long an alert that offers a restore waits for the test of the repository that follows a failed backup or restore. */
+const doubtMs = 30_000;
+const restoreInDoubt = 'the backup repository is being tested, because a backup or a restore has failed';
 
 const isRestore = (command: string): boolean => command.startsWith(tsctl('backup', 'restore'));
 const offersRestore = (one: Description): boolean => isRestore(one.command) || one.withoutRestore !== undefined;
 
-function deferRestore(description: Description): Description {
+function deferRestore(description: Description, reason: string): Description {
   const { cause, command, forStack } = description;
   return {
     ...description,
-    cause: offersRestore(description) ? `${description.withoutRestore ?? cause}; ${restoreDeferred}` : cause,
+    cause: offersRestore(description) ? `${description.withoutRestore ?? cause}; ${reason}` : cause,
     command: isRestore(command) ? tsctl('backup', 'ls') : command,
     ...(forStack !== undefined && {
       forStack(view, stack) {
         const share = forStack(view, stack);
-        return share && deferRestore(share);
+        return share && deferRestore(share, reason);
       },
     }),
   };
@@ -36,10 +39,19 @@ export function withRestoreAdvice(check: Check, probe: RepositoryProbe | undefin
       const { description } = verdict;
       if (!offersRestore(description)) return verdict;
       const { state, expiresAtMs = Infinity } = repository.judge(view, backupConfigId, { ...context, isOpen: false });
-      return {
+      const timed = {
         ...verdict,
-        description: state === 'failing' ? deferRestore(description) : description,
         expiresAtMs: Math.min(verdict.expiresAtMs ?? Infinity, expiresAtMs, context.nowMs + recheckMs),
+      };
+      if (state === 'failing') return { ...timed, description: deferRestore(description, restoreDeferred) };
+      if (probe?.isInDoubt !== true) return timed;
+      const delayMs = delayMsOf(view, check, verdict);
+      return {
+        // Only the alert waits. An entry without a delay is still listed at once.
+        ...(delayMs === 0 && { listDelayMs: 0 }),
+        ...timed,
+        description: deferRestore(description, restoreInDoubt),
+        delayMs: delayMs + doubtMs,
       };
     },
   };

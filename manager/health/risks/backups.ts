@@ -31,27 +31,34 @@ export const backupPaused: Check = {
 };
 
 const unreachable = { object: backupConfigId, title: 'the backups cannot be reached' };
+const alertDelayMs = (view: View): number => Math.max(5 * minuteMs, nodeFlapMs(view));
 const effect = 'so no backup can be made or restored';
 
 /** Detects a backup directory whose node is down or gone, and a repository that cannot be opened. */
 export function backupUnreachable(probe: RepositoryProbe | undefined): Check {
   return {
     kind: 'backup-unreachable',
-    delayMs: (view, state) => (state === 'ok' ? flapMs : Math.max(5 * minuteMs, nodeFlapMs(view))),
+    delayMs: (view, state) => (state === 'ok' ? flapMs : alertDelayMs(view)),
     subjects: () => [backupConfigId],
     affected: ({ kind }) => (kind === 'BACKUP_CONFIG' || kind === 'NODE' ? [backupConfigId] : []),
-    judge(view, id, { isOpen }) {
+    judge(view, id, { isOpen, nowMs }) {
       const host = repositoryHostOf(view);
-      if (host !== undefined && host.node?.status.state !== 'READY') return judgeHost(host);
       const config = view.get('BACKUP_CONFIG', id);
+      if (host !== undefined && host.node?.status.state !== 'READY') {
+        const verdict = judgeHost(host);
+        // After an election, the node's state is unknown for a while, which must not hide a stored fault.
+        if (verdict.state !== 'unknown' || config?.fault === undefined) return verdict;
+      }
       const reachable: Verdict = { state: 'ok', cause: 'the backups can be reached again' };
       if (config?.target === undefined || config.paused !== '') return { state: 'removed', cause: 'backups are off' };
       if (probe === undefined) return reachable;
-      const { state, error, askAgainAtMs: expiresAtMs } = probe.stateOf(config, { isSuspect: isOpen });
-      if (state !== 'failing') return { ...(state === 'ok' ? reachable : unknown), expiresAtMs };
-      const cause = `${error}; until that is repaired, no backup can be made or restored; afterwards, make a backup`;
-      const description = { ...unreachable, cause, command: tsctl('backup', 'run') };
-      return { state: 'failing', description, listDelayMs: 0, expiresAtMs };
+      const { state, fault, isRunning, askAgainAtMs: expiresAtMs } = probe.stateOf(config, { isSuspect: isOpen });
+      if (fault === undefined) return { ...(state === 'ok' ? reachable : unknown), expiresAtMs };
+      const cause = `${fault.error}; until that is repaired, no backup can be made or restored; afterwards, make a backup`;
+      const description = { ...unreachable, cause, command: tsctl('backup', 'run'), sinceMs: fault.sinceMs };
+      // Count the delay from the stored time, so that elections cannot put the alert off. A running probe may still end the fault.
+      const isOverdue = !isRunning && nowMs - fault.sinceMs >= alertDelayMs(view);
+      return { state: 'failing', description, listDelayMs: 0, expiresAtMs, ...(isOverdue && { delayMs: 0 }) };
     },
   };
 }

@@ -49,6 +49,10 @@ export class RestoreCluster {
   readonly kept = new Map<string, Rows>();
   /** Runs after each step has taken effect. It may throw, or inject a fault that loses the reply. */
   onStep: (step: RestoreStep) => void = () => undefined;
+  /** The IDs of the nodes on which the repository is missing. */
+  readonly unmounted = new Set<string>();
+  /** How often a request has reported that it cannot read the repository. */
+  unreadableCount = 0;
   /** How long the reply about an item takes. */
   stepMs = 50;
   /** The nodes' latest flow reports. */
@@ -85,7 +89,11 @@ export class RestoreCluster {
       writer: stackWriter(raft),
       deploy: (request) => submitDeployment(store, raft, request, 'test'),
     };
-    this.requests = new RestoreRequests({ ...this.#options, latestReports: () => this.reports });
+    this.requests = new RestoreRequests({
+      ...this.#options,
+      latestReports: () => this.reports,
+      onUnreadable: () => void (this.unreadableCount += 1),
+    });
     this.#restorer = startRestorer(this.#options);
     t.after(() => this.#restorer.stop());
   }
@@ -180,9 +188,16 @@ export class RestoreCluster {
   #step(host: SimulatedHost, step: RestoreStep): RestoreReply {
     if ('repository' in step && step.repository.password !== deriveKey(repository.recoveryKey, 'restic'))
       throw new AppError('failedPrecondition', 'the recovery key does not open the repository');
-    if (step.type === 'runs' || step.type === 'state') assert.ok(step.repository.stateKey, 'only managers unseal');
-    if (step.type === 'runs')
-      return { runs: this.bucket.runs.filter(({ id }) => id.startsWith(step.prefix) && !step.knownIds.includes(id)) };
+    if ('repository' in step && this.unmounted.has(host.nodeId)) {
+      if (step.type === 'runs') return {};
+      throw new AppError('failedPrecondition', 'there is no repository at /backups');
+    }
+    if (step.type === 'state') assert.ok(step.repository.stateKey, 'only managers unseal');
+    if (step.type === 'runs') {
+      const runs = this.bucket.runs.filter(({ id }) => id.startsWith(step.prefix) && !step.knownIds.includes(id));
+      assert.ok(runs.length === 0 || step.repository.stateKey, 'only managers unseal');
+      return { runs };
+    }
     if (step.type === 'state') return { state: this.bucket.states.get(step.snapshotId) ?? '' };
     if (!('item' in step)) return {};
     const { data, from, origin } = step.item;

@@ -423,3 +423,31 @@ test('a restore fails if a task does not stop, names the task, and lets the othe
   assert.match(error, /^task \w+ of service shop_thumbs does not stop$/);
   assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), ['node1: new']);
 });
+
+test('a dry run fails if the node that would download the data has no repository, and warns if that is unknown', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data, unmounted } = cluster;
+  await data.deploy('shop_db', ['shop_data'], { labels, on: 1 });
+  data.agent(1).disk.rows.set('shop_data', ['row']);
+  await cluster.backUp();
+  unmounted.add(data.agent(3).nodeId);
+  const working = await cluster.restore({ source: 'shop_data' });
+  assert.equal(working.phase, 'RESTORE_DONE', working.error);
+  assert.doesNotMatch(working.warnings.join(), /may fail/);
+  assert.equal(cluster.unreadableCount, 1);
+
+  unmounted.add(data.agent(1).nodeId);
+  const missing = await cluster.tsctl('--dry-run shop_data');
+  assert.equal(missing.code, 1);
+  assert.match(missing.err, /there is no repository at \/backups on node1; check that its disk is mounted/);
+
+  unmounted.clear();
+  cluster.onStep = () => assert.fail('no answer');
+  const plan = { source: 'shop_data', dryRun: true };
+  const { warnings } = await cluster.begin(plan);
+  assert.match(warnings.join(), /the repository could not be opened, so the restore may fail: .*no answer/);
+
+  const target = { directory: { path: '/backups', nodeId: 'gone' } };
+  await data.sim.store.update((tx) => tx.patch('BACKUP_CONFIG', 'backups', { target }));
+  await assert.rejects(cluster.begin(plan), /the backup directory \/backups is on a node that was removed/);
+});

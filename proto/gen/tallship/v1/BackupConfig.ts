@@ -4,6 +4,7 @@
 import type { BackupTargetInput as _tallship_v1_BackupTargetInput, BackupTarget as _tallship_v1_BackupTarget } from '../../tallship/v1/BackupTarget.ts';
 import type { BackupRetentionInput as _tallship_v1_BackupRetentionInput, BackupRetention as _tallship_v1_BackupRetention } from '../../tallship/v1/BackupRetention.ts';
 import type { BackupVerificationInput as _tallship_v1_BackupVerificationInput, BackupVerification as _tallship_v1_BackupVerification } from '../../tallship/v1/BackupVerification.ts';
+import type { RepositoryFaultInput as _tallship_v1_RepositoryFaultInput, RepositoryFault as _tallship_v1_RepositoryFault } from '../../tallship/v1/RepositoryFault.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -46,6 +47,10 @@ export interface BackupConfigInput {
    * The number of other clusters' runs that the repository had when it was last listed, not counting runs that this cluster has stored.
    */
   'unlistedRuns'?: (number);
+  /**
+   * Set from the time that a failure to open the repository is confirmed until a test or a backup succeeds.
+   */
+  'fault'?: (_tallship_v1_RepositoryFaultInput);
 }
 
 /**
@@ -88,4 +93,8 @@ export interface BackupConfig {
    * The number of other clusters' runs that the repository had when it was last listed, not counting runs that this cluster has stored.
    */
   'unlistedRuns': (number);
+  /**
+   * Set from the time that a failure to open the repository is confirmed until a test or a backup succeeds.
+   */
+  'fault'?: (_tallship_v1_RepositoryFault);
 }
