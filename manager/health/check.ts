@@ -1,5 +1,6 @@
 import { oneLine } from '../../proto/base/text/one-line.ts';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
+import type { RootCause } from '../../proto/gen/tallship/v1/RootCause.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
@@ -18,6 +19,8 @@ export interface Description extends Text {
   readonly isCritical?: boolean;
   /** Whether nothing is harmed yet, but time or one failure will do it. A risk leaves the exit code of `tsctl status` at 0. */
   readonly isRisk?: boolean;
+  /** Whether a warning is not known to harm a visitor, although other warnings of the same check are. */
+  readonly isHarmless?: boolean;
   /**
    * How bad the fault is, from 0 to 999, in steps that are worth a new message. An acknowledged entry returns when its grade or its
    * severity rises.
@@ -126,13 +129,18 @@ export function severityOf({ isRisk, isCritical }: Description): 'risk' | 'warni
   return isCritical === true ? 'critical' : 'warning';
 }
 
-/** Orders descriptions by severity, and then by grade. The number is stored with an acknowledgement. */
+/** Orders descriptions by severity, with a harmless warning just below the other warnings. The number is stored with a problem. */
+export function levelOf(description: Description): number {
+  return { risk: 0, warning: description.isHarmless === true ? 999 : 1000, critical: 2000 }[severityOf(description)];
+}
+
+/** Orders descriptions by level, and then by grade. The number is stored with an acknowledgement. */
 export function weightOf(description: Description): number {
-  return { risk: 0, warning: 1000, critical: 2000 }[severityOf(description)] + (description.grade ?? 0);
+  return levelOf(description) + (description.grade ?? 0);
 }
 
 /** The maximum length of each text, in characters. With these limits, a message fits into ntfy's 4096 bytes. */
-const lengthMax = { object: 140, title: 200, cause: 400, command: 300, wait: 200 } as const;
+const lengthMax = { object: 140, title: 200, cause: 400, command: 300, wait: 200, rootTitle: 100 } as const;
 
 /** The length above which a command is cut off, and so no longer works. */
 export const commandLengthMax = lengthMax.command;
@@ -152,6 +160,10 @@ export function asText({ object, title, cause, command, wait }: Text): Text {
     command: oneLine(command, lengthMax.command),
     ...(wait !== undefined && { wait: oneLine(wait, lengthMax.wait) }),
   };
+}
+
+export function asRootCause(kind: string, { object, title }: Text): RootCause {
+  return { kind, object: oneLine(object, lengthMax.object), title: oneLine(title, lengthMax.rootTitle) };
 }
 
 export const flapMs = 30_000;

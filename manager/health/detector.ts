@@ -14,12 +14,14 @@ import { HostProbes } from './host-probes.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
 import {
   acknowledge,
+  causeDelayMs,
   isNews,
   problemsMax,
   recordFindings,
   recordListings,
   type Finding,
   type Listing,
+  type Root,
 } from './record-findings.ts';
 import { RepositoryProbe } from './repository-probe.ts';
 import type { PastReports } from './request-history.ts';
@@ -47,6 +49,12 @@ export interface DetectorOptions {
 
 /** What the API needs of the leader's detector. */
 export type HealthList = Pick<Detector, 'list' | 'gap' | 'acknowledge'>;
+
+interface Judged {
+  readonly id: string;
+  readonly check: Check;
+  readonly verdict: Verdict;
+}
 
 /** How soon a check that threw an error is run again. */
 const errorRetryMs = 10_000;
@@ -76,6 +84,8 @@ export class Detector {
   readonly #timers = new Map<string, () => void>();
   /** The verdicts that are waiting out their notification delay. They are not stored, so the delay starts again under a new leader. */
   readonly #pending = new Map<string, { readonly state: Verdict['state']; readonly sinceMs: number }>();
+  /** The root causes as of the last pass, by the ID of the consequence. */
+  #roots = new Map<string, Root>();
 
   constructor(options: DetectorOptions) {
     const { store, clock, log, reports, stats, proxies } = options;
@@ -192,9 +202,12 @@ export class Detector {
   async #reconcile(): Promise<void> {
     const { store, clock } = this.#options;
     const view = store.view();
-    const due = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
+    const judged = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
+    const moved = this.#updateRoots(view, clock.now());
+    const due = judged.flatMap((one) => this.#findingOf(view, one, clock.now()) ?? []);
     const listings = this.#listingsOf(view, clock.now());
     this.#dirty.clear();
+    for (const id of moved) this.#markId(id);
     this.#list.endPass();
     let room = problemsMax - view.count('PROBLEM');
     const findings = due.filter(({ id }) => {
@@ -213,13 +226,22 @@ export class Detector {
     this.#reconciler.markDirty();
   }
 
+  /** Returns the stored problems whose root cause has changed, and that were not judged in this pass. */
+  #updateRoots(view: View, nowMs: number): string[] {
+    const [before, roots] = [this.#roots, this.#list.roots(view, this.#checks, nowMs)];
+    this.#roots = roots;
+    return [...before.keys(), ...roots.keys()].filter(
+      (id) => before.get(id)?.id !== roots.get(id)?.id && !this.#dirty.has(id) && view.get('PROBLEM', id) !== undefined,
+    );
+  }
+
   #listingsOf(view: View, nowMs: number): Listing[] {
     if (clusterVersion(view) < 5) return [];
     const stored = [...this.#dirty].flatMap((id) => view.get('PROBLEM', id) ?? []);
     return stored.flatMap((problem) => this.#list.listingOf(problem, nowMs) ?? []);
   }
 
-  #judge(view: View, id: string, nowMs: number): Finding | undefined {
+  #judge(view: View, id: string, nowMs: number): Judged | undefined {
     const check = this.#checks.find(({ kind }) => id.startsWith(`${kind}/`));
     // Skip a problem of an unknown kind, which a leader of a later version may have stored.
     if (check === undefined) return undefined;
@@ -230,21 +252,28 @@ export class Detector {
     if (wasListed && this.#pending.get(id)?.state === 'ok') this.#pending.delete(id);
     const verdict = this.#verdictOf(check, view, id, { nowMs, isOpen });
     this.#list.record(view, { id, check, verdict }, nowMs);
+    return { id, check, verdict };
+  }
+
+  /** Returns a finding if the verdict is news that has held for long enough. Otherwise it schedules the next look at the problem. */
+  #findingOf(view: View, { id, check, verdict }: Judged, nowMs: number): Finding | undefined {
+    const stored = view.get('PROBLEM', id);
+    const root = this.#roots.get(id);
     const { state, expiresAtMs = Infinity } = verdict;
     const isWanted =
       stored !== undefined || (verdict.state === 'failing' && audienceOf(view, verdict.description).length > 0);
-    if (!isWanted || !isNews(stored, verdict)) {
+    if (!isWanted || !isNews(stored, { verdict, root })) {
       // A relapse that is too short to be listed must not restart the delay of the end, because only the targets would see it.
-      const isRelapse = state === 'failing' && hasLeft();
+      const isRelapse = state === 'failing' && stored !== undefined && this.#list.hasLeft(stored, nowMs);
       if (!isRelapse || this.#pending.get(id)?.state !== 'ok') this.#pending.delete(id);
       this.#wakeAt(id, Math.min(expiresAtMs, isRelapse ? this.#list.dueAtMs(id, nowMs) : Infinity));
       return undefined;
     }
     const pending = this.#pending.get(id);
     const sinceMs = pending?.state === state ? Math.min(pending.sinceMs, nowMs) : nowMs;
-    const dueMs = sinceMs + delayMsOf(view, check, verdict);
+    const dueMs = sinceMs + Math.max(delayMsOf(view, check, verdict), causeDelayMs(stored, { verdict, root }));
     this.#pending.set(id, { state, sinceMs });
-    if (nowMs >= dueMs) return { id, kind: check.kind, verdict, sinceMs };
+    if (nowMs >= dueMs) return { id, kind: check.kind, verdict, sinceMs, root };
     this.#wakeAt(id, Math.min(dueMs, expiresAtMs));
     return undefined;
   }

@@ -4,10 +4,19 @@ import { isFinal, type Service } from '../../proto/model/index.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
-import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
+import {
+  asRootCause,
+  asText,
+  delayMsOf,
+  durationText,
+  severityOf,
+  type Check,
+  type Description,
+  type Verdict,
+} from './check.ts';
 import { volumesOn, writesTo } from './disks.ts';
 import { logScopeOf } from './log-scope.ts';
-import { isAcknowledged, type FailingFinding, type Listing } from './record-findings.ts';
+import { isAcknowledged, type FailingFinding, type Listing, type Root } from './record-findings.ts';
 
 /**
  * How long a fault must last before it is listed. It is long enough for a task to be replaced or a proxy to start, and short enough to
@@ -199,60 +208,76 @@ export class ProblemList {
    * that run its tasks.
    */
   list(view: View, checks: readonly Check[], { stack, nowMs }: { stack: string; nowMs: number }): Listed {
-    const due = [...this.#entries].filter(([id]) => this.has(id, nowMs));
-    due.sort(([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs);
     const listed: Listed = {
       problems: [],
       risks: [],
       acknowledged: [],
       unchecked: [...new Set(this.#unchecked.values())],
     };
-    const open = new Map<string, { readonly problem: OpenProblem; readonly description: Description }>();
-    for (const [id, entry] of due) {
+    const open = new Map<string, Entry & { readonly problem: OpenProblem }>();
+    for (const [id, entry] of this.#due(checks, nowMs)) {
       const { description: whole } = entry.verdict;
       const description = stack === '' || whole.forStack === undefined ? whole : whole.forStack(view, stack);
       if (description === undefined) continue;
       if (whole.forStack === undefined && !concerns(view, description, stack)) continue;
-      const problem = describe(view, id, { ...entry, verdict: { ...entry.verdict, description } }, stack);
+      const share = { ...entry, verdict: { ...entry.verdict, description } };
+      const problem = describe(view, id, share, stack);
       if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) listed.acknowledged.push(problem);
-      else open.set(id, { problem, description });
+      else open.set(id, { ...share, problem });
     }
-    const parents = new Map<string, string>();
-    const rootOf = (id: string): string => {
-      const parent = parents.get(id);
-      return parent === undefined ? id : rootOf(parent);
-    };
-    const isTooLate = (cause: string, { sinceMs }: OpenProblem): boolean => {
-      const entry = this.#entries.get(cause);
-      return entry?.check.isPrompt === true && entry.sinceMs > sinceMs + promptMs;
-    };
-    const fullDisks = [...open.values()].filter(({ description }) => description.disk?.isFull === true);
-    for (const [id, { problem, description }] of open) {
-      const disks = fullDisks
-        .filter((disk) => disk.problem.sinceMs <= problem.sinceMs + promptMs)
-        .filter((disk) => isWrittenBy(view, disk.description, description))
-        .map((disk) => disk.problem.id);
-      // A problem must not be hidden under a risk, and two entries that name each other must not form a cycle.
-      const parent = [...(description.causedBy ?? []), ...disks].find(
-        (cause) =>
-          open.has(cause) &&
-          open.get(cause)?.description.isRisk !== true &&
-          rootOf(cause) !== id &&
-          !isTooLate(cause, problem),
-      );
-      if (parent !== undefined) parents.set(id, parent);
-    }
+    const roots = rootsOf(view, open);
     // A cause is as severe as its worst consequence. It is never a risk, so only a critical consequence can raise it.
     const critical = new Set(
-      [...open].flatMap(([id, { problem }]) => (problem.severity === 'critical' ? rootOf(id) : [])),
+      [...open].flatMap(([id, { problem }]) => (problem.severity === 'critical' ? (roots.get(id)?.id ?? id) : [])),
     );
-    for (const [id, { problem, description }] of open) {
+    for (const [id, { problem }] of open) {
       const severity = critical.has(id) ? 'critical' : problem.severity;
-      const entry = { ...problem, severity, ...(parents.has(id) && { causedBy: rootOf(id) }) };
-      listed[description.isRisk === true ? 'risks' : 'problems'].push(entry);
+      const root = roots.get(id);
+      const entry = { ...problem, severity, ...(root !== undefined && { causedBy: root.id }) };
+      listed[problem.severity === 'risk' ? 'risks' : 'problems'].push(entry);
     }
     return listed;
   }
+
+  /** The root cause of each listed entry that has one. An acknowledged entry counts too, because it still explains its consequences. */
+  roots(view: View, checks: readonly Check[], nowMs: number): Map<string, Root> {
+    return rootsOf(view, new Map(this.#due(checks, nowMs)));
+  }
+
+  #due(checks: readonly Check[], nowMs: number): [string, Entry][] {
+    return [...this.#entries]
+      .filter(([id]) => this.has(id, nowMs))
+      .toSorted(([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs);
+  }
+}
+
+/** Follows each entry's chain of causes to its end. Entries without a cause among `entries` are left out. */
+function rootsOf(view: View, entries: ReadonlyMap<string, Entry>): Map<string, Root> {
+  const parents = new Map<string, string>();
+  const rootOf = (id: string): string => {
+    const parent = parents.get(id);
+    return parent === undefined ? id : rootOf(parent);
+  };
+  const fullDisks = [...entries].filter(([, { verdict }]) => verdict.description.disk?.isFull === true);
+  for (const [id, { verdict, sinceMs }] of entries) {
+    const disks = fullDisks
+      .filter(([, disk]) => disk.sinceMs <= sinceMs + promptMs)
+      .filter(([, disk]) => isWrittenBy(view, disk.verdict.description, verdict.description))
+      .map(([diskId]) => diskId);
+    // A problem must not be hidden under a risk, and two entries that name each other must not form a cycle.
+    const parent = [...(verdict.description.causedBy ?? []), ...disks].find((causeId) => {
+      const cause = entries.get(causeId);
+      if (cause === undefined || cause.verdict.description.isRisk === true || rootOf(causeId) === id) return false;
+      return cause.check.isPrompt !== true || cause.sinceMs <= sinceMs + promptMs;
+    });
+    if (parent !== undefined) parents.set(id, parent);
+  }
+  const roots = new Map<string, Root>();
+  for (const id of parents.keys()) {
+    const root = entries.get(rootOf(id));
+    if (root) roots.set(id, { id: rootOf(id), cause: asRootCause(root.check.kind, root.verdict.description) });
+  }
+  return roots;
 }
 
 function stacksOf(view: View, { stack, serviceIds = [] }: Description): string[] {

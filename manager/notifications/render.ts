@@ -49,9 +49,9 @@ interface Content {
 }
 
 function asJson(cluster: Sender, message: Notification): Content {
-  const { problemId, event, kind, object, title, cause, command, wait, isRisk } = message;
+  const { problemId, event, kind, object, title, cause, command, wait, isRisk, causedBy } = message;
   const times = { startedAt: new Date(message.startedAtMs), time: new Date(message.atMs) };
-  const text = { object, title, cause, command, wait };
+  const text = { object, title, cause, causedBy, command, wait };
   const body = { id: messageId(message), problemId, event, kind, isRisk, cluster, ...text, ...times };
   return { headers: json, body: JSON.stringify(body) };
 }
@@ -78,7 +78,7 @@ function asNtfy(cluster: Sender, message: Notification): Content {
     'content-type': 'text/plain; charset=utf-8',
     title: encodeHeader(headline(cluster, message)),
     priority: isStart && message.isRisk !== true ? 'high' : 'default',
-    tags: isStart || message.hasWorsened === true ? 'warning' : 'white_check_mark',
+    tags: isStart || outcomeOf(message) !== 'Resolved' ? 'warning' : 'white_check_mark',
   };
   return { headers, body: details(message) };
 }
@@ -89,13 +89,19 @@ function encodeHeader(text: string): string {
   return isPlain ? text : `=?UTF-8?B?${Buffer.from(text).toString('base64')}?=`;
 }
 
-function headline({ name }: Sender, { event, title, hasWorsened, isRisk, startedAtMs, atMs }: Notification): string {
-  const outcome = hasWorsened === true ? 'Worse' : 'Resolved';
-  const prefix = event === 'ended' ? `${outcome} after ${durationText(atMs - startedAtMs)}: ` : '';
+function outcomeOf({ hasWorsened, hasNewCause }: Notification): 'Worse' | 'Changed' | 'Resolved' {
+  if (hasWorsened === true) return 'Worse';
+  return hasNewCause === true ? 'Changed' : 'Resolved';
+}
+
+function headline({ name }: Sender, message: Notification): string {
+  const { event, title, isRisk, startedAtMs, atMs } = message;
+  const prefix = event === 'ended' ? `${outcomeOf(message)} after ${durationText(atMs - startedAtMs)}: ` : '';
   return `[${name}] ${prefix}${isRisk === true ? 'Risk: ' : ''}${title}`;
 }
 
 function details(message: Notification): string {
   const advice = message.wait === undefined ? 'Run' : `Wait: ${message.wait}\nWatch`;
-  return `${message.cause}\n${advice}: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
+  const root = message.causedBy === undefined ? '' : `\nCaused by: ${message.causedBy.title}`;
+  return `${message.cause}${root}\n${advice}: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
 }

@@ -8,6 +8,7 @@ import type * as AddressList_ from './tallship/v1/AddressList.ts';
 import type * as AddressPool_ from './tallship/v1/AddressPool.ts';
 import type * as AffectedObjects_ from './tallship/v1/AffectedObjects.ts';
 import type * as AgentMessage_ from './tallship/v1/AgentMessage.ts';
+import type * as Announcements_ from './tallship/v1/Announcements.ts';
 import type * as AnonymousHolder_ from './tallship/v1/AnonymousHolder.ts';
 import type * as AnonymousMount_ from './tallship/v1/AnonymousMount.ts';
 import type * as AnonymousVolumes_ from './tallship/v1/AnonymousVolumes.ts';
@@ -350,6 +351,7 @@ import type * as RetainedVolumesRequest_ from './tallship/v1/RetainedVolumesRequ
 import type * as Revision_ from './tallship/v1/Revision.ts';
 import type * as RevokeCredentialRequest_ from './tallship/v1/RevokeCredentialRequest.ts';
 import type * as RollbackStatus_ from './tallship/v1/RollbackStatus.ts';
+import type * as RootCause_ from './tallship/v1/RootCause.ts';
 import type * as RootCertificate_ from './tallship/v1/RootCertificate.ts';
 import type * as RootHistory_ from './tallship/v1/RootHistory.ts';
 import type * as RootRotation_ from './tallship/v1/RootRotation.ts';
@@ -472,6 +474,7 @@ export interface MessageTypes {
   AddressPool: { input: AddressPool_.AddressPoolInput; output: AddressPool_.AddressPool };
   AffectedObjects: { input: AffectedObjects_.AffectedObjectsInput; output: AffectedObjects_.AffectedObjects };
   AgentMessage: { input: AgentMessage_.AgentMessageInput; output: AgentMessage_.AgentMessage };
+  Announcements: { input: Announcements_.AnnouncementsInput; output: Announcements_.Announcements };
   AnonymousHolder: { input: AnonymousHolder_.AnonymousHolderInput; output: AnonymousHolder_.AnonymousHolder };
   AnonymousMount: { input: AnonymousMount_.AnonymousMountInput; output: AnonymousMount_.AnonymousMount };
   AnonymousVolumes: { input: AnonymousVolumes_.AnonymousVolumesInput; output: AnonymousVolumes_.AnonymousVolumes };
@@ -814,6 +817,7 @@ export interface MessageTypes {
   Revision: { input: Revision_.RevisionInput; output: Revision_.Revision };
   RevokeCredentialRequest: { input: RevokeCredentialRequest_.RevokeCredentialRequestInput; output: RevokeCredentialRequest_.RevokeCredentialRequest };
   RollbackStatus: { input: RollbackStatus_.RollbackStatusInput; output: RollbackStatus_.RollbackStatus };
+  RootCause: { input: RootCause_.RootCauseInput; output: RootCause_.RootCause };
   RootCertificate: { input: RootCertificate_.RootCertificateInput; output: RootCertificate_.RootCertificate };
   RootHistory: { input: RootHistory_.RootHistoryInput; output: RootHistory_.RootHistory };
   RootRotation: { input: RootRotation_.RootRotationInput; output: RootRotation_.RootRotation };

@@ -75,6 +75,7 @@ function describe(
     serviceIds: [service.id],
     nodeIds: [node.id],
     parts: routes.map(formatRoute),
+    isHarmless: hasOwn,
     causedBy: [`node-down/${node.id}`],
   };
 }

@@ -4,6 +4,7 @@ import { createLog, Notifier, type Clock } from '../../../proto/base/index.ts';
 import type { NotifyTargetSpec } from '../../../proto/gen/tallship/v1/NotifyTargetSpec.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
+import type { RootCause } from '../../../proto/gen/tallship/v1/RootCause.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { HealthList } from '../../health/index.ts';
 import type { Store } from '../../store/index.ts';
@@ -11,7 +12,9 @@ import { setTarget, startNotifier } from '../index.ts';
 import type { SendWebhook } from '../webhook.ts';
 
 export type Payload = Readonly<
-  Record<'id' | 'problemId' | 'event' | 'kind' | 'object' | 'title' | 'cause' | 'command', string>
+  Record<'id' | 'problemId' | 'event' | 'kind' | 'object' | 'title' | 'cause' | 'command', string> & {
+    causedBy?: RootCause;
+  }
 >;
 
 type TestClock = Clock & { advance(durationMs: number): Promise<void> };

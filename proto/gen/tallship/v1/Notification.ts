@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: notifications.proto
 
+import type { RootCauseInput as _tallship_v1_RootCauseInput, RootCause as _tallship_v1_RootCause } from '../../tallship/v1/RootCause.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface NotificationInput {
@@ -40,6 +41,14 @@ export interface NotificationInput {
    * True if the message ends a risk or a problem only because a worse one takes its place.
    */
   'hasWorsened'?: (boolean);
+  /**
+   * In a start message, the problem under which this one was listed at that time.
+   */
+  'causedBy'?: (_tallship_v1_RootCauseInput);
+  /**
+   * True if the message ends a problem only because it continues with another root cause.
+   */
+  'hasNewCause'?: (boolean);
 }
 
 export interface Notification {
@@ -79,4 +88,12 @@ export interface Notification {
    * True if the message ends a risk or a problem only because a worse one takes its place.
    */
   'hasWorsened'?: (boolean);
+  /**
+   * In a start message, the problem under which this one was listed at that time.
+   */
+  'causedBy'?: (_tallship_v1_RootCause);
+  /**
+   * True if the message ends a problem only because it continues with another root cause.
+   */
+  'hasNewCause'?: (boolean);
 }

@@ -2,6 +2,7 @@
 // Original file: notifications.proto
 
 import type { NotificationInput as _tallship_v1_NotificationInput, Notification as _tallship_v1_Notification } from '../../tallship/v1/Notification.ts';
+import type { AnnouncementsInput as _tallship_v1_AnnouncementsInput, Announcements as _tallship_v1_Announcements } from '../../tallship/v1/Announcements.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -38,9 +39,9 @@ export interface ProblemInput {
    */
   'returnedAtMs'?: (number | string | Long);
   /**
-   * Whether the problem was critical when its start was announced. It is absent if an older cluster announced the start.
+   * What the targets have been told since the problem began. It is absent if an older cluster announced the start.
    */
-  'wasCritical'?: (boolean);
+  'announced'?: (_tallship_v1_AnnouncementsInput);
 }
 
 /**
@@ -77,7 +78,7 @@ export interface Problem {
    */
   'returnedAtMs'?: (number);
   /**
-   * Whether the problem was critical when its start was announced. It is absent if an older cluster announced the start.
+   * What the targets have been told since the problem began. It is absent if an older cluster announced the start.
    */
-  'wasCritical'?: (boolean);
+  'announced'?: (_tallship_v1_Announcements);
 }
