@@ -22,7 +22,7 @@ export interface FirstRequests {
   readonly warnings: readonly string[];
 }
 
-/** Assesses the requests to the services that a deploy has created or given a route that did not work before. */
+/** Assesses the requests to the services that a deploy has created, or that had no working route before it. */
 export function assessFirstRequests(
   view: View,
   deployment: Deployment,
@@ -52,7 +52,8 @@ function lacksPredecessor(service: Service, { createdAtMs, workingRoutes }: Depl
   // An update that has completed with a warning has already given the counts.
   if (updateWarning(service, createdAtMs) !== undefined) return false;
   const routes = domainOf(service)?.routes.map(formatRoute) ?? [];
-  return routes.some((route) => service.createdAtMs >= createdAtMs || workingRoutes?.names.includes(route) !== true);
+  const hasWorked = service.createdAtMs < createdAtMs && routes.some((route) => workingRoutes?.names.includes(route));
+  return routes.length > 0 && !hasWorked;
 }
 
 /**
