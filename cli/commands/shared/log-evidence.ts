@@ -34,10 +34,12 @@ export async function readEvidence(
     if (taskIds.length === 0) return;
     const isOfTask = !serviceIds.includes(logSource);
     const { api } = await context.control();
+    // With several task IDs alone, the manager would read the logs of all services.
+    const selector = { taskIds, serviceIds: isOfTask ? [] : [logSource] };
     const records = [];
     let isLate = false;
     try {
-      for await (const record of api.logs({ taskIds, sinceMs, tail: linesMax }, { signal })) records.push(record);
+      for await (const record of api.logs({ ...selector, sinceMs, tail: linesMax }, { signal })) records.push(record);
     } catch {
       // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
       isLate = timeout.aborted;

@@ -33,10 +33,10 @@ async function watch(t: TestContext, cluster: SimulatedCluster) {
     const services = { Notifications: notificationsService(cluster.store, () => notified.detector), ...more };
     const cli = await attachCli(cluster, services, undefined, {
       async *Logs({ taskIds, serviceIds }) {
-        for (const line of [
-          ...taskIds,
-          ...serviceIds.flatMap((id) => cluster.tasks(id).map((task) => task.id)),
-        ].flatMap((id) => logs.get(id) ?? []))
+        for (const line of (taskIds.length > 0
+          ? taskIds
+          : serviceIds.flatMap((id) => cluster.tasks(id).map((task) => task.id))
+        ).flatMap((id) => logs.get(id) ?? []))
           yield { line: Buffer.from(line) };
       },
     });

@@ -115,7 +115,7 @@ export class Terminal {
       openTunnel: unused,
       readMetrics: unused,
       async *readLogs({ serviceIds, taskIds, tail }) {
-        yield* applications.logsOf([...serviceIds, ...taskIds], tail);
+        yield* applications.logsOf(taskIds.length > 0 ? taskIds : serviceIds, tail);
       },
     });
     const reports = (): NodeReport[] => {
