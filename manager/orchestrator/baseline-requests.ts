@@ -1,5 +1,6 @@
 /** Chooses the requests that an update is compared with, and keeps them for later updates. */
 import type { ReleaseRequests } from '../../proto/gen/tallship/v1/ReleaseRequests.ts';
+import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import {
@@ -88,13 +89,12 @@ export function baselineRequests(
 }
 
 /**
- * Returns what visitors get from a release that has no working route, if that release is down. Its repair is compared with these requests,
+ * Returns what visitors get from a release that has no working route, if that release is down. The errors of its repair are compared with these,
  * because a rollback would bring back the outage, and not the release's better past.
  */
-export function outageRequests(serviceId: string, tally: RequestTally, nowMs: number): RequestSample | undefined {
-  const { periodMs, share } = outage;
-  const requests = tally.countSince(serviceId, nowMs - periodMs);
-  return errorShare(requests) >= share ? { requests, periodMs } : undefined;
+export function outageRequests(serviceId: string, tally: RequestTally, nowMs: number): RequestCounts | undefined {
+  const requests = tally.countSince(serviceId, nowMs - outage.periodMs);
+  return errorShare(requests) >= outage.share ? requests : undefined;
 }
 
 /**

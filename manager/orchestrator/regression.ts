@@ -70,11 +70,12 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const workingRoutes = routes.filter(
     (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
   );
+  const outage = workingRoutes.length === 0 ? outageRequests(service.id, requests, nowMs) : undefined;
   const baseline: ReleaseBaseline = {
     workingRoutes,
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
     ...sample,
-    ...(workingRoutes.length === 0 && outageRequests(service.id, requests, nowMs)),
+    ...(outage && { outage }),
     specVersion: service.specVersion,
   };
   plan.add({

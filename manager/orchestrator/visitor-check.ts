@@ -75,7 +75,7 @@ export function visitorCheck(
   failsProbe: (task: Task) => boolean,
 ): VisitorCheck {
   const { service, isDirty, requests, nowMs } = context;
-  const { requests: baseline, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
+  const { requests: baseline, outage, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
   if (baseline === undefined || requests === undefined) return () => undefined;
   const { startedAtMs, canary } = currentUpdate(service, slots, isDirty, nowMs);
   const count = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
@@ -110,7 +110,7 @@ export function visitorCheck(
       past: count(tasks, nowMs - doubtMsMax, nowMs - windowMs),
       earlier: count(tasks, nowMs - windowMs, nowMs - latestMs),
       latest: count(tasks, nowMs - latestMs),
-      before,
+      before: outage ?? before,
       old,
     });
   const [errors, total] = [errorsOf(updated), count(updated, 0)];
@@ -122,7 +122,7 @@ export function visitorCheck(
   const recent = count(updated, nowMs - windowMs / 2);
   const isHarmful =
     recent.errors > 1 && errorShare(recent) >= failingShare && count(updated, nowMs - latestMs).errors > 0;
-  const errorText = errors?.text ?? (isHarmful ? compareErrors(total, reference) : undefined);
+  const errorText = errors?.text ?? (isHarmful ? compareErrors(total, outage ?? reference) : undefined);
   const isVisited = total.requests + old.requests > 0;
   const isThin = isVisited && Math.min(total.requests, reference.requests) < requestsMin;
   const thinness = `the requests were too few to compare the versions: ${total.requests} to the new one and ${reference.requests} to the previous one, but each needs ${requestsMin}`;
@@ -139,7 +139,7 @@ export function visitorCheck(
     (old.requests + count(updated).requests) / windowMs,
   );
   // A short sample is enough for the repair of a failing release, whose tasks would otherwise keep failing visitors meanwhile.
-  const usualMs = sampleMsOf(perMs, isVisited && !isFailing(reference));
+  const usualMs = sampleMsOf(perMs, isVisited && !isFailing(outage ?? reference));
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
   // Without earlier requests, long polls cannot be told from requests that hang.
   const ignoresWaits =

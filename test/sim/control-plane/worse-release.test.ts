@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { ProxyFeed } from '../../../manager/dispatcher/routes/proxy-feed.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
@@ -496,17 +496,36 @@ test('an app that has always failed some requests, of which none is known, passe
   assert.equal(await update('e20b'), 'completed');
 });
 
-test('the repair of a release that is down is accepted with a warning, although it fails more than that release once did', async (t) => {
-  const { stack, clock, web, update } = await start(t, site('v1'), 20);
+/** Starts a site that has been updated to `image`, and whose tasks have then been crashing for 40 seconds. */
+async function startOutage(t: TestContext, image: string): Promise<Site> {
+  const started = await start(t, site(`${image}first`), 20);
+  const { stack, clock, web, update } = started;
   const { cluster } = stack;
-  assert.equal(await update('v2'), 'completed');
+  assert.equal(await update(image), 'completed');
   await clock.advance(60_000);
-  cluster.fate = ({ spec }) => (spec.container.image === 'v2' ? 'FAILED' : 'RUNNING');
+  cluster.fate = ({ spec }) => (spec.container.image === image ? 'FAILED' : 'RUNNING');
   for (const { nodeId, status } of cluster.tasks(web().id).filter(isServing))
     cluster.agents.find((agent) => agent.nodeId === nodeId)?.containers.exit(status.containerId, 137);
   await clock.advance(40_000);
-  assert.equal(await update('e30'), 'completed');
-  assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version/);
+  return started;
+}
+
+for (const percent of [30, 100])
+  test(`the repair of a release that is down is accepted with a warning if it fails ${percent}% of its requests`, async (t) => {
+    const { web, update } = await startOutage(t, 'v2');
+    assert.equal(await update(`e${percent}`), 'completed');
+    assert.ok(web().update.warning?.includes(`(${percent}.0%) failed on the new version`));
+  });
+
+test('the repair of a release that is down may reject as many requests as that release once did', async (t) => {
+  const { web, update } = await startOutage(t, 'r30');
+  assert.equal(await update('r30b'), 'completed');
+  assert.equal(web().update.warning, undefined);
+});
+
+test('the repair of a release that is down fails if it rejects its visitors', async (t) => {
+  const { update } = await startOutage(t, 'v2');
+  assert.match(await update('r80'), verdicts.r80);
 });
 
 test('a fix that has yet to serve a request does not pass the errors before it on to a rolling update', async (t) => {

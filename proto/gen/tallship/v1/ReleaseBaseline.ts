@@ -36,6 +36,10 @@ export interface ReleaseBaselineInput {
    * The release's `RequestStats.latencies`.
    */
   'latencies'?: (number | string | Long)[];
+  /**
+   * The visitors' last requests, if the release was down when the update began. The new tasks' errors are then compared with these.
+   */
+  'outage'?: (_tallship_v1_RequestCountsInput);
 }
 
 /**
@@ -70,4 +74,8 @@ export interface ReleaseBaseline {
    * The release's `RequestStats.latencies`.
    */
   'latencies': (number)[];
+  /**
+   * The visitors' last requests, if the release was down when the update began. The new tasks' errors are then compared with these.
+   */
+  'outage'?: (_tallship_v1_RequestCounts);
 }
