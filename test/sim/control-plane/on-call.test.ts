@@ -45,11 +45,22 @@ async function watch(t: TestContext, cluster: SimulatedCluster) {
     assert.equal(outcome.code, code, `${command}: ${outcome.err}`);
     return outcome;
   };
+  /** Runs a command whose only program is a fake `ssh` with this source. */
+  const typeWithSsh = async (command: string, ssh: string): Promise<Outcome> => {
+    const cli = await attachCli(cluster, {
+      Notifications: notificationsService(cluster.store, () => notified.detector),
+    });
+    await writeFile(join(cli.directory, 'ssh'), ssh, { mode: 0o755 });
+    const options = { env: { ...cli.env, PATH: cli.directory }, cwd: cli.directory };
+    const outcome = await runTsctl(command.replace(/^tsctl /, ''), options);
+    await cli.stop();
+    return outcome;
+  };
   const entries = (): OpenProblem[] => [...notified.problems(), ...notified.risks()];
   const find = (kind: string): OpenProblem | undefined => entries().find((one) => one.kind === kind);
   const entry = (kind: string): OpenProblem => find(kind) ?? assert.fail(`no ${kind} in ${JSON.stringify(entries())}`);
   const tasksOf = (name: string): Task[] => cluster.tasks(cluster.store.view().byName('SERVICE', name)?.id ?? '');
-  return { cluster, notified, logs, type, find, entry, tasksOf };
+  return { cluster, notified, logs, type, typeWithSsh, find, entry, tasksOf };
 }
 
 async function start(t: TestContext) {
@@ -311,18 +322,9 @@ test('backup ls, and stack status of a stack with backups, print the entry of a 
 });
 
 test('a proxy that fails suggests the checks of its host, which fail although the host itself looks sound', async (t) => {
-  const { cluster, notified, entry } = await startSite(t);
+  const { cluster, notified, typeWithSsh, entry } = await startSite(t);
   const nodeId = cluster.agents[0]?.nodeId ?? '';
-  const type = async (command: string): Promise<Outcome> => {
-    const cli = await attachCli(cluster, {
-      Notifications: notificationsService(cluster.store, () => notified.detector),
-    });
-    await writeFile(join(cli.directory, 'ssh'), sshOfSoundHost('node1', nodeId), { mode: 0o755 });
-    const options = { env: { ...cli.env, PATH: cli.directory }, cwd: cli.directory };
-    const outcome = await runTsctl(command.replace(/^tsctl /, ''), options);
-    await cli.stop();
-    return outcome;
-  };
+  const type = (command: string): Promise<Outcome> => typeWithSsh(command, sshOfSoundHost('node1', nodeId));
   const before = await type('doctor node1');
   assert.equal(before.code, 0, before.out + before.err);
   notified.reportProxy(nodeId, { error: 'port 80 is in use on this node' });
@@ -333,6 +335,21 @@ test('a proxy that fails suggests the checks of its host, which fail although th
   assert.equal(code, 1);
   assert.equal((await type('status ack proxy-failed/node1')).code, 0);
   assert.equal((await type('doctor node1')).code, 0);
+});
+
+test('doctor fails for a check that could not run, but not for a warning of the same check', async (t) => {
+  const { cluster, typeWithSsh } = await startSite(t);
+  const doctor = async (disk: string): Promise<[code: number, findings: string]> => {
+    const ssh = sshOfSoundHost('node1', cluster.agents[0]?.nodeId ?? '', disk);
+    const { code, out } = await typeWithSsh('doctor node1 --format "{{.Status}} {{.Check}}: {{.Detail}}"', ssh);
+    return [code, out.replaceAll(/^ok .*\n/gm, '')];
+  };
+  // The fake host has no kernel tables, like a container. That check is one of the few that may be left out.
+  const tables = "warning tables: not tested: the kernel's tables cannot be read\n";
+  const unmeasured = 'warning disk: not tested: `df` did not report the free space\n';
+  assert.deepEqual(await doctor(''), [1, unmeasured + tables]);
+  const low = 'warning disk: only 1.5GiB free for /var/lib/tallship\n';
+  assert.deepEqual(await doctor('/dev/vda 8000000 1 1572864'), [0, low + tables]);
 });
 
 test('the trace of a site that has stopped listening suggests commands that show its ports and replace its task', async (t) => {
