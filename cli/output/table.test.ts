@@ -44,6 +44,19 @@ test('a command in an error stays whole on a terminal', async () => {
   ]);
 });
 
+test('a URL stays whole in a cell and in a detail, on a terminal and in a pipe', async () => {
+  const url = 'http://tickets.example.org';
+  const row = { name: 'helpdesk_tickets', ports: `${url}, *:80`, error: `see ${url}/health/ready` };
+  for (const isPiped of [false, true])
+    assert.deepEqual(await listLines({ ...listing, isPiped }, [row], {}, 36), [
+      'NAME              PORTS',
+      `helpdesk_tickets  ${url},`,
+      '                  *:80',
+      '    see',
+      `    ${url}/health/ready`,
+    ]);
+});
+
 test('a wide terminal and a pipe get one line per row, with all columns', async () => {
   const start = '0123456789ab  shop_web  *:80->80/tcp, *:443->443/tcp  the conta';
   assert.equal((await listLines(listing, rows, {}, 200))[1], `${start}iner ran out of memory; raise its limit`);

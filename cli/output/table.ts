@@ -25,6 +25,7 @@ const cellWidthMin = 8;
 /**
  * A table that fits into `width` and cuts no text. As far as necessary, it moves details below their rows, drops spare columns, and wraps
  * cells: first between words, then within them. On a terminal, details are wrapped as messages, so their commands and paths stay whole.
+ * A table with a URL overflows instead of breaking within words, because a broken URL cannot be opened or copied.
  */
 export function fitTable<Row>(
   columns: readonly Column<Row>[],
@@ -47,7 +48,8 @@ export function fitTable<Row>(
     if (excess(shown) > 0) shown = shown.filter((one) => one !== spare);
   }
   const longestWord = (cells: readonly string[]): number => longest(cells.flatMap(wordsOf));
-  for (const floorOf of [longestWord, () => cellWidthMin]) {
+  const mayCutWords = !shown.some(({ cells }) => cells.some(hasUrl));
+  for (const floorOf of mayCutWords ? [longestWord, () => cellWidthMin] : [longestWord]) {
     const floors = new Map(excess(shown) > 0 ? shown.map((one) => [one, floorOf(one.cells)]) : []);
     while (excess(shown) > 0) {
       const [widest] = shown.filter((one) => one.size > Number(floors.get(one))).toSorted((a, b) => b.size - a.size);
@@ -77,17 +79,21 @@ function longest(texts: readonly string[]): number {
   return texts.reduce((most, text) => Math.max(most, text.trimEnd().length), 0);
 }
 
+function hasUrl(text: string): boolean {
+  return text.includes('://');
+}
+
 /** Splits text into words, each with the space or comma that ends it. */
 function wordsOf(text: string): string[] {
   return text.split(/(?<=[ ,])(?! )/);
 }
 
-/** Wraps a cell between words, and cuts the words that are wider than its column. */
+/** Wraps a cell between words, and cuts the words that are wider than its column, except URLs. */
 function wrapCell(text: string, width: number): string[] {
   if (text.length <= width) return [text];
   const piece = new RegExp(`.{1,${width}} *`, 'gsu');
   return fill(
-    wordsOf(text).flatMap((word) => word.match(piece) ?? []),
+    wordsOf(text).flatMap((word) => (hasUrl(word) ? word : (word.match(piece) ?? []))),
     width,
   );
 }
