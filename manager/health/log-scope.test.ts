@@ -42,3 +42,10 @@ test("a task's entry leaves out what the task logged long before its fault, unle
     [nowMs - 300_000, nowMs - 900_000, 0],
   );
 });
+
+test("a service's entry for a hang leaves out what was logged before the entry began", async () => {
+  const view = await start();
+  const insteadOfLog = 'tsctl network trace http://shop.test';
+  assert.equal(logScopeOf(view, { logSource: 'web', insteadOfLog }, nowMs)?.sinceMs, nowMs);
+  assert.equal(logScopeOf(view, { logSource: 'web' }, nowMs)?.sinceMs, nowMs - 60_000);
+});

@@ -15,13 +15,15 @@ const tasksMax = 100;
 /** `sinceMs` is when the entry began. */
 export function logScopeOf(
   view: View,
-  { logSource, suspectTaskIds = [] }: Pick<Description, 'logSource' | 'suspectTaskIds'>,
+  { logSource, suspectTaskIds = [], insteadOfLog }: Pick<Description, 'logSource' | 'suspectTaskIds' | 'insteadOfLog'>,
   sinceMs: number,
 ): LogScope | undefined {
   if (logSource === undefined) return undefined;
   const service = view.get('SERVICE', logSource);
   if (service === undefined) return { taskIds: [logSource], sinceMs: faultStartOf(view, logSource, sinceMs) };
-  const fromMs = Math.floor(sinceMs - serviceLeadMs);
+  // An application that hangs seldom logs anything, so an error from before the entry is probably about another fault.
+  const hangs = insteadOfLog !== undefined;
+  const fromMs = Math.floor(hangs ? sinceMs : sinceMs - serviceLeadMs);
   const tasks = tasksOfLiveReleases(view, service).filter(
     ({ status }) => !isFinal(status.state) || status.atMs >= fromMs,
   );
