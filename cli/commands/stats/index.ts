@@ -21,7 +21,16 @@ import {
   taskListing,
 } from './listings.ts';
 import { gapWarning, pastNodeRows, pastServiceRows, pastTaskRows } from './past-rows.ts';
-import { nodeRows, serviceRows, taskRows, usageOf, warningsOf, type NodeUsage, type UsageRow } from './rows.ts';
+import {
+  nodeRows,
+  serviceRows,
+  taskRows,
+  usageOf,
+  warningsOf,
+  type NodeUsage,
+  type ServiceRow,
+  type UsageRow,
+} from './rows.ts';
 
 interface StatsFlags extends ListFlags {
   readonly stream: boolean;
@@ -77,7 +86,7 @@ export function serviceStatsCommand(context: Context): Command {
       await (flags.tasks
         ? show(context, flags, { listing: () => taskListing, rows: async (usage) => taskRows(usage, await services()) })
         : show(context, flags, {
-            listing: serviceListing,
+            listing: (rows: readonly ServiceRow[]) => serviceListing(rows, flags.format),
             rows: async (usage) => serviceRows(usage, await services()),
           }));
     });

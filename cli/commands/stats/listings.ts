@@ -43,16 +43,23 @@ const requestFields = {
     (row.latencyP50Ms ?? null) === null ? '-' : `${milliseconds(row.latencyP50Ms)} / ${milliseconds(row.latencyP95Ms)}`,
 };
 
-/** The columns for requests appear only if a listed service has a domain. */
-export function serviceListing(rows: readonly ServiceRow[]): Listing<ServiceRow> {
+/** Shows `-` for a service of which no task has reported, because its tasks may run on hosts that give no statistics. */
+function ifReported(column: Column<ServiceRow>): Column<ServiceRow> {
+  if (['ID', 'NAME'].includes(column.title)) return column;
+  return { ...column, value: (row, full) => (row.tasks === 0 ? '-' : column.value(row, full)) };
+}
+
+/** The columns for requests appear only if a listed service has a domain. With `format`, which scripts read, sums stay numbers. */
+export function serviceListing(rows: readonly ServiceRow[], format?: string): Listing<ServiceRow> {
   const listing = usageListing<ServiceRow>([{ title: 'TASKS', value: ({ tasks }) => String(tasks) }]);
+  const usage = format === undefined || format === 'table' ? listing.columns.map(ifReported) : listing.columns;
   const requests = [
     { title: 'REQ/S', value: requestFields.ReqRate },
     { title: '5XX %', value: requestFields.ErrPerc },
     { title: 'LATENCY P50 / P95', value: requestFields.Latency },
   ];
   const hasDomain = rows.some(({ requestsPerSecond }) => requestsPerSecond !== undefined);
-  const columns = [...listing.columns, ...(hasDomain ? requests : [])];
+  const columns = [...usage, ...(hasDomain ? requests : [])];
   return { ...listing, columns, fields: { ...listing.fields, ...requestFields } };
 }
 

@@ -66,3 +66,9 @@ test('a service with a domain shows its requests, summed over the nodes that are
   ]);
   assert.equal((await table(services))[0], 'CPU %|MEM USAGE / LIMIT|MEM %');
 });
+
+test('a service of which no task has reported shows no zeros in the table, and keeps them in JSON', async () => {
+  const rows = serviceRows(usage, services.slice(2));
+  assert.match((await listLines(serviceListing(rows), rows, {}))[1] ?? '', /idle +- +- +- +-$/);
+  assert.match((await listLines(serviceListing(rows, 'json'), rows, { format: 'json' })).join(), /"Tasks":"0"/);
+});
