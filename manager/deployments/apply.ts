@@ -80,6 +80,8 @@ export class DeploymentUpdate {
         this.#setStatus({ progress: [...decision.progress] });
         this.#warnOfRollbacks(decision.names ?? []);
         this.#set(sinceVersion5(this.#tx.view, { blamedServices: [...(decision.names ?? [])] }));
+        if (decision.isLate)
+          this.#set(sinceVersion5(this.#tx.view, { hadMoreSteps: this.#deployment.steps.some(changesStack) }));
         if (!decision.hasOldRouteDown) this.#setRejected(decision.brokenIds ?? [], true);
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         for (const id of decision.crashedIds ?? []) this.#failCompletedUpdate(id, decision.error.message);
@@ -503,6 +505,11 @@ export class DeploymentUpdate {
     this.#deployment = { ...this.#deployment, ...fields };
     this.#tx.update('DEPLOYMENT', this.#deployment);
   }
+}
+
+/** Whether a release is incomplete without a step. The wait for old tasks counts, because their settings are retained until it ends. */
+function changesStack(step: DeploymentStep): boolean {
+  return awaitsOldTasks(step) || !['STEP_WAIT', 'STEP_RECORD', 'STEP_CLEAN_UP'].includes(step.action);
 }
 
 /** Whether all of a service's replicas are serving. While one is down, retrying the same spec would only take the next one down. */

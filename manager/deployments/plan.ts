@@ -72,6 +72,8 @@ export type Decision =
       readonly progress: readonly WaitProgress[];
       /** The services whose problems `error` describes. */
       readonly names?: readonly string[];
+      /** Whether those services were only late, so that their updates may still complete. */
+      readonly isLate?: boolean;
       /** Whether only dependencies that the deploy did not change have failed. */
       readonly blamesUnchanged?: boolean;
       /** Whether the deployment has not written any service, so that there is nothing to record or to roll back. */
@@ -247,7 +249,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   // A timeout while waiting for old tasks is only a warning, because the new version already works.
   if (nowMs >= deadlineMs && awaitsOldTasks(step))
     return { type: 'pass', progress: [], warnings: open.map(({ problem }) => problem) };
-  if (nowMs >= deadlineMs) return giveUp(deployment, open, 'timeout', progress);
+  if (nowMs >= deadlineMs) return stopWaiting(deployment, open, 'timeout', progress);
   const dueMs = open.map((one) => successorDeadline(view, deployment, one));
   const overdue = open.filter((_, at) => nowMs >= (dueMs[at] ?? Infinity));
   if (overdue.length > 0) return giveUp(deployment, overdue, failureCode, progress);
@@ -255,7 +257,13 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     return { type: 'wait', untilMs: Math.min(deadlineMs, ...dueMs), stable };
   if (nowMs < stable.sinceMs + stuckMs)
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
-  if (!isStopping(view, deployment.status.stack)) return giveUp(deployment, open, failureCode, progress);
+  if (!isStopping(view, deployment.status.stack))
+    return stopWaiting(
+      deployment,
+      open.map((one) => withOutlook(view, deployment, one)),
+      failureCode,
+      progress,
+    );
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
 }
 
@@ -337,6 +345,25 @@ function giveUp(
     ),
     error: task ? { ...error, taskId: task.id, serviceName: task.serviceName } : error,
   };
+}
+
+/** Adds to the problem of an unplaced service that its update outlasts the deploy, unless a rollback is going to replace that update. */
+function withOutlook(view: View, { options, status, recorded }: Deployment, one: Assessment): Assessment {
+  const isPlainDeploy = !options.rollbackOnFailure && status.rollback === undefined && recorded !== 'exempt';
+  const isUpdating = view.byName('SERVICE', one.condition.name)?.update.state === 'UPDATING';
+  return isPlainDeploy && isUpdating
+    ? { ...one, problem: `${one.problem}; the update continues when a node can take the task` }
+    : one;
+}
+
+/** Gives up on conditions that are still open, and notes whether their services are only late. */
+function stopWaiting(...args: Parameters<typeof giveUp>): Decision {
+  const [, open] = args;
+  const decision = giveUp(...args);
+  const isLate = open
+    .filter(isRequired)
+    .every(({ condition, failedTask }) => !failedTask && ['UNTIL_STARTED', 'UNTIL_HEALTHY'].includes(condition.until));
+  return decision.type === 'fail' ? { ...decision, isLate } : decision;
 }
 
 /** Whether a task of the stack is still stopping. Such a task may hold the node capacity, port or volume that an unscheduled task needs. */

@@ -216,8 +216,8 @@ const servicesOf = (view: View, stack: string): Service[] =>
   view.list('SERVICE').filter((service) => !service.removing && stackOf(service.spec) === stack);
 
 /**
- * The services that a failed deploy blames, if a user has updated or rolled back every one of them since. Their updates then say whether
- * the stack works.
+ * The services that a failed deploy blames, if every one of them has since been updated or rolled back by a user, or has completed the update
+ * for which the deploy stopped waiting. Their updates then say whether the stack works.
  */
 function changedCulprits(view: View, last: Deployment): Service[] | undefined {
   const { status, blamedServices, version, updatedAtMs } = last;
@@ -227,7 +227,32 @@ function changedCulprits(view: View, last: Deployment): Service[] | undefined {
     // An automatic rollback, which has a `failure`, may begin during the deploy and complete after it.
     specVersion > version && Math.max(startedAtMs, failure === undefined ? completedAtMs : 0) > updatedAtMs;
   const isUndone = status.rollback !== undefined && status.rollback.error === undefined;
-  return !isUndone && culprits.length > 0 && culprits.every(isChanged) ? culprits : undefined;
+  const hasMovedOn = (service: Service): boolean => isChanged(service) || hasCaughtUp(service, last);
+  return !isUndone && culprits.length > 0 && culprits.every(hasMovedOn) ? culprits : undefined;
+}
+
+/** Whether a service that was only too late for a deploy has completed that deploy's update since, with working tasks. */
+function hasCaughtUp(service: Service, { status, hadMoreSteps, version, updatedAtMs }: Deployment): boolean {
+  const { specVersion, update, spec } = service;
+  if (hadMoreSteps === undefined || status.rollback !== undefined || isJob(spec.mode)) return false;
+  const isCompleted = update.state === 'UPDATE_COMPLETED' && update.completedAtMs > updatedAtMs;
+  return specVersion <= version && isCompleted && isRepaired(service);
+}
+
+/** A deploy whose `late` services have completed their updates is a problem only if it had further steps. */
+function judgeCaughtUp(view: View, deployment: Deployment, late: readonly Service[]): Verdict {
+  const { status, hadMoreSteps, updatedAtMs: sinceMs } = deployment;
+  const { stack } = status;
+  const names = late.map(({ spec }) => spec.name).join(', ');
+  if (!hadMoreSteps) return { state: 'ok', cause: `the release went live after all: the update of ${names} completed` };
+  const cause = `the update of ${names} has completed since, but the deploy stopped before its remaining steps; deploy again to finish the release`;
+  const advice = deployAdvice(view, deployment, cause);
+  const command = tsctl('stack', 'history', '--no-trunc', stack);
+  const title = `the deploy of stack ${stack} failed`;
+  return {
+    state: 'failing',
+    description: { object: stack, title, cause, command, ...(advice.wait !== undefined && advice), stack, sinceMs },
+  };
 }
 
 function isRepaired({ update }: Service): boolean {
@@ -283,8 +308,11 @@ export const deployFailed: Check = {
     if (cause === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
     if (wasInterrupted(last)) return judgeInterrupted(view, last);
     const culprits = changedCulprits(view, last);
-    if (culprits?.every(isRepaired))
+    if (culprits?.every(isRepaired)) {
+      const late = culprits.filter((service) => hasCaughtUp(service, last));
+      if (late.length > 0) return judgeCaughtUp(view, last, late);
       return { state: 'ok', cause: 'a later update or rollback of its services completed' };
+    }
     if (culprits !== undefined && !isOpen) return unknown;
     const { rollback } = last.status;
     const isUndone = rollback !== undefined && rollback.error === undefined;
@@ -298,6 +326,7 @@ export const deployFailed: Check = {
       ...advice,
       stack,
       sinceMs: last.updatedAtMs,
+      isHarmless: isUndone,
     };
     return { state: 'failing', description };
   },
@@ -341,7 +370,10 @@ function isReportedByDeploy(view: View, service: Service): boolean {
   if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return true;
   const last = lastResult(view, stack);
   if (last === undefined || wasInterrupted(last)) return false;
-  if (changedCulprits(view, last)?.some(({ id }) => id === service.id)) return false;
+  const culprits = changedCulprits(view, last);
+  if (culprits?.some(({ id }) => id === service.id)) return false;
+  // A deploy whose release went live after all has no entry that could report a later update.
+  if (culprits && last.hadMoreSteps === false && service.update.startedAtMs > last.updatedAtMs) return false;
   // The stack's last deploy has already reported on the update if that deploy failed, or if it waited for its services and succeeded after
   // the update began.
   return failureOf(view, last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);

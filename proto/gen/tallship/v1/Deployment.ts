@@ -67,6 +67,10 @@ export interface DeploymentInput {
    * The services whose problems the last error describes, or those that a cancelled deploy did not reach.
    */
   'blamedServices'?: (string)[];
+  /**
+   * Present only if the deployment gave up on services that were late but had not failed. True if it had further changes to make.
+   */
+  'hadMoreSteps'?: (boolean);
 }
 
 /**
@@ -127,4 +131,8 @@ export interface Deployment {
    * The services whose problems the last error describes, or those that a cancelled deploy did not reach.
    */
   'blamedServices': (string)[];
+  /**
+   * Present only if the deployment gave up on services that were late but had not failed. True if it had further changes to make.
+   */
+  'hadMoreSteps'?: (boolean);
 }

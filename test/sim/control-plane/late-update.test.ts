@@ -1,0 +1,40 @@
+/** How the entry of a failed deploy follows what happens to the stack afterwards. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { chain, service, Stack } from './stack.ts';
+
+for (const hasDependent of [false, true])
+  test(`an update completes after its deploy gave up, with ${hasDependent ? 'a' : 'no'} step left`, async (t) => {
+    const stack = await Stack.start(t);
+    const { cluster } = stack;
+    const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+    const release = (image: string) => chain(service('web', image), ...(hasDependent ? [service('api', image)] : []));
+    const setAvailability = (availability: 'PAUSE' | 'ACTIVE') =>
+      cluster.store.update((tx) => {
+        for (const { id, spec } of tx.view.list('NODE')) tx.patch('NODE', id, { spec: { ...spec, availability } });
+      });
+    const failure = () => notified.problems().find(({ kind }) => kind === 'deploy-failed');
+    await stack.mustDeploy(release('v1'));
+    await setAvailability('PAUSE');
+    await stack.deploy(release('v2'));
+    await cluster.clock.advance(1000);
+    assert.match(failure()?.cause ?? '', /no suitable node .*; the update continues when a node can take the task/);
+    await setAvailability('ACTIVE');
+    await cluster.clock.advance(120_000);
+    if (!hasDependent) return assert.equal(failure(), undefined);
+    assert.match(failure()?.cause ?? '', /^the update of web has completed since, .*; deploy again to finish/);
+    assert.equal(failure()?.command, 'tsctl stack history --no-trunc s');
+  });
+
+test('a deploy that leaves the stack broken is announced after one that was rolled back', async (t) => {
+  const stack = await Stack.start(t);
+  const { cluster } = stack;
+  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+  await stack.mustDeploy(chain(service('web', 'v1')));
+  await stack.deploy(chain(service('web', 'bad')), { rollbackOnFailure: true });
+  await notified.expect(1000, ['started deploy-failed s']);
+  await stack.deploy(chain(service('web', 'bad')));
+  await notified.expect(1000, ['ended deploy-failed s', 'started deploy-failed s']);
+  assert.equal(notified.last.title, 'the deploy of stack s failed');
+});
