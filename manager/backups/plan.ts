@@ -1,10 +1,19 @@
 /** Decides what a backup run saves, and how. */
+import { command as commandLine } from '../../proto/base/text/command-line.ts';
 import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backups/backup-labels.ts';
 import type { CaptureRequest } from '../../proto/model/backups/backup-steps.ts';
 import { backupItem, isRestorable, isSaved, newestFirst } from '../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupSource } from '../../proto/model/backups/backups.ts';
 import { contentOf, isWithin } from '../../proto/model/images/content.ts';
-import { isBindSource, optionsOf, type Service } from '../../proto/model/index.ts';
+import {
+  isBindSource,
+  isGlobal,
+  isJob,
+  isWanted,
+  optionsOf,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { retainedContainers, type View } from '../store/index.ts';
 import { stacksOfVolume } from '../volumes/index.ts';
@@ -50,28 +59,64 @@ export function isOfStack(view: View, { services, stacks, sources }: BackupItem,
 }
 
 /**
- * Plans a dump for each running task of the services that have a dump command. Dumps are saved in addition to the files. `undumped` are the
- * copies that get no dump because their service is not running.
+ * Plans a dump for each replica of the services that have a dump command. Dumps are saved in addition to the files. The dump of a replica
+ * that should be running, but is not, is listed as failed. `undumped` are the copies that get no dump because their service is not running.
  */
 function planDumps(view: View, copies: readonly DataCopy[]): { dumps: CaptureRequest[]; undumped: Set<DataCopy> } {
   const dumped = new Set<DataCopy>();
-  const dumps = dumpingServices(view).flatMap(({ service, command, restore, timeoutMs }) => {
-    const running = view
-      .tasksOfService(service.id)
-      .filter(({ desiredState, status }) => desiredState === 'RUNNING' && status.state === 'RUNNING');
-    return [...new Map(running.map((task) => [task.slot || task.nodeId, task])).values()].map((task) => {
-      const { nodeId, slot } = task;
-      const hostname = view.get('NODE', nodeId)?.description.hostname ?? nodeId;
-      const own = copies.filter((copy) => copy.nodeId === nodeId && usesSource(task, copy.source, view));
-      const filled = filledByDump(service, own);
-      for (const copy of filled) dumped.add(copy);
-      const name = `dump of ${service.spec.name}${slot === 0 ? `@${hostname}` : slot === 1 ? '' : `#${slot}`}`;
+  const dumps = dumpingServices(view).flatMap(({ service, command, restore, timeoutMs }): CaptureRequest[] => {
+    const { spec } = service;
+    const itemOf = (slot: number, nodeId: string, filled: readonly DataCopy[]): BackupItem => {
+      const hostname = view.get('NODE', nodeId)?.description.hostname ?? filled[0]?.hostname ?? nodeId;
+      const name = `dump of ${spec.name}${slot === 0 ? `@${hostname}` : slot === 1 ? '' : `#${slot}`}`;
       const fields = { nodeId, hostname, sources: filled.map(sourceOf), restoreCommand: [...restore] };
-      const item = backupItem({ kind: 'BACKUP_DUMP', name, ...fields, ...ownersOf([service]) });
-      return { item, freezeTimeoutMs: 0, dump: { taskId: task.id, command, timeoutMs } };
+      return backupItem({ kind: 'BACKUP_DUMP', name, ...fields, ...ownersOf([service]) });
+    };
+    const filledOn = (nodeId: string, task: Task): DataCopy[] =>
+      filledByDump(
+        service,
+        copies.filter((copy) => copy.nodeId === nodeId && usesSource(task, copy.source, view)),
+      );
+    const tasks = view.tasksOfService(service.id);
+    const running = bySlot(
+      tasks.filter(({ desiredState, status }) => desiredState === 'RUNNING' && status.state === 'RUNNING'),
+    );
+    const requests = [...running.values()].map((task) => {
+      const filled = filledOn(task.nodeId, task);
+      for (const copy of filled) dumped.add(copy);
+      const dump = { taskId: task.id, command, timeoutMs };
+      return { item: itemOf(task.slot, task.nodeId, filled), freezeTimeoutMs: 0, dump };
     });
+    if (service.removing) return requests;
+    const isIdle = service.stopped === true || isJob(spec.mode) || (!isGlobal(spec.mode) && spec.replicas === 0);
+    const error = `service ${spec.name} has no running task to make it; see ${commandLine('service', 'ps', spec.name)}`;
+    const failed = (isIdle ? [] : downReplicas(service, tasks, running)).map((task) => {
+      // A pending task has no node, so use the node that has its data. Retention finds the earlier dumps by their sources.
+      const isOwn = ({ source, slot }: DataCopy): boolean =>
+        (slot === 0 || slot === task.slot) && usesSource(task, source, view);
+      const nodeId = task.nodeId || (copies.find(isOwn)?.nodeId ?? '');
+      return { item: { ...itemOf(task.slot, nodeId, filledOn(nodeId, task)), error }, freezeTimeoutMs: 0 };
+    });
+    if (requests.length + failed.length > 0) return [...requests, ...failed];
+    // List the dump without sources, so that no restore tries to load it.
+    const outcome = isIdle ? { skipped: `service ${spec.name} is not running` } : { error };
+    return [{ item: { ...itemOf(1, '', []), ...outcome }, freezeTimeoutMs: 0 }];
   });
   return { dumps, undumped: new Set(dumpCandidates(view, copies).flat()).difference(dumped) };
+}
+
+/** The last of the tasks in each slot, or on each node for a global service. */
+function bySlot(tasks: readonly Task[]): Map<number | string, Task> {
+  return new Map(tasks.map((task) => [task.slot || task.nodeId, task]));
+}
+
+/** A task for each replica that should be running but is not, including a replica that is no longer restarted. */
+function downReplicas({ spec }: Service, tasks: readonly Task[], running: ReadonlyMap<number | string, Task>): Task[] {
+  const others = tasks.filter((task) => !running.has(task.slot || task.nodeId));
+  const wanted = bySlot(others.filter(isWanted));
+  if (isGlobal(spec.mode)) return [...wanted.values()];
+  const ended = bySlot(others.filter(({ slot }) => !wanted.has(slot)));
+  return [...wanted.values(), ...ended.values()].slice(0, Math.max(0, spec.replicas - running.size));
 }
 
 interface DumpingService {

@@ -282,7 +282,26 @@ describe('a backup', () => {
     assert.deepEqual([run.state, outcomes(run)['tables']], ['BACKUP_COMPLETE', 'service sql excludes it']);
     cluster.failingItem = '';
     await cluster.data.deploy('sql', ['tables'], { on: 3, labels: { ...labels, [key]: value }, replicas: 0 });
-    assert.equal(outcomes(await cluster.run())['tables'], 'node3');
+    const stopped = await cluster.run();
+    assert.deepEqual(
+      [stopped.state, outcomes(stopped)['tables'], outcomes(stopped)['dump of sql']],
+      ['BACKUP_COMPLETE', 'node3', 'service sql is not running'],
+    );
+  });
+
+  it('is partial while a service that should run cannot make its dump, and keeps the last dump', async (t) => {
+    const cluster = await configured(t);
+    const labels = { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': 'load' };
+    await cluster.data.deploy('sql', ['tables'], { on: 3, labels });
+    const dumped = await cluster.run();
+    // The constraint allows no other node, so the new task stays pending.
+    await cluster.data.setAvailability(3, 'DRAIN');
+    for (let count = 0; count < 4; count++) await cluster.run();
+    const run = await cluster.run();
+    assert.deepEqual([run.state, outcomes(run)['tables']], ['BACKUP_PARTIAL', 'node3']);
+    assert.match(problemOf(run), /^dump of sql: service sql has no running task .*`tsctl service ps sql`$/);
+    assert.equal(run.items.find(({ kind }) => kind === 'BACKUP_DUMP')?.sources[0]?.source, 'tables');
+    assert.ok(cluster.manifests.has(dumped.id));
   });
 
   it('goes on when a node is down, and is partial', async (t) => {

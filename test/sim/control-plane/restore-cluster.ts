@@ -113,6 +113,7 @@ export class RestoreCluster {
     const [id, capturedAtMs] = [newId(), clock.now()];
     const items = planData(view, stack).map(({ item }): BackupItem => {
       if (item.name === failing) return { ...item, error: 'the disk is broken' };
+      if (item.kind === 'BACKUP_DUMP' && item.error + item.skipped !== '') return item;
       const snapshotId = `${id}/${item.name}`;
       const host = agents.find(({ nodeId }) => nodeId === item.nodeId) ?? assert.fail();
       this.bucket.rows.set(snapshotId, host.disk.rows.get(item.sources[0]?.source ?? ''));
