@@ -29,6 +29,12 @@ const name = { clusterId: 'c', runId: 'run1', name: '/srv/a,b' };
 const neededRights = /was denied \(.*the rights to list, read, write and delete files$/;
 const skip = skipUnless(program, 'needs restic');
 
+const streams = (input: PassThrough, output: PassThrough) => ({
+  input,
+  signal,
+  write: (data: Buffer) => new Promise<void>((resolve) => output.write(data, () => resolve())),
+});
+
 if (inOwnMounts(import.meta.filename))
   describe('a repository', { skip, concurrency: true, timeout: 300_000 }, () => {
     const root = fs.mkdtempSync(join(tmpdir(), 'ts-restic-'));
@@ -69,16 +75,26 @@ if (inOwnMounts(import.meta.filename))
       assert.equal(fs.readFileSync(file, 'utf8'), 'rows');
     }
 
+    it("on another node's full disk fails at once, and names the cause", { timeout: 60_000 }, async (t) => {
+      const path = directory('full');
+      await runOrThrow('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', path]);
+      t.after(() => runOrThrow('umount', ['--lazy', path]));
+      const target = { directory: { path, nodeId: 'other' } };
+      await open(target, (restic) => restic.init());
+      const [up, down] = [new PassThrough(), new PassThrough()];
+      const served = serveDirectory(path, streams(up, down));
+      const saving = open(target, (restic) => saveStream(restic, name, [randomBytes(3_000_000)]), {
+        link: streams(down, up),
+      }).finally(() => up.end());
+      await assert.rejects(saving, { message: `cannot write to ${path}: no space left on device` });
+      await served;
+    });
+
     it("on another node's disk holds whole runs, of which only the named ones are forgotten", async () => {
       const path = directory('usb');
       const target = { directory: { path, nodeId: 'other' } };
       await open(target, (restic) => restic.init());
       const [up, down] = [new PassThrough(), new PassThrough()];
-      const streams = (input: PassThrough, output: PassThrough) => ({
-        input,
-        signal,
-        write: (data: Buffer) => new Promise<void>((resolve) => output.write(data, () => resolve())),
-      });
       const served = serveDirectory(path, streams(up, down));
       const content = randomBytes(3_000_000);
       fs.writeFileSync(join(directory('source'), 'file'), content);

@@ -14,6 +14,9 @@ const missing = /(specified key|bucket|\bfile|repository|<config\/\w*>) does not
 export const refusedRequest =
   /^Remove\(.*retrying after \S+ file does not exist\n|^(?:(?:Save|Load|Stat|List|Remove)\(|error while unlocking|(?:Fatal: )?(?:unable to (?:open|create lock)|create (?:key in )?repo)).*(?:(?:access|permission) denied|forbidden|not (?:authorized|permitted|entitled)|read-only file system|\b(?:EACCES|EPERM|EROFS)\b).*\n/im;
 
+/** A line about a write that found the repository's disk full. restic retries such a write if the directory is on another node. */
+export const fullRepository = /^Save\(.*no space left on device.*\n/im;
+
 export function accessError(target: string, detail: string): AppError {
   // Leave out the detail, because restic reports this error as a response of the agent's own HTTP server.
   if (!target.startsWith('s3:') && /read-only file system|\bEROFS\b/i.test(detail))
@@ -36,6 +39,8 @@ export function resticError(code: number | null, stderr: string, target: string)
     return new AppError('failedPrecondition', 'restic is not installed; install the package restic');
   const [refused] = refusedRequest.exec(`${stderr}\n`) ?? [];
   if (refused !== undefined) return accessError(target, detailOf(refused));
+  if (fullRepository.test(`${stderr}\n`))
+    return new AppError('failedPrecondition', `cannot write to ${target}: no space left on device`);
   if (code === 3) return new AppError('failedPrecondition', `some files could not be read: ${detail}`);
   if (/wrong password or no key found/.test(stderr))
     return new AppError('forbidden', `the recovery key does not open the repository at ${target}`);

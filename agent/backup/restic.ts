@@ -7,7 +7,7 @@ import { describeTarget, type RepositoryKeys } from '../../proto/model/backups/b
 import { AppError } from '../../proto/rpc/error.ts';
 import { runStreaming, type ByteStreams } from '../host/index.ts';
 import { openBackend, type Backend } from './backend.ts';
-import { refusedRequest, resticError } from './restic-error.ts';
+import { fullRepository, refusedRequest, resticError } from './restic-error.ts';
 
 export interface ResticOptions {
   readonly repository: RepositoryKeys;
@@ -28,7 +28,7 @@ export interface ResticCall {
   readonly wrapper?: readonly string[];
   /** Cancels this call. The signal in `ResticOptions` applies as well. */
   readonly signal?: AbortSignal;
-  /** Stops restic as soon as its error output matches this pattern. A refused request always stops restic. */
+  /** Stops restic as soon as its error output matches this pattern. A refused request or a full repository always does. */
   readonly giveUpOn?: RegExp;
 }
 
@@ -96,7 +96,7 @@ export class Restic {
     const onStderr = (text: string): void => {
       if (hopeless.signal.aborted) return;
       stderr = stderr.slice(-stderrTailCharacters) + text;
-      if (refusedRequest.test(stderr) || giveUpOn?.test(stderr)) hopeless.abort();
+      if (refusedRequest.test(stderr) || fullRepository.test(stderr) || giveUpOn?.test(stderr)) hopeless.abort();
     };
     const stop = AbortSignal.any([this.#options.signal, hopeless.signal, ...(signal === undefined ? [] : [signal])]);
     return runStreaming('setpriv', command, { ...call, env, onStderr, signal: stop }).catch((error: unknown) => {
