@@ -106,14 +106,15 @@ export function heldRoutes(view: View, { id, spec }: Service): string[] {
 
 /**
  * The ID of the stack's newest revision, if it is recorded as healthy but one of its routes went down or began to fail in part soon after
- * its deploy.
+ * its deploy. A rollback's revision stays healthy, because the next rollback would otherwise return to the release that it has undone.
  */
 export function disprovedRevision(view: View, stack: string, proxies: LiveProxies, nowMs: number): string | undefined {
   const last = view.lookup('REVISION', 'stack', stack).at(-1);
   if (last?.summary.status !== 'healthy' || nowMs - last.createdAtMs > probationMs) return undefined;
+  const before = deploymentOf(view, last);
+  if (before?.status.rollback !== undefined) return undefined;
   const live = proxies();
   const routes = view.lookup('SERVICE', 'stack', stack).flatMap((service) => checkRoutes(view, service, live));
-  const before = deploymentOf(view, last);
   return routes.some((one) => one.cause !== undefined || newFlawOf(one, before) !== undefined) ? last.id : undefined;
 }
 

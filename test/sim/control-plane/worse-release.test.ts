@@ -334,6 +334,21 @@ test('a release that its deploy failed after its update completed is not the nex
   assert.match((await stack.deploy(site('r80b'))).error?.message ?? '', verdicts.r80);
 });
 
+test('a fault soon after a rollback does not send the next rollback to the release that was undone', async (t) => {
+  const started = await start(t, site('v1', {}, { replicas: 2 }));
+  const { stack, web, images } = started;
+  const { cluster } = stack;
+  await stack.mustDeploy(site('v2', {}, { replicas: 2 }));
+  await rollBackStack(started);
+  const sound = cluster.proxies ?? assert.fail();
+  const { id: taskId } = cluster.tasks(web().id).find(isServing) ?? assert.fail();
+  const faults = [{ taskId, routes: [route], reason: 'the task responds with HTTP 500' }];
+  const status = decode('ProxyStatus', encode('ProxyStatus', { serving: true, tasks: { faults, flaws: faults } }));
+  cluster.proxies = () => sound().map((proxy) => ({ ...proxy, status }));
+  await stack.deploy(site('bad', {}, { replicas: 2 }), { rollbackOnFailure: true });
+  assert.deepEqual(images(), ['v1', 'v1']);
+});
+
 test('a revision is dated by the start of its deploy', async (t) => {
   const { stack, clock } = await start(t, site('v1'), 25);
   const startedAtMs = clock.now();
