@@ -6,6 +6,7 @@ import {
   isFinal,
   isJob,
   isUpToDate,
+  optionsOf,
   type Deployment,
   type Service,
   type Task,
@@ -190,7 +191,10 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     specVersion: expected.specVersion || deployment.version,
   };
   const isMixed = acceptsAnyVersion(deployment, service, tasks);
-  const progress = judge(isMixed ? ofAnyVersion(service) : service, tasks, before, goal, true);
+  // A run that the schedule starts during a deploy is not part of that deploy, so the job counts as still waiting for its time.
+  const isScheduled = optionsOf(service).schedule !== undefined && deployment.recorded !== 'exempt';
+  const judged = isScheduled ? { ...service, waits: true } : service;
+  const progress = judge(isMixed ? ofAnyVersion(judged) : judged, tasks, before, goal, true);
   const { state, detail, isUnplaced, failedTask } = progress;
   const { canary: _, ...withoutCanary } = progress;
   const shown = {

@@ -38,3 +38,19 @@ test('a deploy that leaves the stack broken is announced after one that was roll
   await notified.expect(1000, ['ended deploy-failed s', 'started deploy-failed s']);
   assert.equal(notified.last.title, 'the deploy of stack s failed');
 });
+
+test('a scheduled run that fails during a deploy is listed, but does not fail the deploy', async (t) => {
+  const stack = await Stack.start(t);
+  const { cluster } = stack;
+  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+  const job = service('report', 'bad');
+  const report = {
+    ...job,
+    mode: 'REPLICATED_JOB',
+    labels: { ...job.labels, 'tallship.schedule': '* * * * * *' },
+  } as const;
+  const slow = { ...service('web', 'v2'), replicas: 3, update: { parallelism: 1, delayMs: 30_000 } };
+  await stack.mustDeploy(chain({ ...service('web', 'v1'), replicas: 3 }));
+  await stack.mustDeploy({ services: [report, slow], groups: [{ services: ['report', 'web'] }] });
+  await notified.expectListed(15_000, ['tasks-failing report']);
+});
