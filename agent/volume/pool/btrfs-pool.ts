@@ -127,6 +127,15 @@ export class BtrfsPool implements Pool {
     fs.rmSync(path);
   }
 
+  async reclaim(signal: AbortSignal): Promise<void> {
+    const { isShort, volumeRoot } = this.#space;
+    if (!isShort) return;
+    // The first command wakes the kernel's cleaner, and the space that the cleaner frees is usable after the next commit.
+    await stream(['filesystem', 'sync', volumeRoot], { signal });
+    await stream(['subvolume', 'sync', volumeRoot], { signal });
+    await this.sync();
+  }
+
   async send(path: string, parent: string | undefined, streams: ByteStreams): Promise<void> {
     await stream(['send', ...(parent === undefined ? [] : ['-p', parent]), path], streams);
   }

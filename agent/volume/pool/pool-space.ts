@@ -72,6 +72,12 @@ export class PoolSpace {
     return this.#isFull;
   }
 
+  /** Whether less than the reserve is free at this moment. */
+  get isShort(): boolean {
+    const pool = this.#capacity();
+    return pool.free < reserveOf(pool);
+  }
+
   get hasFile(): boolean {
     return !this.#options.isConfigured && this.#file.exists;
   }

@@ -33,6 +33,8 @@ export interface Pool {
   snapshot(from: string, path: string): Promise<void>;
   /** Deletes a volume's subvolume or a snapshot, if it exists. */
   remove(path: string): Promise<void>;
+  /** If the pool is short of space, waits until that of deleted subvolumes is free. btrfs otherwise frees it up to 30 seconds later. */
+  reclaim(signal: AbortSignal): Promise<void>;
 
   send(path: string, parent: string | undefined, streams: ByteStreams): Promise<void>;
   /** Receives a `btrfs send` stream into `directory`, under the sender's snapshot name. A failure may leave a partial snapshot. */

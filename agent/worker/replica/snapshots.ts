@@ -116,5 +116,7 @@ export async function receive(replica: Replica, step: TransferStep, streams: Byt
     await replica.add({ id });
   } finally {
     await replica.sweep();
+    // A refused snapshot may have filled the pool. Ignore a failure, which would hide the refusal and only delays the free space.
+    await pool.reclaim(streams.signal).catch(() => undefined);
   }
 }

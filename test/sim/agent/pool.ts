@@ -130,6 +130,9 @@ export class SimulatedPool implements Pool {
   }
 
   /** Like `btrfs receive`, it syncs nothing, and takes the end of its input for success. */
+  /** The simulated pool frees the space of a subvolume at once. */
+  async reclaim(): Promise<void> {}
+
   async receive(directory: string, { input, signal }: ByteStreams): Promise<void> {
     const stop = (): unknown => input?.destroy();
     let header: Header | undefined;
