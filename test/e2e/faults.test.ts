@@ -44,6 +44,8 @@ async function leader(on = 'h1'): Promise<string> {
 async function startTraffic(stack: string, clientHost: string, serverHosts: readonly string[]): Promise<Replica> {
   const { image } = cluster;
   const ask = 'if timeout 10 wget -q -O /dev/null http://server/; then echo ok; else echo failed; fi >>/tmp/results';
+  // One answer does not show that both servers listen, and a server without a health check gets requests as soon as it has started.
+  const allAnswer = Array.from({ length: 20 }, () => 'timeout 10 wget -q -O /dev/null http://server/').join(' && ');
   const constraints = cluster.hosts
     .filter((host) => !serverHosts.includes(host))
     .map((host) => `node.hostname != ${host}`);
@@ -56,7 +58,7 @@ async function startTraffic(stack: string, clientHost: string, serverHosts: read
         command: [
           'sh',
           '-c',
-          `until timeout 1 wget -q -O /dev/null http://server/; do sleep 0.2; done; while :; do ${ask}; usleep 20000; done`,
+          `until timeout 1 wget -q -O /dev/null http://server/ && ${allAnswer}; do sleep 0.2; done; while :; do ${ask}; usleep 20000; done`,
         ],
         deploy: { placement: { constraints: [`node.hostname == ${clientHost}`] } },
       },
