@@ -172,7 +172,7 @@ export function usesSource(task: Task, source: string, view: View): boolean {
   const mount = node && entryOn(view, node, source)?.slotMount;
   // Check that the task's spec still uses the anonymous volume, because a slot keeps that volume even after another mount takes its target.
   const isOfSlot = mount?.serviceId === task.serviceId && mount.slot === task.slot;
-  if (isOfSlot && mountsAnonymous(task.spec, mount.target)) return true;
+  if (isOfSlot && needsAnonymous({ task: task.spec }, mount.target)) return true;
   return mountsOfTask(task, view).some((one) => one.source === source);
 }
 
