@@ -3,11 +3,11 @@
  * wait for.
  */
 import type { ShutdownStep } from '../../proto/gen/tallship/v1/ShutdownStep.ts';
-import { isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
+import { isFinal, isWanted, optionsOf, type Node, type Task } from '../../proto/model/index.ts';
 import { isAdoptable } from '../../proto/model/cluster/outage.ts';
 import { isStaying, mayOverlap, nextToStop } from '../../proto/model/cluster/shutdown.ts';
 import { hasFailed, isServing } from '../../proto/model/services/task-status.ts';
-import { tryPlacement } from '../scheduler/index.ts';
+import { fitsElsewhere, tryPlacement } from '../scheduler/index.ts';
 import {
   commandToEnd,
   dependenciesOf,
@@ -35,11 +35,22 @@ function replaceTasks(tx: Transaction, node: Node): string[] {
       isWanted(task) &&
       isServing(task) &&
       !isRunningJob(task, view) &&
-      mayOverlap(task, view.get('SERVICE', task.serviceId)) &&
-      reasonToStay(task) === '',
+      reasonToStay(task) === '' &&
+      (mayOverlap(task, view.get('SERVICE', task.serviceId)) || movesStopFirst(task, view)),
   );
   for (const { id, leaving } of tasks) if (!leaving) tx.patch('TASK', id, { leaving: true });
   return tasks.filter((task) => !isReplacementStuck(task, view)).map((task) => `a replacement of ${nameOf(task)}`);
+}
+
+/**
+ * Whether a task that must not run twice moves as in a drain: it stops once its replacement has the image. A task that no other node can
+ * take stops later, in dependency order.
+ */
+function movesStopFirst(task: Task, view: View): boolean {
+  const service = view.get('SERVICE', task.serviceId);
+  if (service?.spec.mode !== 'REPLICATED' || task.canaryPercent !== undefined) return false;
+  if (optionsOf(service).outagePolicy === 'OUTAGE_WAIT' || service.spec.update.order === 'START_FIRST') return false;
+  return task.leaving || fitsElsewhere(view, task);
 }
 
 /** The agent limits each step, so the later steps stop a job that takes longer. */

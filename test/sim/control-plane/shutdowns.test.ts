@@ -193,10 +193,25 @@ test('the polls of a shutdown list neither all nodes nor all services', async (t
   );
 });
 
-test('a fenced task never runs twice, and does not wait for its lease', async (t) => {
+test('a fenced task stops once its replacement is prepared, never runs twice, and does not wait for its lease', async (t) => {
   const cluster = await ReplicatedCluster.create(t);
   await cluster.deploy('cron', [], { labels: { 'tallship.outage-policy': 'fence' } });
+  const { store } = cluster.sim;
+  const tasks = () =>
+    store
+      .view()
+      .list('TASK')
+      .filter(({ serviceName }) => serviceName === 'cron');
+  const oldId = tasks()[0]?.id;
+  let statesAtStop: string[] | undefined;
+  const apply = store.apply.bind(store);
+  t.mock.method(store, 'apply', (entries: Parameters<typeof apply>[0]) => {
+    apply(entries);
+    if (tasks().some(({ id, desiredState }) => id === oldId && desiredState === 'SHUTDOWN'))
+      statesAtStop ??= tasks().flatMap(({ id, status }) => (id === oldId ? [] : status.state));
+  });
   await shutDown(cluster, cluster.nodesOf('cron'), () => assert.ok(cluster.nodesOf('cron').length <= 1));
+  assert.deepEqual(statesAtStop, ['TASK_READY']);
   await cluster.wait(2);
   assert.equal(cluster.nodesOf('cron').length, 1);
 });
