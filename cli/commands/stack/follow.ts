@@ -20,6 +20,8 @@ export interface FollowFlags {
   readonly quiet?: boolean;
   /** Whether the stack has been changed since the deployment failed. No rollback is suggested then, because it would undo that change. */
   readonly isOutdated?: boolean;
+  /** The warnings that the command has already printed. */
+  readonly shownWarnings?: readonly string[];
 }
 
 /** Hands a deploy or a rollback to the leader. The request ID makes a retry after a lost response harmless. */
@@ -191,7 +193,8 @@ class Display {
   deploy: Ending['deploy'];
   rollbackLog: TaskLog | undefined;
 
-  constructor(context: Context, { quiet = false, detach = false }: FollowFlags) {
+  constructor(context: Context, { quiet = false, detach = false, shownWarnings = [] }: FollowFlags) {
+    for (const warning of shownWarnings) this.#shown.add(`warning ${warning}`);
     this.#context = context;
     this.#io = context.io;
     this.#isQuiet = quiet || detach;

@@ -16,13 +16,16 @@ export interface DataFlags {
   readonly detach?: boolean;
 }
 
-/** Returns the number of the revision to restore, so that the leader restores the one that was shown. `asked` is 0 for the default. */
+/**
+ * Returns the number of the revision to restore, so that the leader restores the one that was shown, and the warnings that came with the
+ * question. `asked` is 0 for the default.
+ */
 export async function confirmCheckpoint(
   context: Context,
   stack: string,
   asked: number,
   flags: DataFlags,
-): Promise<number> {
+): Promise<{ revision: number; shownWarnings?: readonly string[] }> {
   const { io } = context;
   if (flags.detach) throw new AppError('invalid', '--with-data waits for the data and cannot be used with --detach');
   const [version, revisions = []] = await Promise.all([clusterVersionOf(context), listRevisions(context, stack)]);
@@ -31,17 +34,17 @@ export async function confirmCheckpoint(
   if ('code' in choice) throw new AppError(choice.code, choice.message);
   const { revision, checkpoint } = choice.target;
   // Let the leader refuse a revision without a checkpoint, because it knows why there is none.
-  if (checkpoint === undefined) return revision;
+  if (checkpoint === undefined) return { revision };
   const when = (atMs: number): string => `${formatTime(atMs)} (${ago(atMs, Date.now())})`;
   note(io, `Rolling stack ${stack} back to revision ${revision}, with its data:`);
   for (const { subject, hostname, takenAtMs } of checkpoint.parts)
     note(io, `  ${subject} on ${hostname}, as of ${formatTime(takenAtMs)}`);
   note(io, `This discards the writes from ${when(checkpoint.takenAtMs)} until now.`);
   note(io, 'The present data is set aside, and the command that returns to it is printed afterwards.');
-  if (flags.force || !isTerminal(io.stdin)) return revision;
+  if (flags.force || !isTerminal(io.stdin)) return { revision };
   for (const warning of checkpoint.warnings) note(io, `warning: ${warning}`);
   if (!(await askYesNo(io, 'Continue?'))) throw new AppError('cancelled', 'nothing was rolled back');
-  return revision;
+  return { revision, shownWarnings: checkpoint.warnings };
 }
 
 /**

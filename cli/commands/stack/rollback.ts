@@ -33,7 +33,9 @@ export function rollbackCommand(context: Context): Command {
         report.stack = stack;
         const asked = parseRevision(stack, revision);
         if (flags.force && !flags.withData) throw new AppError('invalid', '--force needs --with-data');
-        const rollbackTo = flags.withData ? await confirmCheckpoint(context, stack, asked, flags) : asked;
+        const { revision: rollbackTo, shownWarnings = [] } = flags.withData
+          ? await confirmCheckpoint(context, stack, asked, flags)
+          : { revision: asked };
         await using _values = flags.showValues ? await showValuesLater(context, stack, report) : undefined;
         const [leaderDeploys, revisions = []] = await Promise.all([
           runsDeployments(context),
@@ -48,7 +50,7 @@ export function rollbackCommand(context: Context): Command {
             options: deploymentOptionsOf(flags),
             ...(flags.withData && { withData: true }),
           });
-          await followDeployment(context, status, flags, report);
+          await followDeployment(context, status, { ...flags, shownWarnings }, report);
           if (!flags.detach) await awaitStackProxies(context, stack);
         } else
           await rollBack(context, { stack, target: await chooseTarget(context, stack, rollbackTo) }, flags, report);
