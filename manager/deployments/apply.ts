@@ -464,10 +464,8 @@ export class DeploymentUpdate {
     this.#setStatus({ workingRevision: isPlain ? working.summary.revision : 0 });
     if (options.rollbackOnFailure && hasReplacedData)
       this.#warn([`stack ${status.stack} is not rolled back, because that would discard the writes to its new data`]);
-    if (!rollsBack) {
-      this.#adviseCheckpoint(working);
-      return this.#end('DEPLOYMENT_FAILED');
-    }
+    this.#adviseCheckpoint(working);
+    if (!rollsBack) return this.#end('DEPLOYMENT_FAILED');
     if (working !== undefined) {
       this.#warn(warningsOfPlainRollback(view, this.#deployment, working));
       return this.beginRollback(working);

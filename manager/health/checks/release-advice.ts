@@ -26,10 +26,22 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   const later = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
   if (later?.status.state === 'DEPLOYMENT_RUNNING')
     return { cause, command: tsctl('stack', 'wait', stack), wait: 'a later deploy or rollback is running' };
+  // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
+  const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
+  const isOutdated = later?.id !== deployment.id || view.lookup('SERVICE', 'stack', stack).some(isChanged);
+  const saved = view.get('REVISION', `${stack}/${deployment.status.checkpointRevision}`);
+  const canRestore = !isOutdated && saved !== undefined && needsCheckpoint(view, deployment, saved);
   if (rollback !== undefined && rollback.error === undefined) {
     const logged = loggingService(view, deployment)?.spec.name;
     const history = tsctl('stack', 'history', '--no-trunc', stack);
-    return { cause, command: logged === undefined ? history : tsctl('service', 'logs', '--tail', '50', logged) };
+    // The restore is not the entry's command, because the old version has started, and may have been taking writes for days.
+    const wayBack = canRestore
+      ? `; the release may have changed the data, so if the previous version fails on it, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside`
+      : '';
+    return {
+      cause: cause + wayBack,
+      command: logged === undefined ? history : tsctl('service', 'logs', '--tail', '50', logged),
+    };
   }
   const job = lateJob(view, deployment)?.spec.name;
   if (job !== undefined) {
@@ -40,18 +52,14 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     };
   }
   const target = view.get('REVISION', `${stack}/${workingRevision}`);
-  const services = view.lookup('SERVICE', 'stack', stack);
-  // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
-  const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
-  if (later?.id !== deployment.id || services.some(isChanged)) return { cause };
+  if (isOutdated) return { cause };
   // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
   if (rollback?.restored && pausedOnPull(rollback.error?.message ?? ''))
     return {
       cause: `${cause}; once the registry serves the image, repeat the rollback`,
       command: tsctl('stack', 'rollback', stack, String(rollback.revision)),
     };
-  const saved = view.get('REVISION', `${stack}/${deployment.status.checkpointRevision}`);
-  if (saved !== undefined && needsCheckpoint(view, deployment, saved)) return checkpointAdvice(view, saved, cause);
+  if (canRestore) return checkpointAdvice(view, saved, cause);
   if (rollback !== undefined || target === undefined) return { cause };
   const hazard = dataChanger(view, deployment, target);
   return hazard === undefined

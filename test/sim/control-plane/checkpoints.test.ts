@@ -103,8 +103,7 @@ describe('a rollback with data', { concurrency: 4 }, () => {
       task.serviceName === 'shop_migrate' && task.status.state !== 'STARTING' ? 'COMPLETE' : fate(task);
     await shop.deploy(services('1'));
     const notified = await Notified.start(t, store, clock, shop.sim);
-    await shop.deploy(services('2', '-bad'), '', 1);
-    await shop.run('stack rollback', { code: 7 });
+    await shop.deploy(services('2', '-bad'), '--rollback-on-failure', 7);
     const { taskId = '' } = { ...store.view().lookup('DEPLOYMENT', 'stack', 'shop').at(-1)?.status.rollback?.error };
     assert.equal(store.view().get('TASK', taskId)?.spec.container.image, 'app:1');
     await clock.advance(90_000);
@@ -214,6 +213,14 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     const migrate = { image: 'job:1', command: ['fail'], depends_on: ['db'] };
     const said = await shop.deploy({ ...migrated('1'), migrate }, '--rollback-on-failure', 6);
     assert.equal(advised(said, 'to restore'), 'stack rollback --with-data shop 1');
+    const notified = await Notified.start(t, shop.sim.store, shop.sim.clock, shop.sim);
+    const cause = async (): Promise<string> => {
+      await shop.sim.clock.advance(1000);
+      return notified.problems().find(({ kind }) => kind === 'deploy-failed')?.cause ?? assert.fail();
+    };
+    assert.match(await cause(), /if the previous version fails on it, run `tsctl stack rollback --with-data shop 1`/);
+    await shop.run('service update --detach --env-add A=1 shop_static');
+    assert.doesNotMatch(await cause(), /--with-data/);
   });
 
   it("names the data of the database's clients that it does not restore", async (t) => {
@@ -223,10 +230,8 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     });
     const shop = await start(t, services('app:1'));
     await shop.deploy(services('app:2'));
-    assert.match(
-      await shop.run('stack rollback --with-data'),
-      /volume shop_files is not in the checkpoint, so it keeps/,
-    );
+    const said = await shop.run('stack rollback --with-data', { typed: 'y\n' });
+    assert.equal(said.match(/volume shop_files is not in the checkpoint, so it keeps/g)?.length, 1);
   });
 
   it('names the related data that it does not restore when it returns to the original of a copy', async (t) => {
