@@ -132,15 +132,21 @@ function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly
   return { kind: 'unused', origin, warnings: [...warnings, ...ofRemoved] };
 }
 
-/** The operation that has set data aside under a restore's name. Only rollbacks and upgrades leave a checkpoint record. */
-function replacementOf(view: View, name: string): 'restore' | 'rollback' | 'upgrade' {
+/** The operation that has set data aside under a restore's name. The data can outlive both kinds of record that tell. */
+function replacementOf(view: View, name: string): string {
+  for (const { status, deploymentId } of view.list('RESTORE')) {
+    const item = status.items.find(({ kept }) => kept === name);
+    if (item === undefined) continue;
+    if (deploymentId === undefined) return 'restore';
+    return item.origin === 'ORIGIN_UPGRADE' ? 'upgrade' : 'rollback';
+  }
   for (const { id, checkpoints } of view.list('STACK')) {
     const record = checkpoints.find(({ items }) => items.some(({ kept }) => kept === name));
     if (record === undefined) continue;
     const isRollback = view.get('REVISION', `${id}/${record.revision + 1}`)?.summary.action === 'rollback';
     return isRollback || Object.keys(record.upgradedImages).length === 0 ? 'rollback' : 'upgrade';
   }
-  return 'restore';
+  return 'restore, rollback or upgrade';
 }
 
 /** The name of a volume or directory. An anonymous volume is named by its service and path, because its own name is random. */

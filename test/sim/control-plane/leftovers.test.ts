@@ -111,9 +111,12 @@ describe('leftovers', { concurrency: 4 }, () => {
     assert.deepEqual(await leftoversOf(cluster), []);
   });
 
-  it('names the service and the path of an anonymous volume that was set aside', async (t) => {
-    const [, cluster] = await rolledBack(t, '/data', 'unused');
+  it('names the service and the path of an anonymous volume that was set aside, and no wrong origin as records expire', async (t) => {
+    const [{ sim }, cluster] = await rolledBack(t, '/data', 'unused');
+    await sim.store.update((tx) => void tx.patch('STACK', 'shop', { checkpoints: [] }));
     assert.match((await rowsOf(cluster, 'volume ls --leftover')).join(), / set-aside rollback of shop_app:\/data /);
+    await sim.store.update((tx) => tx.view.list('RESTORE').forEach(({ id }) => tx.remove('RESTORE', id)));
+    assert.match((await rowsOf(cluster, 'volume ls --leftover')).join(), / restore, rollback or upgrade of shop_app/);
   });
 
   for (const [before, after, to, image] of [
