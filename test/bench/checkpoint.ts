@@ -20,6 +20,8 @@ const gapMs = 300;
 interface Setup {
   readonly hosts: lab.Lab;
   readonly images: readonly string[];
+  /** Each measurement has its own volume, because the standby copy of the previous one may still exist. */
+  readonly volume: string;
   readonly copies: number;
   readonly scale: number;
   readonly rate: number;
@@ -34,7 +36,11 @@ function inClient(hosts: lab.Lab, command: string): Promise<string> {
 }
 
 /** Deploys the stack, and returns its output with the time of each line. */
-function deploy({ hosts, images, copies, scale, rate }: Setup, release: number, label: string): Promise<string> {
+function deploy(
+  { hosts, images, volume, copies, scale, rate }: Setup,
+  release: number,
+  label: string,
+): Promise<string> {
   const client = `
     until pgbench -iq -s ${scale} && psql -c 'create table marks (at_ms bigint)' -c checkpoint; do sleep 0.2; done
     while sleep 0.1; do pgbench -n -R ${rate} -T 9999; done >/dev/null 2>&1 &
@@ -44,12 +50,12 @@ function deploy({ hosts, images, copies, scale, rate }: Setup, release: number, 
     environment: { POSTGRES_PASSWORD: 'example' },
     stop_signal: 'SIGINT',
     stop_grace_period: '1m',
-    volumes: ['data:/var/lib/postgresql/data'],
+    volumes: [`${volume}:/var/lib/postgresql/data`],
     deploy: { labels: { 'tallship.checkpoint': label } },
   };
   const environment = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example', PGCONNECT_TIMEOUT: '2' };
   const load = { image: images[0], init: true, command: ['sh', '-c', client], environment };
-  const file = { services: { db, load }, volumes: { data: { labels: { 'tallship.copies': String(copies) } } } };
+  const file = { services: { db, load }, volumes: { [volume]: { labels: { 'tallship.copies': String(copies) } } } };
   const text = Buffer.from(JSON.stringify(file)).toString('base64');
   const stamp = 'while read -r line; do echo "$EPOCHREALTIME $line"; done';
   return sh(
@@ -115,8 +121,12 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
     const recipe = pgbenchImage();
     const images = [await pushImage(hosts, recipe), await pushImage(hosts, { ...recipe, name: `${recipe.name}-next` })];
     for (const part of chosen.length === 0 ? parts : chosen) {
-      console.log(`${part} volume`);
-      await measure({ hosts, images, copies: part === 'plain' ? 1 : 2, scale, rate }, countOption(given, 'rounds', 3));
+      // Only a second size can show whether the time is constant.
+      for (const size of part === 'plain' ? [scale] : [Math.ceil(scale / 10), scale]) {
+        console.log(`${part} volume, scale ${size}`);
+        const setup = { hosts, images, volume: `${part}${size}`, copies: part === 'plain' ? 1 : 2, scale: size, rate };
+        await measure(setup, countOption(given, 'rounds', 3));
+      }
     }
   } finally {
     await lab.down(hosts);
