@@ -123,10 +123,13 @@ function objectMethods({
         ],
       };
     },
-    async PlanDeployment({ stack, desired }, { credential, signal }) {
+    async PlanDeployment({ stack, desired, builds }, { credential, signal }) {
       refuseLockedPlan(store.view(), stack, desired, credential);
       const warnings = await checkDeploy({ store, raft, openTunnel }, stack, desired);
-      return { warnings, dataLines: await describeDeployData({ store, checkpointSteps }, stack, desired, signal) };
+      return {
+        warnings,
+        dataLines: await describeDeployData({ store, checkpointSteps }, stack, desired, builds, signal),
+      };
     },
     Watch: (request, { signal }) => watchObjects(store, request, () => raft.status(), signal),
     Sync: (stream, context) => serveSync({ store, raft, leasedRead }, stream, context),

@@ -53,6 +53,8 @@ export interface StepOptions {
   readonly withData?: boolean;
   /** The services whose current spec has not been seen to work. The deployment verifies them even if it does not change them. */
   readonly unverified: readonly string[];
+  /** For a dry run: the tags of the images that a deploy would build. */
+  readonly builds?: readonly string[];
 }
 
 export interface Steps {
@@ -76,6 +78,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     stack,
     desired,
     desired.services.filter(({ name }) => changed.has(name)),
+    options.builds,
   );
   const paused = dataPlan.paused.flat();
   for (const { spec } of paused) changed.add(spec.name);

@@ -118,11 +118,12 @@ export async function describeDeployData(
   }: { readonly store: Store; readonly checkpointSteps: Steps<CheckpointStep, CheckpointReply> | undefined },
   stack: string,
   written: DesiredStack,
+  builds: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
   const view = store.view();
   if (servicesOfStack(view, stack).length === 0) return [];
-  const { steps, dataPlan } = deploySteps(view, stack, adaptedStack(view, stack, written), forPlan);
+  const { steps, dataPlan } = deploySteps(view, stack, adaptedStack(view, stack, written), { ...forPlan, builds });
   const ports = { store, clock: systemClock, steps: checkpointSteps ?? unaskedSteps };
   return [...(await describeCheckpoint(ports, steps, signal)), ...dataPlan.lines];
 }

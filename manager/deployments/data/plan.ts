@@ -21,7 +21,15 @@ import { checkpointsOf } from './checkpoints.ts';
 import { describeCopy, hasDataAnywhere, itemFor, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { missedCopies } from './missed-copies.ts';
 import { dataOfRevision, mounts, warningsOf } from './revision-data.ts';
-import { conversionWarningOf, outdatedDatabases, planUpgrade, refuseDowngrade, warningOf } from './upgrade.ts';
+import {
+  conversionWarningOf,
+  outdatedDatabases,
+  planUpgrade,
+  rebuildWarningOf,
+  refuseDowngrade,
+  unbuiltDatabases,
+  warningOf,
+} from './upgrade.ts';
 
 export interface DataPlan {
   /** The steps that come before any spec is written. */
@@ -39,12 +47,16 @@ export interface DataPlan {
 
 export const noDataPlan: DataPlan = { steps: [], paused: [], lines: [], warnings: [], carried: [], advice: new Map() };
 
-/** `written` are the specs that the deploy creates or changes. Throws if an upgrade or a copy that it asks for cannot work. */
+/**
+ * `written` are the specs that the deploy creates or changes, and `builds` the images that a dry run has not built. Throws if an upgrade or
+ * a copy that the deploy asks for cannot work.
+ */
 export function planDeployData(
   view: View,
   stack: string,
   desired: DesiredStack,
   written: readonly ServiceSpec[],
+  builds: readonly string[] = [],
 ): DataPlan {
   const { upgradesData = false, copiesData = false, services: specs, preview } = desired;
   if (clusterVersion(view) < 5) {
@@ -52,7 +64,8 @@ export function planDeployData(
     if (!upgradesData && !copiesData && !isRequired) return noDataPlan;
     throw new AppError('unsupported', 'the managers are too old to keep, upgrade or copy data; upgrade all of them');
   }
-  if (written.length === 0 && !upgradesData && !copiesData) return noDataPlan;
+  const unbuilt = unbuiltDatabases(view, specs, builds);
+  if (written.length + unbuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
   const graph = graphOf(view, stack, desired.dependencies);
   const outdated = outdatedDatabases(view, stack, upgradesData ? specs : written);
   if (!upgradesData) for (const one of outdated) refuseDowngrade(view, stack, one);
@@ -96,10 +109,13 @@ export function planDeployData(
   const checkpoint = isKept
     ? [{ action: 'STEP_CHECKPOINT' as const, checkpointed: [...names], isRequired, epoch: epochOf(view) }]
     : [];
-  const unbuilt = specs.some(({ task }) => task.container.imageContent !== '')
-    ? '; a dry run builds no image, but a deploy also upgrades a database whose built image changes'
-    : '';
+  const ifBuilt = upgradesData
+    ? 'if the image changes, the service and its clients stop, and the data is dumped and loaded'
+    : 'if the image has another major version, deploy with --upgrade-data';
   const lines = [
+    ...unbuilt
+      .filter((name) => !upgrades.some(({ upgrade }) => upgrade.to.spec.name === name))
+      .map((name) => `  ! data of ${name}: a dry run does not build its image; ${ifBuilt}`),
     ...upgrades.map(({ upgrade: { to }, items: own }) => {
       const sources = own.map(describeCopy).join(', ');
       return `  ~ data of ${to.spec.name}: dump with the old image, and load into a new ${sources}; the old files are kept`;
@@ -107,8 +123,8 @@ export function planDeployData(
     ...(copiesData
       ? changed.map((one) => `  ~ data of ${one.service}: copy ${describeChange(one)}; the original is kept`)
       : []),
-    ...(upgradesData && upgrades.length === 0
-      ? [`  = no database gets another major version, so none is upgraded${unbuilt}`]
+    ...(upgradesData && upgrades.length + unbuilt.length === 0
+      ? ['  = no database gets another major version, so none is upgraded']
       : []),
     ...(copiesData && changed.length === 0 ? ['  = no mount with data is replaced, so nothing is copied'] : []),
     ...(order.length === 0
@@ -136,7 +152,11 @@ export function planDeployData(
         ({ service, copy, next }) =>
           `service ${service} returns to ${describeSource(next.source)}, which lacks the writes to ${describeCopy(copy)}; to keep those, deploy with that mount instead`,
       ),
-    ...(upgradesData ? [] : outdated.flatMap((one) => warningOf(one) ?? conversionWarningOf(one) ?? [])),
+    ...(upgradesData
+      ? []
+      : outdated.flatMap(
+          (one) => warningOf(one) ?? conversionWarningOf(one) ?? rebuildWarningOf(view, stack, one) ?? [],
+        )),
     ...offered.map(
       ({ service, target, next }) =>
         `service ${service} gets ${describeSource(next.source)} at ${target}, without the data that it has there; to copy that data, deploy with --copy-data`,

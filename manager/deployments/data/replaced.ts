@@ -51,9 +51,7 @@ function upgradedSince(view: View, { stack, services, summary }: Revision): stri
     const isLeft = (image: string | undefined): boolean => returnsTo(image, { next: exactImageOf({ task }), current });
     const records = checkpointsOf(view, stack).filter(({ upgradedImages }) => Object.hasOwn(upgradedImages, name));
     // If the data's format has changed exactly once since the revision, its image has the old format, even if its tag names no version.
-    const [only, other] = records.filter(
-      ({ revision, items }) => revision >= summary.revision && items[0]?.obstacle !== foreignFiles,
-    );
+    const [only, other] = records.filter(({ revision, isForeign }) => revision >= summary.revision && !isForeign);
     const isOlder =
       only !== undefined &&
       other === undefined &&
@@ -63,7 +61,7 @@ function upgradedSince(view: View, { stack, services, summary }: Revision): stri
 }
 
 /** Whether a revision runs the version of `wanted`, and a rollback to it would restore all data of that service. */
-function hasDataFor(view: View, revision: Revision, wanted: ServiceSpec): boolean {
+export function hasDataFor(view: View, revision: Revision, wanted: ServiceSpec): boolean {
   const spec = revision.services.find(({ name }) => name === wanted.name);
   if (spec === undefined || !isSameMajor(exactImageOf(spec), exactImageOf(wanted))) return false;
   const data = dataOfRevision(view, revision);
@@ -147,6 +145,7 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
     id: restoreIdOf(deployment),
     takenAtMs: Math.floor(deployment.stepStartedAtMs),
     items: isForeign ? all.map((item) => ({ ...item, obstacle: foreignFiles })) : all,
+    ...(isForeign && { isForeign }),
     upgradedImages,
     copiedSources,
     completedJobs: completedJobsOf(view, stack),

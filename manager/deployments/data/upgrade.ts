@@ -18,6 +18,7 @@ import {
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isGlobal, mountsOf, normalizeSource, type DataMount, type Service } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
+import { repositoryOf } from '../../../proto/model/rights/image-rights.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { hasWorked } from '../../orchestrator/index.ts';
@@ -25,6 +26,7 @@ import type { View } from '../../store/index.ts';
 import { mountsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { entryOn } from '../../volumes/inventory/node-inventory.ts';
 import { checkpointsOf } from './checkpoints.ts';
+import { hasDataFor, rollbackWithData } from './replaced.ts';
 import { restoredWriterOf } from './restored-files.ts';
 import { mounts as mountsData } from './revision-data.ts';
 import {
@@ -50,11 +52,25 @@ const postgresPath = '/var/lib/postgresql';
 
 const targetOf = ({ mount }: DataMount): string => normalizeSource(mount.target);
 
+function isDatabase(spec: ServiceSpec): boolean {
+  return !['Redis', undefined].includes(engineOf(spec)) || backupLabelsOf(spec.labels).dump !== undefined;
+}
+
+/** The names of the databases with data whose version a dry run cannot know, because their images are among the `builds` that it skips. */
+export function unbuiltDatabases(view: View, specs: readonly ServiceSpec[], builds: readonly string[]): string[] {
+  const nameOf = (image: string): string => image.replace(/(:latest)?(@.*)?$/, '');
+  return specs.flatMap((spec) => {
+    const service = view.byName('SERVICE', spec.name);
+    const { image } = spec.task.container;
+    const isUnknown = builds.map(nameOf).includes(nameOf(image)) && majorVersionOf(image) === undefined;
+    return isUnknown && isDatabase(spec) && service && databaseCopies(view, service).length > 0 ? spec.name : [];
+  });
+}
+
 export function outdatedDatabases(view: View, stack: string, specs: readonly ServiceSpec[]): Outdated[] {
   return specs.flatMap((next) => {
     const service = view.byName('SERVICE', next.name);
-    const isDatabase = !['Redis', undefined].includes(engineOf(next)) || backupLabelsOf(next.labels).dump !== undefined;
-    if (service === undefined || service.removing || !isDatabase) return [];
+    if (service === undefined || service.removing || !isDatabase(next)) return [];
     const old = writerOf(view, stack, service);
     // A deploy that has neither built nor resolved an image keeps the present one.
     const isKept = imageOf(service.spec).startsWith(`${imageOf(next)}@`);
@@ -83,14 +99,14 @@ function writerOf(view: View, stack: string, service: Service): ServiceSpec {
 }
 
 /** The service's newest spec with that major version, or else the present spec with that image. */
-function specWith(view: View, stack: string, present: ServiceSpec, image: string): ServiceSpec {
+export function specWith(view: View, stack: string, present: ServiceSpec, image: string): ServiceSpec {
   const earlier = view
     .lookup('REVISION', 'stack', stack)
     .flatMap(({ summary, services }) => (isVerified(summary) ? services : []))
     .findLast((spec) => spec.name === present.name && isSameMajor(imageOf(spec), image));
   const { container } = present.task;
   const name = image.replace(/@.*/, '');
-  const isBuilt = container.imageContent.split(/[:@]/)[0] === name.split(':')[0];
+  const isBuilt = repositoryOf(container.imageContent) === repositoryOf(image);
   const fields = isBuilt ? { image: name, imageContent: image } : { image, imageContent: '' };
   return earlier ?? { ...present, task: { ...present.task, container: { ...container, ...fields } } };
 }
@@ -144,6 +160,16 @@ export function conversionWarningOf(outdated: Outdated): string | undefined {
   return `service ${next.name}: MariaDB ${to} does not convert the files of version ${from} by itself; set MARIADB_AUTO_UPGRADE=1`;
 }
 
+/** The warning for a new image under a name that has stood for two versions. A rebuild of either version has a digest that no record knows. */
+export function rebuildWarningOf(view: View, stack: string, { next }: Outdated): string | undefined {
+  const [name = ''] = imageOf(next).split('@');
+  const isAmbiguous = checkpointsOf(view, stack).some(({ upgradedImages }) =>
+    upgradedImages[next.name]?.startsWith(`${name}@`),
+  );
+  if (!isAmbiguous || majorVersionOf(name) !== undefined) return undefined;
+  return `service ${next.name}: the name ${name} has stood for several versions, so this image may not read the present data; if it has another major version, deploy with --upgrade-data`;
+}
+
 /** Throws if a deploy would start the old version on files that `--upgrade-data` has converted, as an outdated Compose file does. */
 export function refuseDowngrade(view: View, stack: string, outdated: Outdated): void {
   const { old, next, copies } = outdated;
@@ -152,17 +178,22 @@ export function refuseDowngrade(view: View, stack: string, outdated: Outdated): 
   );
   if (!isLeft || !copies.some(({ data }) => mountsData(view, next, data))) return;
   const [from, to] = [old, next].map((spec) => majorVersionOf(imageOf(spec)));
+  const saved = view.lookup('REVISION', 'stack', stack).findLast((one) => hasDataFor(view, one, next));
+  const wayBack =
+    saved === undefined
+      ? ''
+      : `; to return to that version's own data, without the later writes, run \`${rollbackWithData(stack, saved.summary.revision)}\``;
   if (from === undefined || to === undefined)
     throw new AppError(
       'failedPrecondition',
       `the data of service ${next.name} has the format of another version, as an earlier --upgrade-data has shown; ` +
-        'keep the present image in the Compose file, or deploy with --upgrade-data to load the data into this one',
+        `keep the present image in the Compose file, or deploy with --upgrade-data to load the data into this one${wayBack}`,
     );
   if (!isDowngrade(outdated)) return;
   throw new AppError(
     'failedPrecondition',
     `the data of service ${next.name} was upgraded to version ${from}, so version ${to} cannot read it; ` +
-      `use version ${from} in the Compose file, or deploy with --upgrade-data to load the data into version ${to}`,
+      `use version ${from} in the Compose file, or deploy with --upgrade-data to load the data into version ${to}${wayBack}`,
   );
 }
 

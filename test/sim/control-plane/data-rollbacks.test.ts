@@ -2,6 +2,10 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
+import { describeDeployData } from '../../../manager/api/stacks/plan-deploy.ts';
+import { planDeployData } from '../../../manager/deployments/data/plan.ts';
+import { specWith } from '../../../manager/deployments/data/upgrade.ts';
+import { returnsTo } from '../../../proto/model/data/database-upgrades.ts';
 import { imageLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
@@ -106,6 +110,7 @@ it('the undo of a copy leaves out the checkpoint of an earlier deploy that ended
 it('a built image under one name is upgraded too, and neither version is then started on the data of the other', async (t) => {
   const shop = await CheckpointCluster.start(t);
   const stack = new Stack(shop.sim);
+  const commands = { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': 'load' };
   const built = (version: string) => {
     const { task, labels, ...spec } = service('s_db', 'own', { volume: 's_data' });
     const container = {
@@ -113,7 +118,6 @@ it('a built image under one name is upgraded too, and neither version is then st
       labels: { [imageLabel]: version },
       imageContent: `own@sha256:${version.repeat(64)}`,
     };
-    const commands = { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': 'load' };
     return { services: [{ ...spec, labels: { ...labels, ...commands }, task: { container } }] };
   };
   for (const version of ['0', '1']) await stack.mustDeploy(built(version));
@@ -124,7 +128,18 @@ it('a built image under one name is upgraded too, and neither version is then st
   shop.write('s_data', 'loaded');
   shop.host.reportDisk();
   await shop.sim.clock.advance(6000);
-  await assert.rejects(stack.deploy(built('1')), /has the format of another version/);
+  await assert.rejects(stack.deploy(built('1')), /another version.* `tsctl stack rollback --with-data s 2`/);
+  const view = shop.sim.store.view();
+  const rebuilt = decode('DesiredStack', encode('DesiredStack', built('3')));
+  assert.match(planDeployData(view, 's', rebuilt, rebuilt.services).warnings.join(), /may not read the present data/);
+  const plan = async (builds: string[], upgradesData: boolean): Promise<string> => {
+    const desired = decode('DesiredStack', encode('DesiredStack', { ...built('2'), upgradesData }));
+    const ports = { store: shop.sim.store, checkpointSteps: undefined };
+    return (await describeDeployData(ports, 's', desired, builds, t.signal)).join();
+  };
+  assert.match(await plan(['own'], false), /data of s_db: a dry run does not build its image; .* with --upgrade-data$/);
+  assert.match(await plan(['own:latest'], true), /data of s_db: a dry run .* dumped and loaded$/);
+  assert.match(await plan(['other'], true), /^ += no database .* none is upgraded$/);
   assert.match(await shop.run('stack rollback s 1', { code: 1 }), /cannot read the present data/);
   // A simulated node never finishes the cleanup of an upgrade.
   await shop.sim.store.update((tx) =>
@@ -138,6 +153,20 @@ it('a built image under one name is upgraded too, and neither version is then st
   );
   await shop.run('stack rollback --with-data s');
   assert.match(await shop.run('stack rollback s 2', { code: 1 }), /`tsctl stack rollback --with-data s 4`/);
+});
+
+it('a rebuild of the old version is recognized if its name has the version', () => {
+  const images = { next: 'shop/postgres:15@sha256:3', current: 'shop/postgres:17@sha256:2' };
+  assert.ok(returnsTo('shop/postgres:15@sha256:1', images));
+});
+
+it('the image that wrote restored files counts as built only in the same repository, also if the registry has a port', () => {
+  const view = { lookup: () => [] } as never;
+  const container = { image: 'host:5000/own', imageContent: 'host:5000/own@sha256:2' };
+  const present = decode('ServiceSpec', encode('ServiceSpec', { task: { container } }));
+  const contentFor = (image: string): string => specWith(view, 's', present, image).task.container.imageContent;
+  assert.equal(contentFor('host:5000/own:old@sha256:1'), 'host:5000/own:old@sha256:1');
+  assert.equal(contentFor('host:5000/postgres:15@sha256:1'), '');
 });
 
 it('a deploy that returns to the original of a copy names the writes that it leaves', async (t) => {

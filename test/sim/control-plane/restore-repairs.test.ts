@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { addCheckpoint, checkpointsOf } from '../../../manager/deployments/data/checkpoints.ts';
-import { recordReplaced } from '../../../manager/deployments/data/replaced.ts';
+import { recordReplaced, versionConflictOf } from '../../../manager/deployments/data/replaced.ts';
 import { restoresService } from '../../../manager/api/backups/restores.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
@@ -345,4 +345,16 @@ it('the upgrade of a restored backup leaves the old revision its own data', asyn
       [2, false],
     ],
   );
+  // The second upgrade changed no revision's format, whatever its obstacle says, so an unknown image of revision 1 has the old one.
+  await store.update((tx) => {
+    for (const { id } of tx.view.list('RESTORE')) tx.remove('RESTORE', id);
+    const checkpoints = checkpointsOf(tx.view, 'shop').map((one) => ({
+      ...one,
+      items: [],
+      upgradedImages: { shop_app: 'own:c' },
+    }));
+    tx.patch('STACK', 'shop', { checkpoints });
+  });
+  const first = store.view().get('REVISION', 'shop/1') ?? assert.fail();
+  assert.match(versionConflictOf(store.view(), first, false)?.message ?? '', /cannot read the present data/);
 });

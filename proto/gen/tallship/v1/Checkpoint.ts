@@ -27,6 +27,10 @@ export interface CheckpointInput {
    * The volumes and directories whose data was then copied to another mount.
    */
   'copiedSources'?: (string)[];
+  /**
+   * True if the data came from a backup of another major version, and was upgraded before any revision ran on it.
+   */
+  'isForeign'?: (boolean);
 }
 
 /**
@@ -52,4 +56,8 @@ export interface Checkpoint {
    * The volumes and directories whose data was then copied to another mount.
    */
   'copiedSources': (string)[];
+  /**
+   * True if the data came from a backup of another major version, and was upgraded before any revision ran on it.
+   */
+  'isForeign'?: (boolean);
 }
