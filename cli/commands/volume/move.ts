@@ -11,7 +11,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callOrRefuse, noVolumeMoves } from '../../legacy/managers.ts';
-import type { Losses } from '../shared/departure.ts';
+import { describeUnpinned, type Losses } from '../shared/departure.ts';
 import { followOperation, type Stage } from '../shared/follow-operation.ts';
 import { listVolumeCopies } from './cluster.ts';
 
@@ -155,7 +155,10 @@ export async function moveVolumesOff(context: Context, node: Node, losses: Losse
   try {
     const refused = losses.onlyCopies.filter(({ source }) => Object.hasOwn(losses.moveRefusals, source));
     for (const { source, services } of refused) await noteIfUnused(context, node, source, services);
-    if (refused.length > 0) throw new AppError('failedPrecondition', Object.values(losses.moveRefusals).join('\n'));
+    for (const volume of losses.unpinned)
+      if (Object.hasOwn(losses.moveRefusals, volume.source)) noteUnmoved(context, node, volume);
+    const reasons = Object.values(losses.moveRefusals);
+    if (reasons.length > 0) throw new AppError('failedPrecondition', reasons.join('\n'));
     for (const { source, services } of await copiesOn(context, node)) {
       if (services.length === 0 || moved.has(source)) continue;
       const move = await moveOff(context, node, source).catch(async (error: unknown) => {
@@ -164,11 +167,9 @@ export async function moveVolumesOff(context: Context, node: Node, losses: Losse
       });
       for (const one of move.sources) moved.add(one);
     }
-    // The drain goes on if the move of an anonymous volume is refused, because its service can run without it.
     for (const { source, isCurrent } of losses.unpinned) {
       if (!isCurrent || moved.has(source)) continue;
-      const move = await tryMoveOff(context, node, source);
-      for (const one of move?.sources ?? []) moved.add(one);
+      for (const one of (await moveOff(context, node, source)).sources) moved.add(one);
     }
   } catch (error) {
     noteUnchanged(context, node);
@@ -199,6 +200,14 @@ export function movesWithDrain({ status }: Node, { services, protection }: Volum
   return status.state === 'READY' && services.length > 0 && volumeOptionsOf(protection?.labels ?? {}).copies > 1;
 }
 
+function noteUnmoved({ io }: Context, { description }: Node, volume: Losses['unpinned'][number]): void {
+  const drain = command('node', 'update', '--availability', 'drain', description.hostname);
+  note(
+    io,
+    `to leave ${describeUnpinned(volume)} behind, mark it as disposable, or leave all unreplicated data with ${drain}`,
+  );
+}
+
 function noteUnchanged({ io }: Context, { description }: Node): void {
   note(io, `the availability of ${description.hostname} was not changed`);
 }
@@ -215,7 +224,7 @@ export async function tryMoveOff(
   context: Context,
   node: Node,
   source: string,
-  toId = '',
+  toId: string,
 ): Promise<VolumeMoveStatus | undefined> {
   const move = await requestMove(context, node, source, toId).catch((error: unknown) => {
     if (toAppError(error).code !== 'failedPrecondition') throw error;

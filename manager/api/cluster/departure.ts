@@ -22,17 +22,18 @@ export function departureOf(view: View, node: Node): Departure {
   const data = departingData(node.id, listVolumeCopies(view));
   const repository = repositoryHostOf(view);
   const voters = view.managers().filter(({ manager }) => manager?.voter);
+  const unpinned = unpinnedOn(view, node).filter(({ source }) =>
+    data.onlyCopies.every((copy) => copy.source !== source || copy.status === 'unpinned'),
+  );
   return {
     ...data,
-    unpinned: unpinnedOn(view, node).filter(({ source }) =>
-      data.onlyCopies.every((copy) => copy.source !== source || copy.status === 'unpinned'),
-    ),
+    unpinned,
     expendableSources: storageOf(view, node).entries.flatMap(({ source, state }) =>
       state === 'STORAGE_EMPTY' || state === 'STORAGE_DISPOSABLE' ? source : [],
     ),
     backupDirectory: repository?.node?.id === node.id ? repository.path : '',
     floatingIps: view.list('FLOATING_IP').flatMap(({ id, lease }) => (lease?.nodeId === node.id ? id : [])),
-    moveRefusals: moveRefusalsOf(view, node, data.onlyCopies),
+    moveRefusals: moveRefusalsOf(view, node, data.onlyCopies, unpinned),
     strandedServices: strandedServicesOf(view, node),
     unsentSources: unsentSourcesOf(view, node),
     isThirdVoter: node.manager?.voter === true && voters.length === managersMin,
@@ -55,9 +56,18 @@ function unpinnedOn(view: View, node: Node): Departure['unpinned'] {
 }
 
 /** Tries each move by itself, and so misses moves that compete for the room on one node. */
-function moveRefusalsOf(view: View, from: Node, copies: readonly VolumeCopy[]): Record<string, string> {
+function moveRefusalsOf(
+  view: View,
+  from: Node,
+  copies: readonly VolumeCopy[],
+  unpinned: Departure['unpinned'],
+): Record<string, string> {
   const used = copies.filter(({ services, status }) => services.length > 0 && status !== 'unpinned');
-  const refusals = used.flatMap(({ source }) => {
+  // An anonymous volume moves with the other data of its service, if there is any.
+  const alone = unpinned.filter(
+    ({ isCurrent, mount }) => isCurrent && !used.some(({ services }) => services.includes(mount.service)),
+  );
+  const refusals = [...used, ...alone].flatMap(({ source }) => {
     try {
       previewTransaction(view, (tx) =>
         applyMoveRequest(tx, { id: 'trial', source, from, tryPlacement, cancel: false }),

@@ -190,6 +190,10 @@ for (const replicas of [1, 0])
     await cluster.settle();
     const [to = 0] = cluster.nodesOf('queue');
     assert.deepEqual([to === from, cluster.agent(to).disk.rows.get(mountedOn(to))], [false, ['row']]);
+    const cli = await attachCli(cluster.sim);
+    const refused = await cli.tsctl(`node update --availability drain --move-volumes node${to}`).finally(cli.stop);
+    assert.deepEqual([refused.code, cluster.nodesOf('queue')], [1, [to]]);
+    assert.match(refused.err, /`tsctl node update --availability drain node\d`\n.* was not changed\n.*cannot move/);
     const plain = await runOn(cluster.sim, `node update --availability drain node${to}`);
     assert.match(plain.err, /the anonymous volume of queue at .mount0\) stays on node/);
   });
