@@ -7,10 +7,12 @@ import type { Node } from '../../../../proto/model/index.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
-import { waitUntil } from '../../../machine/fleet.ts';
+import { Fleet, waitUntil } from '../../../machine/fleet.ts';
 import type { Host } from '../../../machine/host.ts';
+import { LoginStore } from '../../../machine/logins.ts';
 import { shortId } from '../../../output/units.ts';
 import { callBackups } from '../../shared/backups.ts';
+import { findMember } from '../remove.ts';
 
 interface DirectoryMove {
   readonly path: string;
@@ -22,6 +24,7 @@ interface DirectoryMove {
 }
 
 const staging = '.tallship-copy';
+const repositoryFiles: readonly string[] = ['config', 'data', 'index', 'keys', 'snapshots'];
 
 export async function moveBackups(context: Context, { path, wereOn, from, to, node }: DirectoryMove): Promise<void> {
   const { io } = context;
@@ -58,40 +61,90 @@ function waitForRuns(context: Context): Promise<void> {
 }
 
 /** Copies through a staging directory, so that an interruption leaves no partial file in the repository. */
-async function copyRepository(path: string, from: Host, to: Host): Promise<void> {
+async function copyRepository(path: string, from: Host, to: Host, files = repositoryFiles): Promise<void> {
   const enter = `cd ${quoteForShell(path)}`;
   const identity = await from.run(`${enter}; sha256sum config`);
   if (![identity, ''].includes(await to.run(`${enter}; [ ! -e config ] || sha256sum config`)))
     throw new AppError('alreadyExists', `${path} on ${to.name} holds another repository; move that one away`);
   await from.pipeTo(
-    `${enter}; tar -c config data index keys snapshots`,
+    `${enter}; printf '%s\\n' ${files.join(' ')} | tar -c -T -`,
     to,
     `${enter}; rm -rf ${staging}; mkdir ${staging}; tar -x -C ${staging}`,
   );
   await to.run(`${enter}; sync -f .; cp -alf ${staging}/* .; mkdir -p -m 700 locks; rm -rf ${staging}; sync -f .`);
 }
 
-/** If the copy lacks something, returns the cluster to the directory on the old node, and throws. */
+/** Verifies a new copy. If it lacks something that the original has, returns the cluster to the directory on the old node, and throws. */
 export async function verifyBackups(
   context: Context,
   { path, wereOn }: Pick<DirectoryMove, 'path' | 'wereOn'>,
   old: Node,
 ): Promise<void> {
-  const { errors } = await callBackups(context, (api, options) => api.verifyBackups({ readPercent: 0 }, options));
-  if (errors.length === 0) return;
-  await configure(context, { target: { directory: { path, nodeId: old.id } }, isPaused: !wereOn });
-  const heading = `the copied backups have errors, so the cluster keeps those on ${old.description.hostname}; check them with \`tsctl backup verify\`, and rename ${path} on the new host:`;
-  throw new AppError('failedPrecondition', [heading, ...errors].join('\n  '));
+  if ((await findErrors(context)).length === 0) return;
+  await repairCopy(context, path, old).catch(async (error: unknown) => {
+    await configure(context, { target: { directory: { path, nodeId: old.id } }, isPaused: !wereOn });
+    note(context.io, `the cluster keeps the backups on ${old.description.hostname}; rename ${path} on the new host`);
+    throw error;
+  });
 }
 
 /**
- * Verifies the copy when a replacement resumes, because the first verification may have been interrupted. The cluster keeps the copy even
- * if it has errors, because it may hold newer backups by now.
+ * Verifies the copy when a replacement resumes, because the first verification may have been interrupted. Throws if the copy lacks
+ * something that the original has. The cluster keeps using the copy even then, because it may hold newer backups by now.
  */
-export async function recheckBackups(context: Context, { description: { hostname } }: Node): Promise<void> {
-  const { errors } = await callBackups(context, (api, options) => api.verifyBackups({ readPercent: 0 }, options));
-  const heading = `warning: the copied backups have errors, so keep the disk of ${hostname}, which has the originals:`;
-  if (errors.length > 0) note(context.io, [heading, ...errors].join('\n  '));
+export async function recheckBackups(context: Context, path: string, old: Node): Promise<void> {
+  if ((await findErrors(context)).length > 0) await repairCopy(context, path, old);
+}
+
+async function findErrors(context: Context): Promise<readonly string[]> {
+  return (await callBackups(context, (api, options) => api.verifyBackups({ readPercent: 0 }, options))).errors;
+}
+
+/** Gives the copy every intact file of the original. Errors that remain are only a warning, because the old host cannot repair them. */
+async function repairCopy(context: Context, path: string, old: Node): Promise<void> {
+  const { io } = context;
+  const { hostname } = old.description;
+  const { repository, servedBy } = await callBackups(context, (api, options) => api.getBackups({}, options));
+  if (repository !== path)
+    return note(
+      io,
+      `warning: the backups at ${repository} have errors; the earlier ones stay in ${path} on ${hostname}`,
+    );
+  note(io, `the copied backups have errors; comparing them with the originals on ${hostname}`);
+  await using fleet = new Fleet(io);
+  const from = await findMember(new LoginStore(io), fleet, old);
+  const to = await findMember(new LoginStore(io), fleet, await (await context.control()).get('NODE', servedBy));
+  if (from === undefined || to === undefined)
+    throw new AppError('unavailable', `${from ? servedBy : hostname} has left the cluster`);
+  await waitForRuns(context);
+  await copyLackingFiles(path, from, to);
+  const errors = await findErrors(context);
+  const heading = `warning: the backups have errors that the originals on ${hostname} cannot repair:`;
+  note(io, errors.length === 0 ? 'repaired the copied backups' : [heading, ...errors].join('\n  '));
+}
+
+async function copyLackingFiles(path: string, from: Host, to: Host): Promise<void> {
+  const originals = await intactFiles(path, from);
+  const findLacking = async (): Promise<string[]> => {
+    const copied = new Set(await intactFiles(path, to));
+    return originals.filter((file) => !copied.has(file));
+  };
+  const lacking = await findLacking();
+  if (lacking.length === 0) return;
+  await copyRepository(path, from, to, lacking);
+  const [file] = await findLacking();
+  if (file !== undefined)
+    throw new AppError(
+      'failedPrecondition',
+      `${path}/${file} is intact on ${from.name}, but not after a second copy to ${to.name}; check that disk`,
+    );
+}
+
+/** Lists the files of a repository that can be read and are undamaged. restic names each file after the SHA-256 of its content. */
+async function intactFiles(path: string, host: Host): Promise<string[]> {
+  const sums = await host.run(`cd ${quoteForShell(path)} || exit 0
+    find data index keys snapshots -type f -exec sha256sum {} + || true`);
+  return sums.split('\n').flatMap((line) => /^(\w{64}) {2}([\w/]+\/\1)$/.exec(line)?.[2] ?? []);
 }
 
 /** Shows that the nodes can use the new directory. A partial backup does that too, and is expected while data is still lost. */

@@ -105,7 +105,8 @@ export async function handOver(
 async function handOverBackups(context: Context, { backups }: Replacement, old: OldHost, node: Node): Promise<void> {
   const { io } = context;
   if (backups === undefined) return;
-  if (backups.path !== old.departure.backupDirectory) return isUp(old) ? recheckBackups(context, old.node) : undefined;
+  if (backups.path !== old.departure.backupDirectory)
+    return isUp(old) ? recheckBackups(context, backups.path, old.node) : undefined;
   note(io, `${isUp(old) ? 'copying the backups to' : 'beginning new backups on'} ${node.description.hostname}`);
   await using fleet = new Fleet(io);
   const from = isUp(old) ? await findMember(new LoginStore(io), fleet, old.node) : undefined;
