@@ -5,6 +5,7 @@ import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupOnSameHost, backupPaused, backupUnreachable, noBackup } from './backups.ts';
 import { clockSkew } from './clocks.ts';
 import { caExpiring, credentialExpiring, nodeCertificateExpiring } from './expiry.ts';
+import { dataLeftBehind } from './left-data.ts';
 import { nodeDrained, serviceStopped } from './left-off.ts';
 import { memoryLimit, memoryLow } from './memory.ts';
 import { failoverUnready, lostWrites, membersShareHost } from './replication.ts';
@@ -19,6 +20,7 @@ export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined, h
     withHostAdvice(backupUnreachable(repositoryProbe), hostProbes),
     lostWrites(),
     separateVolume,
+    dataLeftBehind,
     diskFilling(),
     poolFilling(),
     bindFilling(),

@@ -38,6 +38,7 @@ export interface DataEntry {
 }
 
 const disposable = 'it is disposable';
+const leftBehind = 'its task has moved to another node';
 const slotEntries = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, readonly StorageEntry[]>>();
 
 /**
@@ -134,6 +135,14 @@ export function goesWithService(volume: Volume, node: Node, view: View): boolean
   return volume.anonymous !== undefined && database === undefined && isStaleOn(volume, node.id);
 }
 
+/** The anonymous volumes with data that the service's tasks have left on their former nodes. */
+export function leftDataOf(service: Service, view: View): (DataEntry & { readonly node: Node })[] {
+  return dataOf(service, view).flatMap((entry) => {
+    const node = entry.exclusion === leftBehind ? view.get('NODE', entry.nodeId ?? '') : undefined;
+    return node && entryOn(view, node, entry.source)?.state === 'STORAGE_USED' ? { ...entry, node } : [];
+  });
+}
+
 export function hasData(entries: readonly DataEntry[], source: string): boolean {
   return entries.some((entry) => entry.source === source && entry.exclusion === '');
 }
@@ -188,7 +197,7 @@ function explainUnused(slot: number, nodeId: string, service: Service, view: Vie
   // To find the slot's node, prefer the node that the volume records tie the slot to over that of its latest task, because a move updates
   // those records even while the slot has no task.
   const homeId = claimedNodeOf(service, slot, view) ?? latest?.nodeId ?? nodeId;
-  return homeId === nodeId ? '' : 'its task has moved to another node';
+  return homeId === nodeId ? '' : leftBehind;
 }
 
 function claimedNodeOf(service: Service, slot: number, view: View): string | undefined {

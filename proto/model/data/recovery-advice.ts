@@ -23,7 +23,7 @@ export interface Loss {
   /** The hostname of the node with the backup directory, if that node is down. */
   readonly lostRepositoryHost?: string | undefined;
   /** The volume's claims, which record the service slots that use it and their nodes. `serviceOf` finds those services by name. */
-  readonly volume?: Pick<Volume, 'claims'> | undefined;
+  readonly volume?: (Pick<Volume, 'claims'> & Partial<Pick<Volume, 'copies'>>) | undefined;
   readonly serviceOf?: (name: string) => Service | undefined;
   /** The cluster's nodes. They are given if a restore has to put the data on another node. */
   readonly nodes?: readonly Node[];
@@ -119,6 +119,19 @@ export function explainRecoveries(loss: Loss, fallback: readonly string[], last:
     .join('; ');
 }
 
+/** Offers the most recent stale copy of an unreplicated volume, such as one that a move has left, and names the nodes of the others. */
+function staleChoicesOf({ source, volume, replication, nodes = [] }: Loss): string[] {
+  if (replication !== undefined || new Set(volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1) return [];
+  const [latest, ...others] = (volume?.copies ?? [])
+    .filter(({ state }) => state === 'COPY_STALE')
+    .toSorted((a, b) => (b.sinceMs ?? 0) - (a.sinceMs ?? 0))
+    .flatMap(({ nodeId }) => nodes.find(({ id, status }) => id === nodeId && status.state === 'READY') ?? [])
+    .map(({ description }) => description.hostname);
+  if (latest === undefined) return [];
+  const more = others.length === 0 ? '' : ` (more on ${others.join(', ')})`;
+  return [`go back to a stale copy with ${command('volume', 'adopt', source, latest)}${more}`];
+}
+
 /** Describes what a user can do about lost data, other than bringing the node back. */
 export function explainChoices(loss: Loss): string {
   const { source, hostname, replication, labels = {} } = loss;
@@ -132,7 +145,8 @@ export function explainChoices(loss: Loss): string {
     return `if it is lost for good, start the member empty on a node without one, with ${command('volume', 'forget', source, hostname)}`;
   const manual = `restore a backup of your own on another node and adopt that copy (see ${command('volume', 'adopt', '--help')})`;
   const forget = `give up the data with ${command('volume', 'forget', source, hostname)}`;
-  return explainRecoveries(loss, [manual], forget);
+  const stale = staleChoicesOf(loss);
+  return explainRecoveries(loss, stale.length > 0 ? [] : [manual], [...stale, forget].join(', or '));
 }
 
 /** The advice for data on a node that is down. `others` are further ways to get the data back. */
@@ -140,8 +154,8 @@ export function explainDown(loss: Loss, others: readonly string[] = []): string 
   const { source, hostname, replication, runs, hasRepository = false } = loss;
   const isOnlyWay = others.length + promotableStandbys(replication).length === 0;
   if (hasRepository && isOnlyWay && backupTimesOf(source, runs).length > 0) {
-    const forget = `only if it is lost for good, start empty with ${command('volume', 'forget', source, hostname)}`;
-    return `bring it back, because it also has the backups; ${forget}`;
+    const forget = `start empty with ${command('volume', 'forget', source, hostname)}`;
+    return `bring it back, because it also has the backups; only if it is lost for good, ${[...staleChoicesOf(loss), forget].join(', or ')}`;
   }
   // No backup can be restored while the node with the backup directory is down.
   return ['bring it back', ...others, explainChoices(hasRepository ? { ...loss, runs: [] } : loss)].join(', or ');

@@ -9,6 +9,7 @@ import type { ClientCredentialInput } from '../../../proto/gen/tallship/v1/Clien
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import { queue, queueOf } from './anonymous-queue.ts';
 import { BackupCluster } from './backup-cluster.ts';
 import { attachCli, suggestion } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
@@ -283,4 +284,33 @@ test('the advice for an expiring credential creates one with the same rights, an
     ],
     [[], ['ci-2']],
   );
+});
+
+test('the status names the anonymous volume that stays on a dead host, and the stale copy of a plain one', async (t) => {
+  const data = await DataCluster.start(t);
+  await data.deploy('queue', [queue]);
+  await data.deploy('db', ['data']);
+  const { name, node: first } = queueOf(data, 'queue');
+  const [stale = 0] = data.nodesOf('db');
+  const lost = [1, 2, 3].find((node) => node !== first && node !== stale) ?? 0;
+  data.agent(first).disk.rows.set(name, ['row']);
+  data.agent(first).reportDisk();
+  await data.setDisk(stale, 'data', 'STORAGE_USED');
+  const { type, listed, entry } = await watch(t, data);
+  for (const source of [name, 'data']) await type(`volume move ${source} node${lost}`);
+  assert.doesNotMatch((await listed()).join(), /data-left-behind/);
+  await data.power(lost, 'off');
+  assert.match((await listed(60)).join(), /risk data-left-behind queue/);
+  await type(entry('data-left-behind').command);
+  await type(suggestion(entry('tasks-failing').cause, 'volume adopt data'));
+  await data.power(lost, 'on');
+  await listed();
+  assert.deepEqual(data.nodesOf('db'), [stale]);
+  assert.match(
+    entry('data-left-behind').command,
+    new RegExp(`^tsctl --node node${lost} volume backup -o \\S+ ${name}$`),
+  );
+  await data.power(lost, 'off');
+  await type(`node rm --force node${lost}`);
+  assert.doesNotMatch((await listed(50)).join(), /data-left-behind/);
 });
