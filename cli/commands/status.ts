@@ -2,14 +2,17 @@ import { Command } from 'commander';
 import { sleep, systemClock } from '../../proto/base/index.ts';
 import type { ListProblemsResponse } from '../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import { quorumLostKind } from '../../proto/model/health/quorum.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { columnsOf, note, print } from '../base/io.ts';
 import { serviceCall } from '../client/call-service.ts';
 import { ProblemFinder } from '../client/find-problems.ts';
 import type { Context } from '../context.ts';
+import { listClientDirectory } from '../machine/client-path.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
 import { printDrawing } from '../output/paint.ts';
 import { ago } from '../output/units.ts';
+import { Replacements } from './machine/replace/replacement.ts';
 import { drawStatus } from './shared/draw-status.ts';
 import { forEachArgument } from './shared/for-each.ts';
 import { readEvidence } from './shared/log-evidence.ts';
@@ -90,10 +93,28 @@ async function awaitVerdict(context: Context): Promise<ListProblemsResponse> {
   using finder = new ProblemFinder(context);
   for (let polls = 0; ; polls += 1) {
     const list = await finder.list();
-    if (list.problems.length > 0 || list.gap === '') return list;
+    if (list.problems.length > 0 || list.gap === '')
+      return { ...list, notes: [...list.notes, ...(await replacementNotes(context, finder, list))] };
     if (systemClock.now() >= deadlineMs)
       throw new AppError('unavailable', `cannot tell whether there are problems: ${list.gap}; see \`tsctl node ls\``);
     if (polls === 4) note(context.io, `waiting: ${list.gap}`);
     await sleep(systemClock, pollPeriodMs, context.io.signal);
+  }
+}
+
+/** Describes the unfinished runs of `machine replace`, which only the computer that began them knows. None can resume without a quorum. */
+async function replacementNotes(
+  { io }: Context,
+  finder: ProblemFinder,
+  { problems }: ListProblemsResponse,
+): Promise<string[]> {
+  if (problems.some(({ kind }) => kind === quorumLostKind)) return [];
+  try {
+    if (listClientDirectory(io, 'replacements').length === 0) return [];
+    const [cluster] = await (await finder.control()).list('CLUSTER');
+    return new Replacements(io, cluster?.id ?? '').describe();
+  } catch (error) {
+    io.signal.throwIfAborted();
+    return [`cannot look for unfinished replacements: ${toAppError(error).message}`];
   }
 }

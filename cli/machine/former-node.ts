@@ -1,3 +1,4 @@
+import { command } from '../../proto/base/text/command-line.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { nodeIdOf, type Facts } from './checks/facts.ts';
@@ -21,4 +22,15 @@ export async function isFormerNode(
   if (knows(cluster.id) && cluster.nodes.some(({ manager }) => manager && knows(manager.address))) return true;
   const problem = `${host.name} belongs to another cluster, or was removed from this one`;
   throw new AppError('failedPrecondition', `${problem}; run \`tsctl cluster leave\` on it first`);
+}
+
+/** Advice on the nodes that are down and have the hostname or address of node `id`, as happens when a host is reinstalled and added again. */
+export function formerNodeAdvice(nodes: readonly Node[], id: string, destination: string): string[] {
+  const current = nodes.find((node) => node.id === id);
+  return nodes.flatMap(({ id: formerId, description: { hostname }, status }) => {
+    const isSame = hostname === current?.description.hostname || status.address === current?.status.address;
+    if (formerId === id || !isSame || status.state !== 'DOWN' || status.hasLeft === true) return [];
+    const replace = command('machine', 'replace', formerId, destination);
+    return `A former node ${hostname} with this name or address is down. To take over its role and labels, and remove it, run ${replace}.`;
+  });
 }

@@ -9,7 +9,7 @@ import { sshContextOf, withManager } from './endpoints.ts';
 import { loadLayout } from '../../machine/checks/examine.ts';
 import { collectFacts, nodeIdOf } from '../../machine/checks/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
-import { isFormerNode } from '../../machine/former-node.ts';
+import { formerNodeAdvice, isFormerNode } from '../../machine/former-node.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
 import { inboundProbe } from '../../machine/checks/inbound.ts';
@@ -105,6 +105,7 @@ export async function add(context: Context, logins: readonly Login[], flags: Add
     const { spec, status } = await control.get('NODE', nodeId);
     const saved = sshContextOf(context);
     if (spec.role === 'MANAGER' && saved !== undefined) new ContextStore(io.env).save(withManager(saved, login));
+    notes.push(...formerNodeAdvice(await control.list('NODE'), nodeId, name));
     if (isNew) joined.push(candidate);
     report(`ready as ${spec.role.toLowerCase()} ${facts.hostname} (${status.address})`);
   });

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { isOfNodes } from '../../../proto/model/health/problem-scope.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Node } from '../../../proto/model/index.ts';
@@ -10,7 +11,7 @@ import { emptyLayout, examine, loadLayout, type Layout } from '../../machine/che
 import { collectFacts, isMember, nodeIdOf, type Facts } from '../../machine/checks/facts.ts';
 import { attemptAll, Fleet } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
-import type { Login } from '../../machine/host.ts';
+import { destinationOf, type Login } from '../../machine/host.ts';
 import { checkKernelTables, kernelTablesScript } from '../../machine/checks/kernel-tables.ts';
 import { asListed } from '../../machine/checks/listed.ts';
 import { resolveLogin } from '../../machine/destination.ts';
@@ -81,7 +82,12 @@ async function diagnose(
       const facts = await collectFacts(host);
       const { findings } = await examine(host, facts, layout, { isManager: layout.nodes.length === 0 });
       const tables = checkKernelTables(await host.run(kernelTablesScript));
-      const all = [...findings, { check: 'tables', ...tables }, { check: 'node', ...checkNode(facts, layout) }];
+      const former = layout.nodes.find(({ id }) => {
+        const login = logins.get(id);
+        return login !== undefined && destinationOf(login) === host.name;
+      });
+      const membership = checkReinstalled(facts, former, host.name) ?? checkNode(facts, layout);
+      const all = [...findings, { check: 'tables', ...tables }, { check: 'node', ...membership }];
       if (facts.system === 'Linux') all.push(checkFeatures(facts));
       rows.push(...all.map((finding) => ({ machine: facts.hostname, nodeId: nodeIdOf(facts), ...finding })));
       examined.add(nodeIdOf(facts));
@@ -123,6 +129,17 @@ async function allLogins(context: Context, { nodes }: Layout): Promise<(Login | 
     .filter((one) => one.kind === 'ssh')
     .filter(({ host }) => !known.some(({ endpoint }) => endpoint.host === host));
   return [...known, ...others.map((endpoint) => ({ endpoint, sshOptions }))];
+}
+
+/** Reports a host that is in no cluster, although `former`, the node that was added with its login, has never left. */
+function checkReinstalled(facts: Facts, former: Node | undefined, destination: string): Verdict | undefined {
+  if (former?.status.state !== 'DOWN' || former.status.hasLeft === true) return undefined;
+  if (isMember(facts) || (facts.agentError ?? facts.agent?.lockReason) !== undefined) return undefined;
+  const replace = command('machine', 'replace', former.id, destination);
+  return {
+    status: 'warning',
+    detail: `no longer node ${former.description.hostname}; if the host was reinstalled, run ${replace}`,
+  };
 }
 
 function checkNode(facts: Facts, { nodes }: Layout): Verdict {

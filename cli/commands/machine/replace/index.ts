@@ -8,6 +8,7 @@ import { reopen, type Context } from '../../../context.ts';
 import { collectFacts, nodeIdOf, type Facts } from '../../../machine/checks/facts.ts';
 import { resolveLogin } from '../../../machine/destination.ts';
 import { Fleet } from '../../../machine/fleet.ts';
+import { formerNodeAdvice } from '../../../machine/former-node.ts';
 import type { Login } from '../../../machine/host.ts';
 import { LoginStore } from '../../../machine/logins.ts';
 import { callBackups } from '../../shared/backups.ts';
@@ -88,7 +89,7 @@ async function replace(
   if (flags.dryRun) return;
   if (!flags.yes && isTerminal(io.stdin) && !(await askYesNo(io, 'Continue?')))
     throw new AppError('cancelled', 'nothing was changed');
-  unfinished.save(replacement);
+  unfinished.save({ ...replacement, flags });
   await carryOut(context, replacement, old, flags).catch((error: unknown) => {
     note(io, `The replacement of ${replacement.oldName} has stopped. Run the same command again to resume.`);
     throw error;
@@ -118,6 +119,7 @@ async function begin(
     wasUp: isUp(old),
     oldId: node.id,
     oldName: node.description.hostname,
+    oldAddress: node.status.address,
     oldSpec: node.spec,
     oldVm,
     destination,
@@ -173,8 +175,10 @@ async function checkNew(
   const facts = await factsOf(context.io, resolveLogin(context.io, context.target.name, destination, identity)).catch(
     failureOn(destination),
   );
-  if (nodeIdOf(facts) === oldId)
-    throw new AppError('invalid', `${destination} is ${oldName} itself; name another host`);
+  if (nodeIdOf(facts) === oldId) {
+    const advice = formerNodeAdvice(await (await context.control()).list('NODE'), oldId, destination);
+    throw new AppError('invalid', [`${destination} is ${oldName} itself; name another host`, ...advice].join('\n'));
+  }
   if (!isResumed && oldSpec.role === 'MANAGER' && facts.agent?.isManager)
     note(context.io, `warning: ${facts.hostname} is a manager already, so the cluster will have one manager fewer`);
   return facts.hostname;
@@ -216,11 +220,11 @@ async function carryOut(
   const { hostname } = node.description;
   for (const { source, services } of old === undefined ? [] : awaitedCopies(old))
     note(io, `warning: ${source} is not recovered, so ${services.join(', ')} cannot run; see ${command('status')}`);
-  note(
-    io,
-    `${hostname} has replaced ${oldName}. If a DNS record or a load balancer has the old host's address, change it.`,
-  );
-  if (oldVm !== undefined) {
+  const isSameAddress = node.status.address === replacement.oldAddress;
+  const dns = isSameAddress ? '' : " If a DNS record or a load balancer has the old host's address, change it.";
+  note(io, `${hostname} has replaced ${hostname === oldName ? 'the former node of that name' : oldName}.${dns}`);
+  // A VM that was reinstalled is the new host too, and must not be destroyed.
+  if (oldVm !== undefined && oldVm !== cloudVmOf(io, node) && (replacement.createsVm || !isSameAddress)) {
     const destroy = command('machine', 'destroy', '--delete-data', ...(old && isUp(old) ? [] : ['--force']), oldVm);
     note(io, `The old VM is billed for as long as it exists. Once you need nothing from its disk, run ${destroy}.`);
   }

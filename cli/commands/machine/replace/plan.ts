@@ -123,20 +123,24 @@ export function describeSteps(
   newName: string,
   flags: ReplaceFlags,
 ): string[] {
-  const { oldName, oldSpec, backups } = replacement;
+  const { oldSpec, backups } = replacement;
+  const oldName = replacement.oldName === newName ? `the former ${newName}` : replacement.oldName;
   const { availability = 'active' } = flags;
   const labels = labelText(oldSpec.labels);
   const former = oldSpec.availability.toLowerCase();
   const steps = [
     `join ${newName} as a ${oldSpec.role.toLowerCase()}${labels && `, with the labels ${labels}`}`,
     ...(former === availability ? [] : [`set its availability to ${availability}; that of the old host is ${former}`]),
-    ...(old === undefined ? [] : handOverSteps(old, replacement, newName)),
+    ...(old === undefined ? [] : handOverSteps(old, { ...replacement, oldName }, newName)),
     'wait until the replicated volumes have their standby copies',
     ...(backups?.wereOn ? ['make a backup'] : []),
   ];
   return [
     `Replacing ${oldName}${old && !isUp(old) ? ', which is down,' : ''} with ${newName}:`,
     ...steps.map((step) => `  ${step}`),
+    ...(old && replacement.oldName === newName
+      ? [`If ${newName} was reinstalled, only the data on disks that were not erased is still there.`]
+      : []),
   ];
 }
 

@@ -1,3 +1,4 @@
+import { command } from '../../../../proto/base/text/command-line.ts';
 import type { Node } from '../../../../proto/model/index.ts';
 import type { Io } from '../../../base/io.ts';
 import { ProgressFile } from '../../../machine/progress-file.ts';
@@ -19,12 +20,15 @@ export interface Replacement {
   readonly wasUp: boolean;
   readonly oldId: string;
   readonly oldName: string;
+  readonly oldAddress: string;
   readonly oldSpec: Node['spec'];
   /** The old host's name as a cloud VM, with its group. */
   readonly oldVm: string | undefined;
   /** The new host's SSH destination or hostname, or else the name of the VM to create. */
   readonly destination: string;
   readonly createsVm: boolean;
+  /** The flags of the latest attempt, for the command that resumes it. */
+  readonly flags?: ReplaceFlags;
   /** The slots that were serving on the old node, and must serve again. */
   readonly slots: readonly string[];
   /** Set if the old host had the backup directory. */
@@ -50,7 +54,16 @@ export class Replacements {
   }
 
   finish(replacement: Replacement): void {
-    this.#file.write(this.#without(replacement));
+    const others = this.#without(replacement);
+    if (others.length > 0) this.#file.write(others);
+    else this.#file.remove();
+  }
+
+  describe(): string[] {
+    return this.#all().map(
+      (one) =>
+        `the replacement of ${one.oldName} is unfinished; unless it is still running, resume it with ${resumeCommand(one)}`,
+    );
   }
 
   #without({ oldId }: Replacement): Replacement[] {
@@ -60,4 +73,20 @@ export class Replacements {
   #all(): Replacement[] {
     return (this.#file.read(resumeMsMax) ?? []).filter(({ startedAtMs }) => Date.now() - startedAtMs < resumeMsMax);
   }
+}
+
+function resumeCommand({ reference, destination, createsVm, flags }: Replacement): string {
+  const values = {
+    '--size': flags?.size,
+    '--disk': flags?.disk,
+    '--identity': flags?.identity,
+    '--archive': flags?.archive,
+    '--availability': flags?.availability,
+    '--advertise-addr': flags?.advertiseAddr,
+    '--data-path-addr': flags?.dataPathAddr,
+    '--skip-check': flags?.skipCheck?.join(','),
+  };
+  const words = Object.entries(values).flatMap(([flag, value]) => (value ? [flag, value] : []));
+  if (flags?.leaveData) words.push('--leave-data');
+  return command('machine', 'replace', ...words, reference, ...(createsVm ? [] : [destination]));
 }
