@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -28,4 +28,25 @@ test('each file is counted in one part, and the pool by its allocated size', asy
     ],
   );
   assert.deepEqual([others, disk.UsedBytes >= 15 * 2 ** 20], [[], true]);
+});
+
+test('the copies of checkpoints are one part, and do not count as volumes', async (t) => {
+  const stateDirectory = realpathSync(mkdtempSync(join(tmpdir(), 'ts-disk-account-')));
+  t.after(() => rmSync(stateDirectory, { recursive: true }));
+  const volumes = join(stateDirectory, 'volumes');
+  for (const [at, name] of ['.checkpoint-a', '.checkpoint-b', 'db', '../snapshot'].entries()) {
+    mkdirSync(join(volumes, name, '_data'), { recursive: true });
+    writeFileSync(join(volumes, name, '_data/row'), randomBytes(2 ** (20 + at)));
+  }
+  // The copy of a replicated volume is a link to a snapshot, which is not counted here.
+  symlinkSync('../snapshot', join(volumes, '.checkpoint-c'));
+  const [disk = assert.fail()] = await accountForDisks({ stateDirectory, snapshotRoot: undefined }, t.signal);
+  assert.deepEqual(
+    disk.Parts.map(({ Name, Path, Bytes }) => [Name, Path, Math.round(Bytes / 2 ** 20)]),
+    [
+      ['Checkpoints', join(volumes, '.checkpoint-*'), 3],
+      ['Volumes', volumes, 4],
+      ['Other Tallship files', stateDirectory, 8],
+    ],
+  );
 });

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import type { Space } from '../../../proto/base/free-space.ts';
+import { SimulatedPool } from '../agent/pool.ts';
+import { CheckpointCluster } from './checkpoint-cluster.ts';
+
+const gibibyte = 2 ** 30;
+
+function app(image: string, mode = 'auto'): object {
+  return { app: { image, volumes: ['data:/data'], deploy: { labels: { 'tallship.checkpoint': mode } } } };
+}
+
+/** Starts an app with 2 GiB in 1000 files, on a disk of 100 blocks of 1 GiB. The test can change `space`. */
+async function start(t: TestContext, space: Partial<Space>): Promise<CheckpointCluster> {
+  const shop = await CheckpointCluster.start(t);
+  await shop.deploy(app('app:1'));
+  shop.write('shop_data', 'a');
+  const { driver } = shop.host.disk;
+  const disk = { device: 1, bsize: gibibyte, blocks: 100, bavail: 90, files: 1e6, ffree: 9e5 };
+  t.mock.method(driver, 'spaceOf', () => ({ ...disk, ...space }));
+  t.mock.method(driver, 'measure', async () => ({
+    bytes: 2 * gibibyte,
+    inodes: 1000,
+    isEmpty: false,
+    isSpecial: false,
+  }));
+  return shop;
+}
+
+/** Checks that the obstacle stops a deploy that requires a checkpoint, and that any other deploy names it and goes on. */
+async function expectObstacle(shop: CheckpointCluster, obstacle: string): Promise<void> {
+  const message = new RegExp(`no checkpoint of volume shop_data: .*${obstacle}`);
+  assert.match(await shop.deploy(app('app:2', 'always'), '', 1), message);
+  assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies()], [['app:1'], '1 a', []]);
+  assert.match(await shop.deploy(app('app:2')), message);
+  assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies()], [['app:2'], '2 a', []]);
+}
+
+describe('a checkpoint', { concurrency: 4 }, () => {
+  it('leaves twice the minimum of free space', async (t) => {
+    const shop = await start(t, { bavail: 5 });
+    await expectObstacle(shop, 'too little space: 2048.0 MiB needed, 5120.0 MiB free, 4096.0 MiB must stay free');
+  });
+
+  it('leaves twice the minimum of free inodes', async (t) => {
+    const shop = await start(t, { ffree: 100_999 });
+    await expectObstacle(shop, '1000 inodes needed, 100999 inodes free, 100000 inodes must stay free');
+  });
+
+  it('fills the disk beyond 80% only if the label asks for it', async (t) => {
+    const space = { bavail: 22 };
+    const shop = await start(t, space);
+    await shop.deploy(app('app:2'));
+    assert.equal(shop.copies().length, 1);
+    space.bavail = 21;
+    assert.match(await shop.deploy(app('app:3')), /no checkpoint .* more than 80% full; .*tallship.checkpoint=always/);
+    assert.equal(shop.copies().length, 1);
+    await shop.deploy(app('app:4', 'always'));
+    assert.equal(shop.copies().length, 2);
+  });
+
+  it('is not taken in a pool that is almost full', async (t) => {
+    const shop = await start(t, {});
+    shop.host.inAgent(({ volumes }) => {
+      t.mock.method(volumes, 'isPooled', () => true);
+      const pool = new SimulatedPool(shop.host.machine);
+      pool.isFull = true;
+      Object.defineProperty(volumes, 'pool', { value: pool });
+    });
+    await expectObstacle(shop, 'the pool of replicated volumes is almost full');
+  });
+});
