@@ -54,7 +54,8 @@ export class CheckpointCluster {
     };
   }
 
-  static async start(t: TestContext, seed = 1, { nodes = 1 } = {}): Promise<CheckpointCluster> {
+  /** With `runsCommands`, an upgrade's commands reach the agent, and the test must give its runtime the exec methods. */
+  static async start(t: TestContext, seed = 1, { nodes = 1, runsCommands = false } = {}): Promise<CheckpointCluster> {
     const sim: SimulatedCluster = await SimulatedCluster.start({
       seed,
       nodes,
@@ -64,7 +65,9 @@ export class CheckpointCluster {
           store,
           clock,
           log: createLog({ component: 'restores', level: process.env['SIM_LOG'] ?? 'fatal' }),
-          steps: withoutCommands(relay.steps(restoreProtocol), () => sim.agents),
+          steps: runsCommands
+            ? relay.steps(restoreProtocol)
+            : withoutCommands(relay.steps(restoreProtocol), () => sim.agents),
           writer: stackWriter(raft),
           deploy: (request) => submitDeployment(store, raft, request, 'user'),
         }),
