@@ -11,5 +11,9 @@ for (const seed of [1, 3, 283_880]) {
 }
 
 test('random maintenance commands lose no acknowledged row', async () => {
-  assert.ifError((await runDataSafety({ seed: 7 })).violation);
+  const { violation, tally = assert.fail() } = await runDataSafety({ seed: 7 });
+  assert.ifError(violation);
+  // The tally counts a refused or unfinished command under another name.
+  for (const kind of ['stop-agent', 'replace-host'])
+    assert.ok(tally.count(kind) > 0, `the seed completes no ${kind}, so choose another:\n${tally.toString()}`);
 });
