@@ -60,13 +60,34 @@ async function volume(): Promise<VolumeCopy> {
   );
 }
 
-async function expectStandby(): Promise<true> {
+async function expectStandby(newerThanMs = 0): Promise<true> {
   const nodeIds = (await list<Node>('node ls')).map(({ id }) => id);
   const { standbys = [] } = { ...(await volume()).protection };
   assert.ok(
-    standbys.some(({ nodeId, ageMs, error }) => nodeIds.includes(nodeId) && ageMs !== undefined && error === ''),
+    standbys.some(
+      ({ nodeId, takenAtMs = 0, error }) => nodeIds.includes(nodeId) && takenAtMs > newerThanMs && error === '',
+    ),
+    `no standby copy is newer than ${newerThanMs}: ${JSON.stringify(standbys)}`,
   );
   return true;
+}
+
+/** The serving tasks of all hosts but one. */
+async function tasksBeside(host: string): Promise<Task[]> {
+  const [nodes, tasks] = await Promise.all([list<Node>('node ls'), list<Task>('node ps')]);
+  const nodeIds = nodes.flatMap(({ id, description }) => (description.hostname === host ? [] : id));
+  return tasks.filter((task) => isServing(task) && nodeIds.includes(task.nodeId));
+}
+
+/** Checks that these tasks still serve. The rebalancer may move a replica at any time, but it marks the task that it moves. */
+async function expectKept(earlier: readonly Task[]): Promise<void> {
+  const kept = (await list<Task>('node ps')).filter((task) => isServing(task) || task.rebalancedAtMs !== undefined);
+  const lost = earlier.filter(({ id }) => !kept.some((task) => task.id === id));
+  assert.ok(earlier.some(({ serviceName }) => serviceName === 'shop_web'));
+  assert.deepEqual(
+    lost.map(({ serviceName, slot, id }) => `${serviceName}.${slot}.${id}`),
+    [],
+  );
 }
 
 async function expectRows(stack: string, acknowledged: readonly string[]): Promise<void> {
@@ -120,11 +141,12 @@ describe('a cluster that loses every host, one after another', { skip: skipSyste
       await eventually('the database runs', async () =>
         (await serving('shop_db')).some(({ nodeId }) => owner !== host || nodeId !== ownerId),
       );
-      const [task = assert.fail()] = await serving('shop_db');
+      const others = await tasksBeside(host);
+      const task = others.find(({ serviceName }) => serviceName === 'shop_db') ?? assert.fail();
       if (owner === host)
         reportedLosses.push({ fromMs: (await volume()).protection?.lastFailover?.snapshotAtMs ?? assert.fail(), toMs });
       context.diagnostic(await shell(command));
-      await expectStandby();
+      await Promise.all([expectStandby(toMs), expectKept(others)]);
       await expectManagers([1, 2, 3].map((step) => `vm${number + step}`));
       assert.deepEqual(
         (await serving('shop_db')).map(({ id }) => id),
@@ -150,7 +172,7 @@ describe('a cluster that loses every host, one after another', { skip: skipSyste
   it('replaces the working host with the database and the backups, despite an interruption', async (context) => {
     const saved = linesOf('acknowledged');
     await shell('tsctl volume move shop_data vm5; tsctl backup run');
-    const backups = await shell('tsctl backup ls -q');
+    const [backups, others] = await Promise.all([shell('tsctl backup ls -q'), tasksBeside('vm5')]);
     const { writeCount } = await cloud.account();
     assert.match(await shell('tsctl machine replace --dry-run vm5'), /copy the backup directory[^]*move shop_data/);
     assert.equal((await cloud.account()).writeCount, writeCount);
@@ -160,7 +182,7 @@ describe('a cluster that loses every host, one after another', { skip: skipSyste
     const output = await shell('tsctl machine replace vm5');
     context.diagnostic(output);
     await shell(/`(tsctl machine destroy .*)`/.exec(output)?.[1] ?? assert.fail());
-    await expectManagers(['vm4', 'vm6', 'vm7']);
+    await Promise.all([expectManagers(['vm4', 'vm6', 'vm7']), expectKept(others)]);
     assert.equal((await volume()).hostname, 'vm7');
     await expectRows('shop', linesOf('acknowledged'));
     assert.match(await shell('tsctl backup rehearse'), /The rehearsal passed for shop/);

@@ -3,13 +3,13 @@ import { after, before, describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { eventually, waitLimitMs } from './cluster.ts';
+import { eventually, waitLimitMs, type Node } from './cluster.ts';
 
 /** Lab hosts come with an agent and without systemd, so installation and upgrades are left to test/vm. */
 
 const programs = process.env['TALLSHIP_TEST_BUNDLE'];
 const name = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-mach`;
-const hosts = lab.describeLab({ name, hostCount: 3, managerCount: 1, ...(programs && { programs }) }, undefined);
+const hosts = lab.describeLab({ name, hostCount: 4, managerCount: 1, ...(programs && { programs }) }, undefined);
 
 /** /run and /etc are private to each host. */
 const privateHome = `mkdir -p /run/home/.ssh /run/sshd; cd /run/home/.ssh
@@ -42,7 +42,7 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await lab.down(hosts);
     await lab.up(hosts, 'agent');
     const key = await on(lab.routerName, privateHome);
-    for (const host of ['h1', 'h2', 'h3']) {
+    for (const host of ['h1', 'h2', 'h3', 'h4']) {
       const hostKey = await on(host, `${privateHome}\n${startSshd}`, key);
       await on(lab.routerName, 'cat >>/run/home/.ssh/known_hosts', `${host} ${hostKey.trim()}\n`);
       await lab.waitForAgent(hosts, host);
@@ -169,5 +169,33 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await on('h3', 'umount -l /usr/sbin /usr/bin');
     await restartAgent('h3');
     await eventually('h3 can be promoted', async () => (await client('node promote h3')) !== '');
+  });
+
+  it('replaces a working machine with the host at an SSH destination', async () => {
+    const nodeOf = async (host: string): Promise<Node | undefined> => {
+      const nodes: Node[] = JSON.parse(await on('h2', 'tsctl node ls -o json'));
+      return nodes.find(({ description }) => description.hostname === host);
+    };
+    // h3 is still a worker if the previous test was skipped.
+    const { role } = (await nodeOf('h3'))?.spec ?? assert.fail();
+    const isManager = role === 'MANAGER';
+    if (isManager) await eventually('h3 votes', async () => (await nodeOf('h3'))?.manager?.voter === true);
+    await client('node update --label-add disk=ssd h3');
+    const flags = '--init --update-monitor 100ms --constraint node.labels.disk==ssd --mount src=notes,dst=/notes';
+    await client(`service create --name notes ${flags} ${lab.registryAddress}/test/idle:1`);
+    await client("task exec notes sh -c 'echo kept >/notes/row'");
+
+    assert.match(
+      await client('machine replace h3 root@h4'),
+      /Replacing h3 with h4:.*move notes \(used by notes\).*h4 has replaced h3/s,
+    );
+    const { spec, manager } = (await nodeOf('h4')) ?? assert.fail();
+    assert.deepEqual(
+      [spec.role, manager?.voter === true, spec.availability, spec.labels],
+      [role, isManager, 'ACTIVE', { disk: 'ssd' }],
+    );
+    assert.equal(await nodeOf('h3'), undefined);
+    assert.match(await client('machine ls'), /^h4 +Ready .* root@h4/m);
+    assert.match(await client('task exec notes cat /notes/row'), /^kept$/m);
   });
 });
