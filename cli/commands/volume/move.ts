@@ -8,6 +8,7 @@ import { hasEnded, operationAdvice } from '../../../proto/model/data/operations.
 import { setAsideAdvice } from '../../../proto/model/data/set-aside.ts';
 import { volumeOptionsOf } from '../../../proto/model/data/replication-options.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { anonymousToMove } from '../../../proto/model/cluster/departure.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callOrRefuse, noVolumeMoves } from '../../legacy/managers.ts';
@@ -167,9 +168,13 @@ export async function moveVolumesOff(context: Context, node: Node, losses: Losse
       });
       for (const one of move.sources) moved.add(one);
     }
+    const required = anonymousToMove(node, losses).map(({ source }) => source);
     for (const { source, isCurrent } of losses.unpinned) {
       if (!isCurrent || moved.has(source)) continue;
-      for (const one of (await moveOff(context, node, source)).sources) moved.add(one);
+      const move = await (required.includes(source)
+        ? moveOff(context, node, source)
+        : tryMoveOff(context, node, source, ''));
+      for (const one of move?.sources ?? []) moved.add(one);
     }
   } catch (error) {
     noteUnchanged(context, node);

@@ -1,7 +1,7 @@
 /** Answers what the cluster would lose without a node. */
 import type { Departure } from '../../../proto/gen/tallship/v1/Departure.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { departingData } from '../../../proto/model/cluster/departure.ts';
+import { anonymousToMove, departingData } from '../../../proto/model/cluster/departure.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { isWanted, type Node } from '../../../proto/model/index.ts';
 import { AppError, type Implementation } from '../../../proto/rpc/index.ts';
@@ -25,6 +25,7 @@ export function departureOf(view: View, node: Node): Departure {
   const unpinned = unpinnedOn(view, node).filter(({ source }) =>
     data.onlyCopies.every((copy) => copy.source !== source || copy.status === 'unpinned'),
   );
+  const strandedServices = strandedServicesOf(view, node);
   return {
     ...data,
     unpinned,
@@ -33,8 +34,8 @@ export function departureOf(view: View, node: Node): Departure {
     ),
     backupDirectory: repository?.node?.id === node.id ? repository.path : '',
     floatingIps: view.list('FLOATING_IP').flatMap(({ id, lease }) => (lease?.nodeId === node.id ? id : [])),
-    moveRefusals: moveRefusalsOf(view, node, data.onlyCopies, unpinned),
-    strandedServices: strandedServicesOf(view, node),
+    moveRefusals: moveRefusalsOf(view, node, data.onlyCopies, anonymousToMove(node, { unpinned, strandedServices })),
+    strandedServices,
     unsentSources: unsentSourcesOf(view, node),
     isThirdVoter: node.manager?.voter === true && voters.length === managersMin,
   };
@@ -55,7 +56,7 @@ function unpinnedOn(view: View, node: Node): Departure['unpinned'] {
   });
 }
 
-/** Tries each move by itself, and so misses moves that compete for the room on one node. */
+/** Tries the moves one after another, because they compete for the room on the other nodes. */
 function moveRefusalsOf(
   view: View,
   from: Node,
@@ -64,14 +65,11 @@ function moveRefusalsOf(
 ): Record<string, string> {
   const used = copies.filter(({ services, status }) => services.length > 0 && status !== 'unpinned');
   // An anonymous volume moves with the other data of its service, if there is any.
-  const alone = unpinned.filter(
-    ({ isCurrent, mount }) => isCurrent && !used.some(({ services }) => services.includes(mount.service)),
-  );
+  const alone = unpinned.filter(({ mount }) => !used.some(({ services }) => services.includes(mount.service)));
+  let planned = view;
   const refusals = [...used, ...alone].flatMap(({ source }) => {
     try {
-      previewTransaction(view, (tx) =>
-        applyMoveRequest(tx, { id: 'trial', source, from, tryPlacement, cancel: false }),
-      );
+      planned = previewMove(planned, from, source);
       return [];
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
@@ -79,6 +77,22 @@ function moveRefusalsOf(
     }
   });
   return Object.fromEntries(refusals);
+}
+
+/** Returns a view in which the tasks of a volume take up room on the target of its move. Throws if the move would be refused. */
+function previewMove(view: View, from: Node, source: string): View {
+  const id = `trial ${source}`;
+  const begun = previewTransaction(view, (tx) =>
+    applyMoveRequest(tx, { id, source, from, tryPlacement, cancel: false }),
+  );
+  const move = begun.get('VOLUME_MOVE', id);
+  if (move === undefined) return begun;
+  return previewTransaction(begun, (tx) => {
+    for (const task of unfinishedTasks(from.id, begun)) {
+      if (move.members.some(({ serviceId, slot }) => serviceId === task.serviceId && slot === task.slot))
+        tx.patch('TASK', task.id, { nodeId: move.toId });
+    }
+  });
 }
 
 function strandedServicesOf(view: View, { id }: Node): string[] {

@@ -1,6 +1,7 @@
 /** Decides which of a node's copies the cluster cannot do without. */
 import type { Departure } from '../../gen/tallship/v1/Departure.ts';
 import type { VolumeCopy } from '../../gen/tallship/v1/VolumeCopy.ts';
+import type { Node } from '../objects.ts';
 
 /** `copies` are those of all nodes. */
 export function departingData(
@@ -29,4 +30,16 @@ function lastSparesOn(id: string, copies: readonly VolumeCopy[]): string[] {
       const hasStandby = protection?.standbys.some((one) => one.nodeId === id && one.takenAtMs !== undefined);
       return hasStandby ? `${source} (a standby copy; first \`tsctl volume promote\` it)` : [];
     });
+}
+
+/**
+ * The anonymous volumes that a drain with `--move-volumes` must move, because their tasks would start elsewhere without them. Refusing the
+ * drain saves nothing if the node is down, or if no other node can take the task.
+ */
+export function anonymousToMove(
+  { status }: Node,
+  { unpinned, strandedServices }: Pick<Departure, 'unpinned' | 'strandedServices'>,
+): Departure['unpinned'] {
+  if (status.state !== 'READY') return [];
+  return unpinned.filter(({ isCurrent, mount }) => isCurrent && !strandedServices.includes(mount.service));
 }

@@ -190,10 +190,38 @@ for (const replicas of [1, 0])
     await cluster.settle();
     const [to = 0] = cluster.nodesOf('queue');
     assert.deepEqual([to === from, cluster.agent(to).disk.rows.get(mountedOn(to))], [false, ['row']]);
-    const cli = await attachCli(cluster.sim);
-    const refused = await cli.tsctl(`node update --availability drain --move-volumes node${to}`).finally(cli.stop);
-    assert.deepEqual([refused.code, cluster.nodesOf('queue')], [1, [to]]);
-    assert.match(refused.err, /`tsctl node update --availability drain node\d`\n.* was not changed\n.*cannot move/);
     const plain = await runOn(cluster.sim, `node update --availability drain node${to}`);
     assert.match(plain.err, /the anonymous volume of queue at .mount0\) stays on node/);
+  });
+
+for (const kind of ['named', 'anonymous'])
+  test(`a drain moves nothing if only one of two services with ${kind} volumes has room elsewhere`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    const reserving = (gibibytes: number) => ({ task: { reservations: { memoryBytes: gibibytes * 2 ** 30 } } });
+    for (const node of [1, 3]) await cluster.setAvailability(node, 'PAUSE');
+    await cluster.deploy('filler', [], reserving(2));
+    await cluster.setAvailability(2, 'PAUSE');
+    await cluster.setAvailability(1, 'ACTIVE');
+    for (const name of ['first', 'second']) await cluster.deploy(name, [kind === 'named' ? name : ''], reserving(1.5));
+    for (const { name } of cluster
+      .agent(1)
+      .containers.list()
+      .flatMap(({ mounts }) => mounts))
+      cluster.agent(1).disk.rows.set(name ?? '', ['row']);
+    cluster.agent(1).reportDisk();
+    await cluster.setAvailability(2, 'ACTIVE');
+    const [before, drain] = [taskIds(cluster), 'node update --availability drain --move-volumes node1'];
+    const cli = await attachCli(cluster.sim);
+    const { code, err } = await cli.tsctl(drain).finally(cli.stop);
+    assert.match(err, /cannot run on node2/);
+    assert.deepEqual([code, taskIds(cluster), cluster.sim.store.view().list('VOLUME_MOVE')], [1, before, []]);
+    if (kind === 'named') {
+      await cluster.setAvailability(3, 'ACTIVE');
+      await runOn(cluster.sim, drain);
+      assert.deepEqual(cluster.agent(1).running(), []);
+    } else {
+      assert.match(err, /`tsctl node update --availability drain node1`/);
+      await cluster.setAvailability(2, 'PAUSE');
+      assert.match((await runOn(cluster.sim, drain)).err, /no other node can take.*warning: cannot move/s);
+    }
   });
