@@ -5,9 +5,13 @@ import { isSaved, labelOf, type BackupRun } from '../../../proto/model/backups/b
 import type { RehearsalCopy } from '../../../proto/model/backups/rehearsal.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
 import { isBindSource, mountsOf } from '../../../proto/model/index.ts';
+import { awaitsOtherPort } from '../../../proto/model/routes/routes.ts';
+import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
+import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { planRemoval } from '../../deployments/index.ts';
+import { slowStartMs } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import { listCopies } from '../../volumes/index.ts';
 import { deployRequestIdOf } from '../restore/create.ts';
@@ -84,7 +88,7 @@ function confinedService(spec: ServiceSpec, name: string): ServiceSpec {
 }
 
 /** Why the copy has failed. Empty if it is healthy, and undefined while that is open. */
-export function errorOfCopy(view: View, { name, restoreId }: RehearsalCopy): string | undefined {
+export function errorOfCopy(view: View, { name, restoreId }: RehearsalCopy, nowMs: number): string | undefined {
   const restore = view.get('RESTORE', restoreId);
   if (restore === undefined) return 'not checked: the rehearsal was interrupted';
   if (isUnderway(restore)) return undefined;
@@ -95,9 +99,25 @@ export function errorOfCopy(view: View, { name, restoreId }: RehearsalCopy): str
     .find(({ requestId }) => requestId === deployRequestIdOf(restoreId));
   if (deployment === undefined) return 'not checked: the backup has no running service of it';
   const { status, failedServices } = deployment;
-  if (status.state === 'DEPLOYMENT_RUNNING') return undefined;
+  if (status.state === 'DEPLOYMENT_RUNNING') return errorOfUnhealthy(view, name, nowMs);
   if (status.state === 'DEPLOYMENT_SUCCEEDED' && failedServices.length === 0) return '';
   return `its copy did not become healthy: ${status.error?.message ?? failedServices.join(', ')}`;
+}
+
+/** Gives an unhealthy task the time that an update would. The copy's services are new, so their deploy would wait for its whole timeout. */
+function errorOfUnhealthy(view: View, stack: string, nowMs: number): string | undefined {
+  for (const service of view.lookup('SERVICE', 'stack', stack)) {
+    const graceMs = Math.max(slowStartMs, monitorOf(service.spec.update));
+    const overdue = view
+      .tasksOfService(service.id)
+      .filter((task) => isActive(task) && isFailingCheck(task) && !awaitsOtherPort(task, service))
+      .find(({ status }) => status.goodSinceMs === 0 && nowMs >= status.atMs + graceMs);
+    if (overdue === undefined) continue;
+    // Leave out the advice to read the service's logs, which are removed with the copy.
+    const cause = overdue.status.error.replace(`; see \`tsctl service logs ${service.spec.name}\``, '');
+    return `its copy did not become healthy: ${service.spec.name}: ${cause}`;
+  }
+  return undefined;
 }
 
 /** Whether a user may have put something into the copy's stack, which is then no longer the rehearsal's to delete. */

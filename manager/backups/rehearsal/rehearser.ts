@@ -1,5 +1,5 @@
 /** Carries out rehearsals with an ordinary restore and an ordinary stack removal. Runs on the leader, for one term. */
-import { follow, newId, type Clock, type Log, type Running } from '../../../proto/base/index.ts';
+import { follow, newId, sleep, type Clock, type Log, type Running } from '../../../proto/base/index.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
@@ -27,6 +27,8 @@ type Ports = RehearserOptions & { readonly signal: AbortSignal };
 const actor = 'backup rehearsal';
 /** How often the schedule is checked, because timers do not follow changes of the wall clock. */
 const recheckPeriodMs = 60_000;
+/** How often a copy is judged. Its time can run out without a change in the store. */
+const judgePeriodMs = 1000;
 const cleanUpTimeoutMs = 120_000;
 const backoff = { firstMs: 10_000, maxMs: 300_000 };
 
@@ -124,10 +126,10 @@ async function restoreCopy(ports: Ports, { id: rehearsalId, pending: [stack = ''
 
 /** Judges the copy, removes it, and records the result. Throws if the removal must be repeated. */
 async function finishCopy(ports: Ports, copy: RehearsalCopy): Promise<void> {
-  const { store, log, signal } = ports;
+  const { store, clock, log, signal } = ports;
   const { name, original: stack, backupId, restoreId, rehearsalId } = copy;
-  await untilStored((view) => errorOfCopy(view, copy) !== undefined, ports);
-  const verdict = copy.error ?? errorOfCopy(store.view(), copy);
+  while (errorOfCopy(store.view(), copy, clock.now()) === undefined) await sleep(clock, judgePeriodMs, signal);
+  const verdict = copy.error ?? errorOfCopy(store.view(), copy, clock.now());
   if (verdict === undefined) throw new AppError('unavailable', `the wait for stack ${name} was interrupted`);
   await store.update((tx) => updateCopy(tx, name, { error: verdict }), actor);
   const kept = await removeCopy(ports, copy).catch(async (failure: unknown) => {
