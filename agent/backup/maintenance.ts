@@ -3,6 +3,7 @@ import { command } from '../../proto/base/text/command-line.ts';
 import type { RepositoryAction } from '../../proto/model/backups/backup-steps.ts';
 import { isSaved, type BackupItem, type BackupRun } from '../../proto/model/backups/backups.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
+import { checkPacks, confirmAltered, packPath } from './altered-packs.ts';
 import { listRuns, listSnapshots, type Snapshot } from './repository.ts';
 import { missingBlob, MissingBlobError } from './restic-error.ts';
 import type { Restic } from './restic.ts';
@@ -61,16 +62,19 @@ export async function forget(restic: Restic, step: Forget & { clusterId: string 
 /**
  * Checks the repository and returns the errors, with the manifest IDs of the runs that lack data.
  * Other clusters' runs are checked too, because a restored cluster lists them as its own. It
- * takes no lock, because the leader runs no other step meanwhile.
+ * takes no lock, because the leader runs no other step meanwhile. The packs in `knownAltered` are always read, so that a weaker check
+ * does not forget them.
  */
 export async function verify(
   restic: Restic,
   readPercent: number,
-): Promise<{ errors: string[]; manifestIds: string[] }> {
+  knownAltered: readonly string[] = [],
+): Promise<{ errors: string[]; manifestIds: string[]; alteredPackIds: string[] }> {
   const errors: string[] = [];
   const note = (error: unknown): [] => (errors.push(toAppError(error).message), []);
-  const subset = readPercent === 100 ? ['--read-data'] : readPercent > 0 ? [`--read-data-subset=${readPercent}%`] : [];
-  await restic.run(['check', '--no-lock', ...subset]).catch(note);
+  const suspects = [...new Set([...knownAltered, ...(await checkPacks(restic, readPercent, note))])];
+  const alteredPackIds = await confirmAltered(restic, suspects).catch((error: unknown) => (note(error), suspects));
+  if (errors.length === 0) errors.push(...alteredPackIds.map((id) => `the stored file ${packPath(id)} is altered`));
   const isDamaged = errors.length > 0;
   const snapshots = await listSnapshots(restic).catch(note);
   const ids = new Set(snapshots.map(({ id }) => id));
@@ -96,7 +100,7 @@ export async function verify(
     errors.push(...lost.map(({ name }) => `the snapshot of ${name} in backup ${run.id} is missing`));
     if (lost.length > 0) manifestIds.add(run.manifestId);
   }
-  return { errors: [...lacking.values(), ...errors], manifestIds: [...manifestIds] };
+  return { errors: [...lacking.values(), ...errors], manifestIds: [...manifestIds], alteredPackIds };
 }
 
 /** Names the backups that need data which the index lacks, by manifest ID, because `restic check` names only the IDs of that data. */

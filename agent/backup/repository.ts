@@ -12,6 +12,7 @@ import {
   type BackupItem,
   type BackupRun,
 } from '../../proto/model/backups/backups.ts';
+import type { ReadAction } from '../../proto/model/backups/restore.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { IncompleteSnapshotError, MissingBlobError } from './restic-error.ts';
@@ -162,17 +163,37 @@ export async function listRuns(
   return runs.filter((run) => run !== undefined);
 }
 
-/** Like `listRuns`, but if a manifest is lost, the error names the other backups, so that the user chooses one knowingly. */
-export async function listRunsToRestore(restic: Restic, snapshots: readonly Snapshot[]): Promise<BackupRun[]> {
-  const lost: string[] = [];
-  const runs = await listRuns(restic, snapshots, ({ runId }, error) => {
+/** Like `listRuns`, but also returns the manifests whose content the repository has lost, instead of failing on them. */
+export async function listSurvivingRuns(
+  restic: Restic,
+  snapshots: readonly Snapshot[],
+): Promise<{ runs: BackupRun[]; lost: Snapshot[] }> {
+  const lost: Snapshot[] = [];
+  const runs = await listRuns(restic, snapshots, (manifest, error) => {
     if (!(error instanceof MissingBlobError)) throw error;
-    lost.push(runId.slice(0, 12));
+    lost.push(manifest);
   });
-  if (lost.length === 0) return runs;
-  const others = newestFirst(runs).map(({ id }) => id.slice(0, 12));
+  return { runs, lost };
+}
+
+/** Answers a `runs` step. If a wanted manifest is lost, the error names all other backups, so that the user chooses one knowingly. */
+export async function listRunsToRestore(
+  restic: Restic,
+  { prefix, knownIds, skipsLost }: Extract<ReadAction, { type: 'runs' }>,
+): Promise<BackupRun[]> {
+  const snapshots = await listSnapshots(restic);
+  const isWanted = ({ runId }: Snapshot): boolean => runId.startsWith(prefix) && !knownIds.includes(runId);
+  const { runs, lost } = await listSurvivingRuns(restic, snapshots.filter(isWanted));
+  if (lost.length === 0 || skipsLost === true) return runs;
+  const rest = await listRuns(
+    restic,
+    snapshots.filter((one) => !isWanted(one)),
+    () => undefined,
+  );
+  const others = newestFirst([...runs, ...rest]).map(({ id }) => id.slice(0, 12));
+  const names = lost.map(({ runId }) => runId.slice(0, 12));
   const advice = others.length === 0 ? '' : `; choose another with --backup (newest first: ${others.join(', ')})`;
-  throw new AppError('failedPrecondition', `the list of contents of backup ${lost.join(', ')} is lost${advice}`);
+  throw new AppError('failedPrecondition', `the list of contents of backup ${names.join(', ')} is lost${advice}`);
 }
 
 /**

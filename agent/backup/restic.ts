@@ -23,6 +23,7 @@ export interface ResticOptions {
 export interface ResticCall {
   readonly input?: Readable;
   readonly write?: (data: Buffer) => Promise<void>;
+  readonly onStderr?: (text: string) => void;
   readonly cwd?: string;
   /** A command that sets something up and then executes its remaining arguments. */
   readonly wrapper?: readonly string[];
@@ -95,6 +96,7 @@ export class Restic {
     let stderr = '';
     const onStderr = (text: string): void => {
       if (hopeless.signal.aborted) return;
+      call.onStderr?.(text);
       stderr = stderr.slice(-stderrTailCharacters) + text;
       if (refusedRequest.test(stderr) || fullRepository.test(stderr) || giveUpOn?.test(stderr)) hopeless.abort();
     };

@@ -9,10 +9,11 @@ import type {
 import { describeTarget } from '../../proto/model/backups/backups.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { ByteStreams } from '../host/index.ts';
+import { setAsideAltered } from './altered-packs.ts';
 import { serveDirectory } from './directory-server.ts';
 import { forget, repairIndex, verify } from './maintenance.ts';
 import { probeDirectory } from './probe.ts';
-import { listRuns, listSnapshots, saveManifest } from './repository.ts';
+import { listSurvivingRuns, listSnapshots, saveManifest } from './repository.ts';
 import { withRestic, type Restic } from './restic.ts';
 import { saveItems, type SaveParts } from './save.ts';
 
@@ -46,6 +47,7 @@ async function inRepository(
   if (!['repair', 'save', 'commit'].includes(step.action)) await requireRepository(restic, step);
   // Removes stale locks after a failure. A killed restic leaves its lock behind, and only this host can tell that the lock is stale.
   const unlock = (): Promise<void> => restic.run(['unlock']).catch(() => undefined);
+  const repositoryPath = step.isLinked ? '' : (step.repository.target.directory?.path ?? '');
   switch (step.action) {
     case 'check':
       await restic.run(['unlock']);
@@ -56,10 +58,12 @@ async function inRepository(
       // `restic unlock` removes only locks whose process on this host has ended, or that have not been refreshed for 30 minutes.
       await restic.run(['unlock']);
       return { digests: step.digests.filter((digest) => parts.content.store.has(digest)) };
-    case 'repair':
-      return { wasDamaged: await repairIndex(restic) };
+    case 'repair': {
+      const { stateDirectory } = parts;
+      const wasAltered = await setAsideAltered(restic, step.alteredPackIds, { repositoryPath, stateDirectory });
+      return { wasDamaged: (await repairIndex(restic)) || wasAltered };
+    }
     case 'save': {
-      const repositoryPath = step.isLinked ? '' : (step.repository.target.directory?.path ?? '');
       const items = await saveItems(parts, { ...step, restic, repositoryPath, signal }, step.requests);
       if (items.some(({ error }) => error !== '')) await unlock();
       return { items };
@@ -71,7 +75,9 @@ async function inRepository(
       const unread = manifests.filter(
         (one) => one.clusterId === step.clusterId && !step.knownManifestIds.includes(one.id),
       );
-      return { manifestIds: manifests.map(({ id }) => id), runs: await listRuns(restic, unread) };
+      const { runs, lost } = await listSurvivingRuns(restic, unread);
+      // Leave out the lost manifests, which the leader would count as backups of other clusters. A verification reports them.
+      return { manifestIds: manifests.filter((one) => !lost.includes(one)).map(({ id }) => id), runs };
     }
     case 'forget':
       await forget(restic, step, parts.clock.now()).catch(async (error: unknown) => {
@@ -80,7 +86,7 @@ async function inRepository(
       });
       return {};
     case 'verify':
-      return verify(restic, step.readPercent);
+      return verify(restic, step.readPercent, step.alteredPackIds);
   }
 }
 

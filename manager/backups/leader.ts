@@ -28,6 +28,7 @@ import { hasStackData } from './plan.ts';
 import { RepositoryClient } from './repository.ts';
 import {
   applySettings,
+  checkRehearsedStacks,
   checkSettings,
   nextRetry,
   nextRunAfter,
@@ -83,6 +84,7 @@ export class BackupLeader implements Running {
       throw new AppError('failedPrecondition', 'a manager is too old for backups; upgrade all of them');
     const request = withCheckDefaults(store.view(), given);
     checkSettings(request, clock.now());
+    checkRehearsedStacks(store.view(), request);
     const { target, recoveryKey } = request;
     if (target === undefined) {
       if (recoveryKey !== undefined) throw new AppError('invalid', 'a recovery key needs the repository that it opens');

@@ -16,7 +16,7 @@ import { checksUnsupported } from '../../proto/model/backups/rehearsal.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { scheduleAfter } from './check-schedule.ts';
-import { beginRehearsal, clearFields } from './rehearsal/state.ts';
+import { beginRehearsal, clearFields, newestBackup } from './rehearsal/state.ts';
 import { defaultRetention } from './retention.ts';
 
 /** The value of `paused` after `backup configure --off`. */
@@ -84,6 +84,16 @@ export function withCheckDefaults(view: View, request: ConfigureBackupsRequest):
   throw new AppError('unsupported', checksUnsupported);
 }
 
+/** Throws if a stack to rehearse is neither deployed nor in the newest backup. */
+export function checkRehearsedStacks(view: View, { rehearseStacks }: ConfigureBackupsRequest): void {
+  const saved = newestBackup(view)?.items.flatMap(({ stacks }) => stacks) ?? [];
+  const unknown = rehearseStacks?.names.find(
+    (name) => !saved.includes(name) && view.lookup('SERVICE', 'stack', name).length === 0,
+  );
+  if (unknown !== undefined)
+    throw new AppError('notFound', `stack ${unknown} not found; \`tsctl stack ls\` lists the stacks`);
+}
+
 function checkCron(schedule: string, nowMs: number): void {
   let nextMs = 0;
   try {
@@ -130,6 +140,7 @@ export function overviewOf(view: View): BackupOverview {
   return {
     repository: target === undefined ? '' : describeTarget(target),
     servedBy: view.get('NODE', serverId)?.description.hostname ?? serverId,
+    ...(serverId !== '' && view.get('NODE', serverId) === undefined && { isServerRemoved: true }),
     schedule,
     retention,
     paused,

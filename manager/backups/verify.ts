@@ -20,7 +20,8 @@ export async function verifyRepository(
   readPercent: number,
   { followsUpload = false } = {},
 ): Promise<BackupVerification> {
-  const reply = await client.onAny({ action: 'verify', readPercent });
+  const reply = await client.onAny({ action: 'verify', readPercent, alteredPackIds: alteredPacksOf(store.view()) });
+  const alteredPackIds = [...(reply.alteredPackIds ?? [])];
   const errors = [...(reply.errors ?? [])];
   const listed = errors.length === 0 ? await client.list() : undefined;
   const stored = store.view().list('BACKUP_RUN').filter(isRestorable);
@@ -28,16 +29,19 @@ export async function verifyRepository(
   errors.push(...lost.map(({ id }) => `backup ${id} has disappeared from the repository`));
   if (listed !== undefined) await client.sync(listed);
   const damagedRunIds = stored.filter(({ manifestId }) => reply.manifestIds?.includes(manifestId)).map(({ id }) => id);
-  // A backup that has disappeared is no longer listed, so that error does not last.
+  // A backup that has disappeared is no longer listed, so that error does not last. Altered packs have yet to be repaired.
   const isLasting =
-    listed === undefined && (followsUpload || hasOutlastedUpload(store.view(), { errors, damagedRunIds }));
+    listed === undefined &&
+    alteredPackIds.length === 0 &&
+    (followsUpload || hasOutlastedUpload(store.view(), { errors, damagedRunIds }));
   const verification = {
     finishedAtMs: Math.floor(clock.now()),
     runs: listed === undefined ? stored.length : listed.runs.length + listed.unlistedRuns,
     readPercent,
     errors,
     damagedRunIds: [],
-    ...sinceVersion5(store.view(), { damagedRunIds, ...(isLasting && { isLasting }) }),
+    alteredPackIds: [],
+    ...sinceVersion5(store.view(), { damagedRunIds, alteredPackIds, ...(isLasting && { isLasting }) }),
   };
   await store.update((tx) => tx.patch('BACKUP_CONFIG', backupConfigId, { verification }));
   log[errors.length === 0 ? 'info' : 'error'](verification, 'verified the backups');
@@ -68,7 +72,8 @@ export async function repairRepository(store: Store, client: RepositoryClient): 
   const wasNeeded = needsVerification(store.view());
   // Record the need first, because a new leader cannot tell a rebuilt index from one that was never damaged.
   await store.update((tx) => tx.patch('BACKUP_CONFIG', backupConfigId, { needsVerification: true }));
-  const { wasDamaged } = await client.onAny({ action: 'repair' }).catch((error: unknown) => {
+  const alteredPackIds = alteredPacksOf(store.view());
+  const { wasDamaged } = await client.onAny({ action: 'repair', alteredPackIds }).catch((error: unknown) => {
     const { code, message } = toAppError(error);
     throw new AppError(code, `cannot check or repair the index of the repository: ${message}`, error);
   });
@@ -126,6 +131,10 @@ export async function verifyOnSchedule(
     const isQueued = tx.view.list('BACKUP_RUN').some((run) => isWhole(run) && run.state === 'BACKUP_QUEUED');
     if (needsUpload && !isQueued) tx.create('BACKUP_RUN', {});
   });
+}
+
+function alteredPacksOf(view: View): readonly string[] {
+  return view.get('BACKUP_CONFIG', backupConfigId)?.verification?.alteredPackIds ?? [];
 }
 
 function needsVerification(view: View): boolean {

@@ -23,7 +23,7 @@ import type { NodeStorage } from '../../worker/index.ts';
 import type { CaptureParts } from '../capture.ts';
 import { serveDirectory } from '../directory-server.ts';
 import { dumpOf, type DumpRuntime } from '../dump.ts';
-import { listRunsToRestore, listSnapshots } from '../repository.ts';
+import { listRunsToRestore } from '../repository.ts';
 import { withRestic, type Restic } from '../restic.ts';
 import { exportRecords, readRecords, recordsName, type RecordFiles } from '../sync-records.ts';
 import { copyOrigin, oldDataOf } from './local-copy.ts';
@@ -99,10 +99,7 @@ export class RestoreSteps {
             if (toAppError(error).code !== 'notFound') throw error;
           });
           if (id === undefined) return {};
-          const snapshots = (await listSnapshots(restic)).filter(
-            ({ runId }) => runId.startsWith(step.prefix) && !step.knownIds.includes(runId),
-          );
-          return { runs: await listRunsToRestore(restic, snapshots) };
+          return { runs: await listRunsToRestore(restic, step) };
         }
         if (step.type === 'load') await loadDump(savedDump(restic, step.snapshotId), step, { runtime, signal });
         else if (step.type === 'content') await this.#addContent(restic, step, signal);

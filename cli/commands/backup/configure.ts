@@ -113,8 +113,11 @@ function printSettings(io: Io, settings: Omit<BackupOverview, 'runs'>, key: stri
   const kept = counts.filter((name) => retention[name] > 0).map((name) => `${retention[name]} ${name}`);
   const { verifySchedule, rehearseSchedule, rehearseStacks, lastRehearsal } = settings;
   const stacks = rehearseStacks?.names.join(', ') ?? '';
+  const server = settings.isServerRemoved
+    ? 'a node that was removed; add its host again, or configure another repository'
+    : servedBy;
   const lines = {
-    Repository: repository + (servedBy && ` on ${servedBy}`),
+    Repository: repository + (server && ` on ${server}`),
     Schedule: `${schedule} (UTC)`,
     Keep: kept.join(', '),
     'Next backup': paused === '' ? formatTime(nextRunAtMs) : `none: backups are off (${paused})`,

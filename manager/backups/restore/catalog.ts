@@ -60,7 +60,7 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
   const reader = new RepositoryReader(options, repository, signal);
   const withOthers = async (): ReturnType<Found['allRuns']> => {
     try {
-      return { runs: [...runs, ...(await reader.runs(nodeId, '', runs))] };
+      return { runs: [...runs, ...(await reader.runs(nodeId, '', runs, { skipsLost: true }))] };
     } catch (error) {
       signal.throwIfAborted();
       return { runs, warning: `the repository's other backups cannot be listed: ${toAppError(error).message}` };
@@ -76,11 +76,15 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
     chooseRun(among, request, { stateOf, history });
   if (request.repository === undefined) {
     const hasOthers = (view.get('BACKUP_CONFIG', backupConfigId)?.unlistedRuns ?? 0) > 0;
+    const hasOwn = runs.some(({ id }) => id.startsWith(request.backup));
     const chooseOther = async (): Promise<Chosen | undefined> => {
-      const others = (await withOthers()).runs.slice(runs.length);
+      const { runs: all, warning } = await withOthers();
+      // Ask for a missing backup by its ID, which throws with advice if its manifest is lost.
+      if (warning === undefined && !all.some(({ id }) => id.startsWith(request.backup)))
+        await reader.runs(nodeId, request.backup);
+      const others = all.slice(runs.length);
       return others.length === 0 ? undefined : choose(others);
     };
-    const hasOwn = runs.some(({ id }) => id.startsWith(request.backup));
     const chosen = await chooseOwn(choose(runs), chooseOther, options, { hasOwn, hasOthers });
     const isListed = runs.some(({ id }) => id === chosen.run.id);
     return { ...chosen, repository, allRuns: isListed ? async () => ({ runs }) : withOthers };

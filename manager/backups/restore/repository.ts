@@ -55,8 +55,13 @@ export class RepositoryReader {
     });
   }
 
-  async runs(nodeId: string, prefix: string, known: readonly BackupRun[] = []): Promise<readonly BackupRun[]> {
-    const { runs } = await this.run(nodeId, { type: 'runs', prefix, knownIds: known.map(({ id }) => id) });
+  async runs(
+    nodeId: string,
+    prefix: string,
+    known: readonly BackupRun[] = [],
+    options: { readonly skipsLost?: boolean } = {},
+  ): Promise<readonly BackupRun[]> {
+    const { runs } = await this.run(nodeId, { type: 'runs', prefix, knownIds: known.map(({ id }) => id), ...options });
     if (runs !== undefined) return runs;
     throw new AppError('notFound', `there is no repository at ${describeTarget(this.#repository.target)}`);
   }

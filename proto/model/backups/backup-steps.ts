@@ -17,8 +17,8 @@ export type RepositoryAction =
   | Action<'check'>
   /** Removes the repository locks that this node has left behind, and reports which content among `digests` the node holds. */
   | Action<'prepare', 'digests'>
-  /** Rebuilds the repository's index if it does not match the stored files. */
-  | Action<'repair'>
+  /** Sets altered packs aside, and rebuilds the repository's index if it does not match the stored files. */
+  | Action<'repair', 'alteredPackIds'>
   /** Saves the requested items to the repository. Each item succeeds or fails independently. */
   | (Action<'save', 'runId'> & { readonly requests: readonly CaptureRequest[] })
   | (Action<'commit'> & { readonly run: BackupRun })
@@ -26,7 +26,7 @@ export type RepositoryAction =
   | Action<'list', 'knownManifestIds'>
   /** Removes the runs in `runIds`, runs that never got a manifest, and snapshots that failed attempts added to the `latest` run. */
   | Action<'forget', 'runIds' | 'latest' | 'prune'>
-  | Action<'verify', 'readPercent'>;
+  | Action<'verify', 'readPercent' | 'alteredPackIds'>;
 
 export interface RepositoryAccess extends Fields<Request, 'clusterId' | 'repositoryId' | 'isLinked'> {
   readonly repository: RepositoryKeys;

@@ -31,7 +31,7 @@ type Step<Type, Name extends keyof Request = never> = { readonly type: Type } & 
 /** The restore steps that only read the repository. They take no repository lock. */
 export type ReadAction =
   /** Lists the backup runs whose ID starts with `prefix`, except those in `knownIds`. */
-  | Step<'runs', 'prefix' | 'knownIds'>
+  | Step<'runs', 'prefix' | 'knownIds' | 'skipsLost'>
   | Step<'state', 'snapshotId'>
   | Step<'content', 'snapshotId' | 'digests'>
   | (Step<'download'> & ItemReference)

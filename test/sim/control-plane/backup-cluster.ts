@@ -30,6 +30,7 @@ export class BackupCluster {
   password: string | undefined;
   damage = { isInIndex: false, errors: [] as string[] };
   /** The manifests of the runs that a verification names. */
+  alteredPackIds: string[] = [];
   damagedManifestIds: string[] = [];
   failingItem = '';
   isRestoring = false;
@@ -165,7 +166,11 @@ export class BackupCluster {
       case 'repair':
         return { wasDamaged: this.damage.isInIndex };
       case 'verify':
-        return { errors: this.damage.errors, manifestIds: this.damagedManifestIds };
+        return {
+          errors: this.damage.errors,
+          manifestIds: this.damagedManifestIds,
+          alteredPackIds: this.alteredPackIds,
+        };
       case 'check':
       case 'serve':
         return {};

@@ -179,17 +179,29 @@ for (const [what, isInStack, reason] of [
 test("a restore's plan warns of a damaged backup", async (t) => {
   const { cluster, store } = await start(t);
   const damagedRunIds = cluster.bucket.runs.map(({ id }) => id);
-  const verification = { finishedAtMs: 0, runs: 1, readPercent: 0, errors: ['a blob is missing'], damagedRunIds };
+  const verification = {
+    finishedAtMs: 0,
+    runs: 1,
+    readPercent: 0,
+    errors: ['a blob is missing'],
+    damagedRunIds,
+    alteredPackIds: [],
+  };
   await store.update((tx) => tx.patch('BACKUP_CONFIG', 'backups', { verification }));
   assert.match((await cluster.begin({ stack: 'shop', dryRun: true })).warnings.join(), /backup \w+ is damaged/);
 });
 
-test('a copy whose health check fails does not pass', async (t) => {
+test('a copy whose health check fails gets a minute, and fails with the cause', async (t) => {
   const { cluster, data, rehearse, assertClean } = await start(t);
-  await data.deploy('shop_web', [], { labels, container: { healthCheck: { test: ['CMD', 'false'] } } });
+  await data.deploy('shop_web', [], {
+    labels: { ...labels, 'tallship.behavior': 'compose' },
+    container: { healthCheck: { test: ['CMD', 'false'] } },
+  });
   await cluster.backUp();
   await data.remove('shop_web');
-  assert.match(await rehearse(), /stack shop: its copy did not become healthy/);
+  const startedAtMs = data.sim.clock.now();
+  assert.match(await rehearse(), /did not become healthy: \S+_web: .*exited with code 1 and no output ->/);
+  assert.equal(Math.floor((data.sim.clock.now() - startedAtMs) / 60_000), 1);
   await assertClean();
 });
 

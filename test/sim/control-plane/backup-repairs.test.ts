@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import { overviewOf } from '../../../manager/backups/settings.ts';
 import { backupFailed } from '../../../manager/health/checks/backups.ts';
+import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { BackupCluster } from './backup-cluster.ts';
 
 async function configured(t: TestContext): Promise<BackupCluster> {
@@ -44,6 +45,13 @@ it('damaged backups are removed without pruning the repository', async (t) => {
   cluster.onStep = (_, step) => assert.ok(step.action !== 'forget' || !step.prune, 'the integrity check failed');
   await cluster.leader.remove(id, 'admin', t.signal);
   assert.equal(cluster.manifests.size, 0);
+});
+
+it("the settings say that the repository's node was removed", async (t) => {
+  const cluster = await configured(t);
+  const target = { directory: { path: '/mnt/usb', nodeId: 'gone' } };
+  await cluster.data.sim.store.update((tx) => tx.patch('BACKUP_CONFIG', 'backups', { target }));
+  assert.match((await cluster.tsctl('configure')).out, /usb on a node that was removed; add its host again/);
 });
 
 const hourMs = 3_600_000;
@@ -93,8 +101,10 @@ it('a scheduled verification waits for restores and paused backups, and survives
 it('a scheduled verification has lost data uploaded again', async (t) => {
   const cluster = await verifiedHourly(t);
   cluster.damage = { isInIndex: true, errors: ['a pack is missing'] };
-  cluster.onStep = (_, { action }) => {
-    if (action === 'commit') cluster.damage = { isInIndex: false, errors: [] };
+  cluster.alteredPackIds = ['ab'];
+  cluster.onStep = (_, step) => {
+    if (step.action === 'repair') assert.deepEqual(step.alteredPackIds, cluster.alteredPackIds.splice(0));
+    if (step.action === 'commit') cluster.damage = { isInIndex: false, errors: [] };
   };
   await cluster.clock.advance(hourMs);
   assert.deepEqual([cluster.runs().length, errorsOf(cluster)], [2, '']);
@@ -138,6 +148,8 @@ it('`backup rehearse` fails if there is nothing to check, and `backup ls` shows 
   const cluster = await configured(t);
   assert.equal((await cluster.tsctl('rehearse')).code, 1);
   assert.match((await cluster.tsctl('ls')).err, /The rehearsal of .* failed: there is no backup/);
-  assert.match((await cluster.tsctl('configure --rehearse-stacks a,b')).out, /only a, b\nRehearsed: .*failed/);
+  await cluster.data.deploy('a_web', [], { labels: { [stackLabel]: 'a' } });
+  assert.match((await cluster.tsctl('configure --rehearse-stacks a,b')).err, /stack b not found/);
+  assert.match((await cluster.tsctl('configure --rehearse-stacks a')).out, /only a\nRehearsed: .*failed/);
   assert.doesNotMatch((await cluster.tsctl('configure --rehearse-schedule off')).out, /Rehearsed/);
 });

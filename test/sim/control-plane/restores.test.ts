@@ -461,7 +461,11 @@ test("a new cluster's own empty backups do not hide the old cluster's", async (t
 
   cluster.onStep = ({ type }) => assert.notEqual(type, 'runs');
   assert.equal((await cluster.begin({ source: 'shop_data', dryRun: true })).backupId, empty.id);
-  cluster.onStep = () => undefined;
+  cluster.onStep = (step) => {
+    if (step.type === 'runs' && 'lost'.startsWith(step.prefix) && !step.skipsLost)
+      throw new AppError('failedPrecondition', 'its list of contents is lost');
+  };
+  await assert.rejects(cluster.begin({ source: 'shop_data', backup: 'lost' }), /list of contents is lost/);
   assert.equal((await cluster.restore({ source: 'shop_data', backup: id })).error, '');
   assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), ['node1: new']);
 });

@@ -44,6 +44,10 @@ export interface BackupOverviewInput {
   'rehearsal'?: (_tallship_v1_RehearsalInput);
   'lastRehearsal'?: (_tallship_v1_RehearsalInput);
   'rehearsalCopy'?: (_tallship_v1_RehearsalCopyInput);
+  /**
+   * True if the node that had the repository's directory was removed. `served_by` is then its ID.
+   */
+  'isServerRemoved'?: (boolean);
 }
 
 /**
@@ -80,4 +84,8 @@ export interface BackupOverview {
   'rehearsal'?: (_tallship_v1_Rehearsal);
   'lastRehearsal'?: (_tallship_v1_Rehearsal);
   'rehearsalCopy'?: (_tallship_v1_RehearsalCopy);
+  /**
+   * True if the node that had the repository's directory was removed. `served_by` is then its ID.
+   */
+  'isServerRemoved'?: (boolean);
 }

@@ -34,6 +34,10 @@ export interface BackupStepRequestInput {
    * The mode of a `probe` step: `write`, `read` or `remove`.
    */
   'mode'?: (string);
+  /**
+   * For `repair` and `verify`: the pack files that the last verification found altered.
+   */
+  'alteredPackIds'?: (string)[];
 }
 
 export interface BackupStepRequest {
@@ -64,4 +68,8 @@ export interface BackupStepRequest {
    * The mode of a `probe` step: `write`, `read` or `remove`.
    */
   'mode': (string);
+  /**
+   * For `repair` and `verify`: the pack files that the last verification found altered.
+   */
+  'alteredPackIds': (string)[];
 }

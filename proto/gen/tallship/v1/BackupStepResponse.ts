@@ -46,6 +46,10 @@ export interface BackupStepResponseInput {
    * Set by `repair` if the index did not match the stored files.
    */
   'wasDamaged'?: (boolean);
+  /**
+   * The result of `verify`: the pack files whose content has changed.
+   */
+  'alteredPackIds'?: (string)[];
 }
 
 export interface BackupStepResponse {
@@ -90,4 +94,8 @@ export interface BackupStepResponse {
    * Set by `repair` if the index did not match the stored files.
    */
   'wasDamaged'?: (boolean);
+  /**
+   * The result of `verify`: the pack files whose content has changed.
+   */
+  'alteredPackIds': (string)[];
 }

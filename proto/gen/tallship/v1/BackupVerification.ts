@@ -16,6 +16,10 @@ export interface BackupVerificationInput {
    * True if a complete backup has not repaired the damage.
    */
   'isLasting'?: (boolean);
+  /**
+   * The IDs of restic's pack files whose content has changed. The next backup takes them out of use.
+   */
+  'alteredPackIds'?: (string)[];
 }
 
 export interface BackupVerification {
@@ -31,4 +35,8 @@ export interface BackupVerification {
    * True if a complete backup has not repaired the damage.
    */
   'isLasting'?: (boolean);
+  /**
+   * The IDs of restic's pack files whose content has changed. The next backup takes them out of use.
+   */
+  'alteredPackIds': (string)[];
 }

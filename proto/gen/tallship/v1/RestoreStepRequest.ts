@@ -30,6 +30,10 @@ export interface RestoreStepRequestInput {
    * For `pipe` and `probe`: the command whose output is read.
    */
   'dump'?: (_tallship_v1_DumpCommandInput);
+  /**
+   * For `runs`: leave out a run whose manifest is lost, instead of failing.
+   */
+  'skipsLost'?: (boolean);
 }
 
 export interface RestoreStepRequest {
@@ -56,4 +60,8 @@ export interface RestoreStepRequest {
    * For `pipe` and `probe`: the command whose output is read.
    */
   'dump'?: (_tallship_v1_DumpCommand);
+  /**
+   * For `runs`: leave out a run whose manifest is lost, instead of failing.
+   */
+  'skipsLost'?: (boolean);
 }
