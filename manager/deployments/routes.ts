@@ -9,10 +9,9 @@ import { optionsOf, type Deployment, type Service } from '../../proto/model/inde
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
 import { isVerified } from '../../proto/model/stacks/revisions.ts';
-import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { activeRoutes, awaitsOtherPort, claimedRoutes, domainOf, ownerOf } from '../../proto/model/routes/routes.ts';
-import { isActive, isFailingCheck } from '../../proto/model/services/task-status.ts';
-import { slowStartMs } from '../orchestrator/index.ts';
+import { activeRoutes, claimedRoutes, domainOf, ownerOf } from '../../proto/model/routes/routes.ts';
+import { isActive } from '../../proto/model/services/task-status.ts';
+import { slowStartDeadline } from '../orchestrator/index.ts';
 import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../routes/index.ts';
 import { clusterVersion, mayUse, type View } from '../store/index.ts';
 import type { Assessment } from './progress.ts';
@@ -249,9 +248,7 @@ export function successorDeadline(view: View, deployment: Deployment, { conditio
   if (!service || !domainOf(service)?.routes.some((route) => names.includes(formatRoute(route)))) return Infinity;
   const tasks = view.tasksOfService(service.id);
   if (tasks.some(({ status }) => status.goodSinceMs !== 0)) return Infinity;
-  const graceMs = Math.max(slowStartMs, monitorOf(service.spec.update));
   return tasks
-    .filter((task) => isActive(task) && isFailingCheck(task) && !awaitsOtherPort(task, service))
-    .map(({ status }) => Math.max(status.atMs, deployment.stepStartedAtMs) + graceMs)
+    .map((task) => slowStartDeadline(task, service, deployment.stepStartedAtMs))
     .reduce((earliest, atMs) => Math.min(earliest, atMs), Infinity);
 }

@@ -5,13 +5,10 @@ import { isSaved, labelOf, type BackupRun } from '../../../proto/model/backups/b
 import type { RehearsalCopy } from '../../../proto/model/backups/rehearsal.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
 import { isBindSource, mountsOf } from '../../../proto/model/index.ts';
-import { awaitsOtherPort } from '../../../proto/model/routes/routes.ts';
-import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
-import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { planRemoval } from '../../deployments/index.ts';
-import { slowStartMs } from '../../orchestrator/index.ts';
+import { slowStartDeadline } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import { listCopies } from '../../volumes/index.ts';
 import { deployRequestIdOf } from '../restore/create.ts';
@@ -107,11 +104,7 @@ export function errorOfCopy(view: View, { name, restoreId }: RehearsalCopy, nowM
 /** Gives an unhealthy task the time that an update would. The copy's services are new, so their deploy would wait for its whole timeout. */
 function errorOfUnhealthy(view: View, stack: string, nowMs: number): string | undefined {
   for (const service of view.lookup('SERVICE', 'stack', stack)) {
-    const graceMs = Math.max(slowStartMs, monitorOf(service.spec.update));
-    const overdue = view
-      .tasksOfService(service.id)
-      .filter((task) => isActive(task) && isFailingCheck(task) && !awaitsOtherPort(task, service))
-      .find(({ status }) => status.goodSinceMs === 0 && nowMs >= status.atMs + graceMs);
+    const overdue = view.tasksOfService(service.id).find((task) => nowMs >= slowStartDeadline(task, service));
     if (overdue === undefined) continue;
     // Leave out the advice to read the service's logs, which are removed with the copy.
     const cause = overdue.status.error.replace(`; see \`tsctl service logs ${service.spec.name}\``, '');

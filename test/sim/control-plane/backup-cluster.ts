@@ -29,8 +29,8 @@ export class BackupCluster {
   hangs: (step: BackupStep) => boolean = () => false;
   password: string | undefined;
   damage = { isInIndex: false, errors: [] as string[] };
-  /** The manifests of the runs that a verification names. */
   alteredPackIds: string[] = [];
+  /** The manifests of the runs that a verification names. */
   damagedManifestIds: string[] = [];
   failingItem = '';
   isRestoring = false;

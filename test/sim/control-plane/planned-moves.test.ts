@@ -212,7 +212,8 @@ for (const kind of ['named', 'anonymous'])
     await cluster.setAvailability(2, 'ACTIVE');
     const [before, drain] = [taskIds(cluster), 'node update --availability drain --move-volumes node1'];
     const cli = await attachCli(cluster.sim);
-    const { code, err } = await cli.tsctl(drain).finally(cli.stop);
+    const { code, err } = await cli.tsctl(drain);
+    await cli.stop();
     assert.match(err, /cannot run on node2/);
     assert.deepEqual([code, taskIds(cluster), cluster.sim.store.view().list('VOLUME_MOVE')], [1, before, []]);
     if (kind === 'named') {
