@@ -64,10 +64,8 @@ function moveRefusalsOf(
   unpinned: Departure['unpinned'],
 ): Record<string, string> {
   const used = copies.filter(({ services, status }) => services.length > 0 && status !== 'unpinned');
-  // An anonymous volume moves with the other data of its service, if there is any.
-  const alone = unpinned.filter(({ mount }) => !used.some(({ services }) => services.includes(mount.service)));
   let planned = view;
-  const refusals = [...used, ...alone].flatMap(({ source }) => {
+  const refusals = [...used, ...unpinned].flatMap(({ source }) => {
     try {
       planned = previewMove(planned, from, source);
       return [];

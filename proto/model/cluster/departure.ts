@@ -33,8 +33,8 @@ function lastSparesOn(id: string, copies: readonly VolumeCopy[]): string[] {
 }
 
 /**
- * The anonymous volumes that a drain with `--move-volumes` must move, because their tasks would start elsewhere without them. Refusing the
- * drain saves nothing if the node is down, or if no other node can take the task.
+ * The anonymous volumes that a drain with `--move-volumes` must move, because their tasks would start elsewhere without them. If the node is
+ * down, or no other node can take the task yet, the drain only warns, because released versions drain such a node.
  */
 export function anonymousToMove(
   { status }: Node,

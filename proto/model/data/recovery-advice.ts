@@ -22,10 +22,10 @@ export interface Loss {
   readonly hasRepository?: boolean;
   /** The hostname of the node with the backup directory, if that node is down. */
   readonly lostRepositoryHost?: string | undefined;
-  /** The volume's claims, which record the service slots that use it and their nodes. `serviceOf` finds those services by name. */
+  /** The volume's copies, and its claims: the service slots that use it and their nodes. `serviceOf` finds those services by name. */
   readonly volume?: (Pick<Volume, 'claims'> & Partial<Pick<Volume, 'copies'>>) | undefined;
   readonly serviceOf?: (name: string) => Service | undefined;
-  /** The cluster's nodes. They are given if a restore has to put the data on another node. */
+  /** The cluster's nodes. They are given if the data has to be restored or adopted on another node. */
   readonly nodes?: readonly Node[];
 }
 

@@ -55,4 +55,6 @@ test('a resumed replacement goes on only once the copied backups have every inta
   await recheck();
   for (const text of ['node1', 'node2', 'uncopied']) assert.equal(readFileSync(pack('node2', text), 'utf8'), text);
   assert.match(String(stderr.read()), /warning: .* the originals on node1 cannot repair:\n {2}a pack is missing/);
+  rmSync(`${directory}/node1/repository/config`);
+  await assert.rejects(recheck(), /config: No such file/);
 });

@@ -140,9 +140,9 @@ async function copyLackingFiles(path: string, from: Host, to: Host): Promise<voi
     );
 }
 
-/** Lists the files of a repository that can be read and are undamaged. restic names each file after the SHA-256 of its content. */
+/** Lists the undamaged files of a repository, which restic names after their SHA-256. Throws if the repository is missing. */
 async function intactFiles(path: string, host: Host): Promise<string[]> {
-  const sums = await host.run(`cd ${quoteForShell(path)} || exit 0
+  const sums = await host.run(`cd ${quoteForShell(path)} && cat config >/dev/null || exit
     find data index keys snapshots -type f -exec sha256sum {} + || true`);
   return sums.split('\n').flatMap((line) => /^(\w{64}) {2}([\w/]+\/\1)$/.exec(line)?.[2] ?? []);
 }

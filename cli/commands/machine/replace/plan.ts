@@ -53,7 +53,9 @@ export function refuseStranded(old: OldHost): void {
     ...strandedServices.map(
       (name) => `no other node meets the constraints and reservations of ${name}; change them, or add a node that does`,
     ),
-    ...movableCopies(old).flatMap(({ source }) => (Object.hasOwn(moveRefusals, source) ? moveRefusals[source] : [])),
+    ...[...movingData(old).keys()].flatMap((source) =>
+      Object.hasOwn(moveRefusals, source) ? moveRefusals[source] : [],
+    ),
   ];
   if (isUp(old) && reasons.length > 0)
     throw new AppError(
