@@ -56,9 +56,9 @@ export function offeredRecovery(message: string): 'promote' | 'restore' | 'forge
   return (['promote', 'restore', 'forget'] as const).find((verb) => new RegExp(`\`tsctl \\w+ ${verb} `).test(message));
 }
 
-/** The source that a waiting task's message offers to adopt on this host. */
+/** The source that a waiting task's message offers to adopt on this host, unless it warns that the copy is stale. */
 export function offeredAdoption(message: string, hostname: string): string | undefined {
-  const offers = [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)];
+  const offers = [...message.matchAll(/(?<!stale copy with )`tsctl volume adopt (\S+) (\S+)`/g)];
   return offers.find(([, , node]) => node === hostname || (node === 'NODE' && message.includes('choose one')))?.[1];
 }
 

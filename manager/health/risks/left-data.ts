@@ -1,3 +1,4 @@
+import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import { isJob } from '../../../proto/model/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
 import { storageOf } from '../../store/index.ts';
@@ -13,8 +14,11 @@ export const dataLeftBehind: Check = {
   affected({ kind, object, previous }, view) {
     if (kind === 'SERVICE') return [object.id];
     if (kind === 'TASK') return object.nodeId === previous?.nodeId ? [] : [object.serviceId];
-    const node = kind === 'NODE' || kind === 'NODE_STORAGE' ? view.get('NODE', object.id) : undefined;
-    return node ? storageOf(view, node).entries.flatMap(({ slotMount }) => slotMount?.serviceId ?? []) : [];
+    if (kind === 'NODE')
+      return object.status.state === previous?.status.state ? [] : servicesOf(storageOf(view, object).entries);
+    if (kind !== 'NODE_STORAGE') return [];
+    const states = new Map(previous?.entries.map(({ source, state }) => [source, state]));
+    return servicesOf(object.entries.filter(({ source, state }) => states.get(source) !== state));
   },
   judge(view, id, { nowMs }) {
     const service = serviceOf(view, id);
@@ -46,3 +50,7 @@ export const dataLeftBehind: Check = {
     return risk(description, { expiresAtMs: nowMs + minuteMs / 4 });
   },
 };
+
+function servicesOf(entries: readonly StorageEntry[]): string[] {
+  return entries.flatMap(({ slotMount }) => slotMount?.serviceId ?? []);
+}
