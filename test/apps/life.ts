@@ -290,6 +290,8 @@ async function startHosts(hosts: SystemdHosts): Promise<void> {
   if (process.env['TALLSHIP_TEST_KEEP'] !== undefined && existsSync(hosts.home)) return;
   await hosts.up();
   await Promise.all([hosts.formCluster(), startRegistry(hosts, [])]);
+  // The steps assert that no other task is replaced.
+  await hosts.client('tsctl cluster update --rebalance-delay 0');
   await Promise.all(hosts.names.map((host) => useRegistry(hosts, host)));
 }
 
