@@ -20,6 +20,7 @@ import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.
 import { retryPreparationFor } from '../volumes/index.ts';
 import { describeVolumeRollback, restoreMountLabels } from '../volumes/settings/index.ts';
 import { forgetEarlierSpecs, needsOwnRevision, recordReplaced, versionConflictOf } from './data/replaced.ts';
+import { earlierFailureWarnings } from './data/revision-data.ts';
 import { copyConflictOf, mountWarningsOf } from './data/rollback-checks.ts';
 import { unreadableDatabases } from './data/upgrade.ts';
 import { describeReruns, restoredSpecs } from './job-wait.ts';
@@ -475,8 +476,9 @@ export class DeploymentUpdate {
   }
 
   #adviseCheckpoint(target: Revision | undefined): void {
-    if (target !== undefined && needsCheckpoint(this.#tx.view, this.#deployment, target))
-      this.#setStatus({ checkpointRevision: target.summary.revision });
+    if (target === undefined || !needsCheckpoint(this.#tx.view, this.#deployment, target)) return;
+    this.#setStatus({ checkpointRevision: target.summary.revision });
+    this.#warn(earlierFailureWarnings(this.#tx.view, target));
   }
 
   /** Ends a deploy that has failed before it wrote a spec. It first waits until the services that it has stopped run again. */

@@ -10,7 +10,13 @@ import { isEqual, optionsOf, type Service, type Task } from '../../../proto/mode
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackLabel, stackOf, withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { checkpointSummaryOf, namesIn, updateStack, type RecordOptions } from '../../deployments/index.ts';
+import {
+  checkpointSummaryOf,
+  namesIn,
+  revisionBeforeFailures,
+  updateStack,
+  type RecordOptions,
+} from '../../deployments/index.ts';
 import { crashPeriodMsMax, hasWorked, isScaledToZero } from '../../orchestrator/index.ts';
 import { awaitedJobsAmong, sinceVersion5, type Transaction, type View } from '../../store/index.ts';
 
@@ -159,16 +165,21 @@ export function recordRevision(
     }
   }
   const { inputs } = { ...tx.get('STACK', stack) };
+  const beforeFailures = last && revisionBeforeFailures(tx.view, last, summary.restored);
   const added = tx.create('REVISION', {
     id: `${stack}/${summary.revision}`,
     stack,
     summary,
     ...live,
     ...(inputs && { inputs }),
-    ...sinceVersion5(tx.view, { awaitedJobs: awaitedJobsAmong(tx.view, stack, live.services) }),
+    ...sinceVersion5(tx.view, {
+      awaitedJobs: awaitedJobsAmong(tx.view, stack, live.services),
+      ...(beforeFailures !== undefined && { beforeFailures }),
+    }),
   });
   const healthy = [...records, added].filter((one) => isVerified(one.summary)).slice(-healthyRevisionsMin);
-  const expendable = records.filter((one) => !healthy.includes(one) && one.summary.revision !== keep);
+  const needed = [keep, healthy.at(-1)?.beforeFailures];
+  const expendable = records.filter((one) => !healthy.includes(one) && !needed.includes(one.summary.revision));
   for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);
   return [...remaining(), added];
 }

@@ -2,6 +2,7 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
@@ -12,7 +13,7 @@ import { updateStack } from '../stack.ts';
 import { describeCopy } from './local-copies.ts';
 
 export const checkpointLifeMs = 7 * 24 * 3600_000;
-/** How many checkpoints of a stack keep their copies, besides that of the last healthy revision. */
+/** How many checkpoints of a stack keep their copies, besides those of the last healthy revision and of its `beforeFailures`. */
 const copiedMax = 3;
 const recordsMax = 30;
 
@@ -53,6 +54,19 @@ export function withoutCopies(record: Checkpoint, obstacle: string): Checkpoint 
   return { ...record, items: record.items.map((item) => (item.name === '' ? item : { ...item, name: '', obstacle })) };
 }
 
+/** Returns `Revision.beforeFailures` for a rollback from the revision `last` to the revision `restored`. */
+export function revisionBeforeFailures(view: View, last: Revision, restored: number): number | undefined {
+  const target = view.get('REVISION', `${last.stack}/${restored}`);
+  if (target === undefined || isVerified(last.summary)) return undefined;
+  const records = checkpointsOf(view, last.stack);
+  const hasReplacedData = records.some(
+    ({ revision, items }) => revision === last.summary.revision && items.some(({ kept }) => kept !== ''),
+  );
+  // The target's own checkpoint may already have the damage of an earlier attempt.
+  if (hasReplacedData) return target.beforeFailures;
+  return records.find((one) => one.revision >= (target.beforeFailures ?? restored) && hasCopies(one))?.revision;
+}
+
 /** Adds a checkpoint, by default for the stack's last revision, and gives up the copies and records that are no longer needed. */
 export function addCheckpoint(
   tx: Transaction,
@@ -61,12 +75,15 @@ export function addCheckpoint(
 ): void {
   const history = tx.view.lookup('REVISION', 'stack', stack);
   const [oldest = 0, revision = 0] = [history[0]?.summary.revision, history.at(-1)?.summary.revision];
-  const healthy = history.findLast(({ summary }) => isVerified(summary))?.summary.revision ?? Infinity;
+  const healthy = history.findLast(({ summary }) => isVerified(summary));
   updateStack(tx, stack, ({ checkpoints }) => {
     const all = [...checkpoints.filter((one) => one.revision >= oldest), { revision, ...content }];
     const copied = all.filter(hasCopies);
-    const wayBack = copied.find((one) => one.revision >= healthy)?.revision;
-    const kept = [...copied.slice(-copiedMax), copied.findLast((one) => one.revision === wayBack)];
+    const waysBack = [healthy?.summary.revision, healthy?.beforeFailures].map((target = Infinity) => {
+      const first = copied.find((one) => one.revision >= target);
+      return copied.findLast((one) => one.revision === first?.revision);
+    });
+    const kept = [...copied.slice(-copiedMax), ...waysBack];
     const records = all.filter((one, at) => kept.includes(one) || at >= all.length - recordsMax);
     return {
       checkpoints: records.map((one) =>

@@ -1,4 +1,5 @@
 /** Finds the data that belongs to a revision among the checkpoints of its stack. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
@@ -209,7 +210,20 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
       ({ item }) =>
         `${describeCopy(item)} was restored from a backup after revision ${target.summary.revision} had ended, so it lacks the writes since that backup too`,
     );
-  return [...new Set([...left, ...related, ...replaced, ...foreign])];
+  return [...new Set([...left, ...related, ...replaced, ...foreign, ...earlierFailureWarnings(view, target)])];
+}
+
+/** Names an older checkpoint if a failed release may have damaged the data before this revision's checkpoint was taken. */
+export function earlierFailureWarnings(
+  view: View,
+  { stack, summary: { revision }, beforeFailures }: Revision,
+): string[] {
+  const earlier = view.get('REVISION', `${stack}/${beforeFailures}`);
+  if (earlier === undefined || !hasCheckpoint(view, earlier)) return [];
+  const rollback = command('stack', 'rollback', '--with-data', stack, String(beforeFailures));
+  return [
+    `revision ${revision} has the data that an earlier failed release left; for the data from before that release, run ${rollback}`,
+  ];
 }
 
 /** Whether a backup has replaced an item's data since `target` ended, so that the data is older than its checkpoint says. */

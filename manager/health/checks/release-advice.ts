@@ -10,6 +10,7 @@ import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
   dataChanger,
+  earlierFailureWarnings,
   mayHaveChangedData,
   needsCheckpoint,
   rollbackWithData,
@@ -39,7 +40,7 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
       ? `; the release may have changed the data, so if the previous version fails on it, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside`
       : '';
     return {
-      cause: cause + wayBack,
+      cause: [cause + wayBack, ...(canRestore ? earlierFailureWarnings(view, saved) : [])].join('; '),
       command: logged === undefined ? history : tsctl('service', 'logs', '--tail', '50', logged),
     };
   }
@@ -67,12 +68,17 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     : { cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
 }
 
-function checkpointAdvice(view: View, { stack, summary: { revision } }: Revision, cause: string): Advice {
+function checkpointAdvice(view: View, target: Revision, cause: string): Advice {
+  const [{ stack }, { revision }] = [target, target.summary];
   // Name an upgrade first, because it keeps all writes. It cannot be the entry's command, because it needs the project's files.
   const upgrades = unreadableDatabases(view, stack);
   const lead = upgrades.length > 0 ? `${upgrades.join('; ')}; or` : 'the release may have changed the data, so';
   return {
-    cause: `${cause}; ${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside`,
+    cause: [
+      cause,
+      `${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside`,
+      ...earlierFailureWarnings(view, target),
+    ].join('; '),
     command: rollbackWithData(stack, revision),
   };
 }

@@ -208,6 +208,25 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a b', ['app:1-next']]);
   });
 
+  it('still returns to the data from before a failed migration that was retried', async (t) => {
+    const shop = await start(t, migrated('1'));
+    const failing = { ...migrated('1'), migrate: { image: 'job:1', command: ['fail'], depends_on: ['db'] } };
+    const before = shop.read('shop_data');
+    assert.doesNotMatch(await shop.deploy(failing, '--rollback-on-failure', 6), /earlier failed release/);
+    shop.write('shop_data', 'damaged');
+    for (let retry = 0; retry < 6; retry += 1)
+      assert.match(
+        await shop.deploy(failing, '--rollback-on-failure', 6),
+        /before that release, .*--with-data shop 1`/,
+      );
+    const notified = await Notified.start(t, shop.sim.store, shop.sim.clock, shop.sim);
+    await shop.sim.clock.advance(1000);
+    assert.match(JSON.stringify(notified.problems()), /before that release, .*--with-data shop 1`/);
+    await shop.run('stack rollback --with-data shop 1');
+    assert.equal(shop.read('shop_data'), before);
+    assert.doesNotMatch(await shop.deploy(failing, '', 1), /earlier failed release/);
+  });
+
   it('is named after a job that changed only its command', async (t) => {
     const shop = await start(t, migrated('1'));
     const migrate = { image: 'job:1', command: ['fail'], depends_on: ['db'] };

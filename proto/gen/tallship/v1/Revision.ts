@@ -38,6 +38,11 @@ export interface RevisionInput {
    */
   'awaitedJobs'?: (string)[];
   /**
+   * For a rollback that has left the data of failed releases as it is: the revision whose checkpoint predates them. Such a rollback can be
+   * healthy on damaged data, so that revision and its checkpoint are kept while this one is the last healthy revision.
+   */
+  'beforeFailures'?: (number);
+  /**
    * By service name, the replica counts other than 0 that scaling had set when the stack left this revision.
    */
   'scaledReplicas'?: ({[key: string]: number});
@@ -73,6 +78,11 @@ export interface Revision {
    * The services that others wait for with `service_completed_successfully`. A rollback to this revision waits until they have completed.
    */
   'awaitedJobs': (string)[];
+  /**
+   * For a rollback that has left the data of failed releases as it is: the revision whose checkpoint predates them. Such a rollback can be
+   * healthy on damaged data, so that revision and its checkpoint are kept while this one is the last healthy revision.
+   */
+  'beforeFailures'?: (number);
   /**
    * By service name, the replica counts other than 0 that scaling had set when the stack left this revision.
    */
