@@ -9,6 +9,7 @@ import { cleanUp } from './clean-up.ts';
 import { loadConfig, type AgentConfig } from './config.ts';
 import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
 import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
+import { deferExitSignals } from './exit-signals.ts';
 import { requestHandOver, serveHandOver } from './hand-over-socket.ts';
 import { describeHost } from './host-description.ts';
 import { lockCodeInMemory, returnFreeMemory, useBackgroundCgroup } from './host/index.ts';
@@ -27,6 +28,8 @@ import { isUnitStopping } from './systemd-job.ts';
  * a millisecond.
  */
 const returnMemoryPeriodMs = 60_000;
+/** How long a request to stop waits for the agent's start to finish. */
+const startWaitMs = 10_000;
 
 setProcessName('tsagent');
 
@@ -96,6 +99,7 @@ for (const [name, value] of Object.entries(config.proxies)) {
   // Set the lower-case variable too. Git reads `http_proxy` only in lower case, and prefers lower case for the other variables.
   process.env[`${name}_proxy`] = value;
 }
+const onExitSignal = deferExitSignals(startWaitMs);
 useBackgroundCgroup('tallship-background');
 lockCodeInMemory();
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
@@ -124,14 +128,12 @@ log.info({ version, socketPath }, 'tsagent is ready');
 flushCompileCache();
 setInterval(returnFreeMemory, returnMemoryPeriodMs).unref();
 
-for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-  process.once(signal, () => {
-    const stop = async (): Promise<void> => {
-      checkStateDisks();
-      await agent.node()?.announceExit({ staysStopped: isUnitStopping, report: (line) => log.info(line) });
-      await api.close();
-      await agent.stop();
-    };
-    stop().then(() => process.exit(0), fail);
-  });
-}
+onExitSignal(() => {
+  const stop = async (): Promise<void> => {
+    checkStateDisks();
+    await agent.node()?.announceExit({ staysStopped: isUnitStopping, report: (line) => log.info(line) });
+    await api.close();
+    await agent.stop();
+  };
+  stop().then(() => process.exit(0), fail);
+});
