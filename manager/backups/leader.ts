@@ -52,6 +52,8 @@ export class BackupLeader implements Running {
   readonly #term = new AbortController();
   readonly #following: Running;
   readonly #jobs: JobSet;
+  /** The last run that has given way to a restore, and how often it has. */
+  #yielded: { readonly id: string; readonly count: number } | undefined;
   #checkedAtMs = 0;
 
   constructor(options: RunPorts) {
@@ -246,7 +248,12 @@ export class BackupLeader implements Running {
     const options = { store, clock, signal: jobSignal, timeoutMs: recheckPeriodMs };
     await untilStored((view) => !view.list('RESTORE').some(isCleaningUp), options);
     await this.#exclusive(jobSignal, async (signal) => {
-      await executeRun(this.#options, this.#client(signal), id, signal);
+      const yields = this.#yielded?.id === id ? this.#yielded.count : 0;
+      await executeRun(this.#options, this.#client(signal), id, signal, yields).catch((error: unknown) => {
+        // Within one term, only a restore aborts a run that then starts again.
+        if (signal.aborted) this.#yielded = { id, count: yields + 1 };
+        throw error;
+      });
       const run = store.view().get('BACKUP_RUN', id);
       const problem = run && (problemOf(run) || run.retentionError);
       log[problem ? 'error' : 'info']({ backup: id, state: run?.state, problem }, 'backup finished');

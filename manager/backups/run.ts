@@ -23,13 +23,14 @@ const prunePeriodMs = 20 * 3_600_000;
 
 /**
  * Saves a backup run and then applies retention. Throws only if the signal aborts or the store fails. Any other failure is recorded in the
- * run.
+ * run. `yields` is how often the run has given way to a restore, which does not count against its attempts.
  */
 export async function executeRun(
   ports: RunPorts,
   client: RepositoryClient,
   id: string,
   signal: AbortSignal,
+  yields: number,
 ): Promise<void> {
   const { store, clock } = ports;
   const current = (): BackupRun | undefined => store.view().get('BACKUP_RUN', id);
@@ -46,7 +47,8 @@ export async function executeRun(
       (error: unknown) => toAppError(error).message,
     );
   const save = async (run: BackupRun): Promise<void> => {
-    if (run.attempts >= attemptsMax) throw new AppError('unavailable', `it was interrupted ${run.attempts} times`);
+    if (run.attempts - yields >= attemptsMax)
+      throw new AppError('unavailable', `it was interrupted ${run.attempts} times`);
     const times = startTimesOf(store.view(), Math.floor(clock.now()));
     const started = { attempts: run.attempts + 1, ...times, clusterId: client.clusterId };
     await patch({ ...started, state: 'BACKUP_RUNNING' });

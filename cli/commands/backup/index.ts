@@ -38,7 +38,8 @@ function verifyCommand(context: Context): Command {
         api.verifyBackups({ readPercent }, options),
       );
       for (const error of errors) note(context.io, error);
-      if (errors.length > 0) throw new AppError('failedPrecondition', 'the backups failed verification');
+      if (errors.length > 0)
+        throw new AppError('failedPrecondition', 'the backups failed verification; `tsctl status` names the next step');
       if (runs === 0)
         throw new AppError('failedPrecondition', 'there is no backup to verify; make one with `tsctl backup run`');
       print(context.io, `No errors in ${runs} ${runs === 1 ? 'backup' : 'backups'}; read ${readPercent}% of the data.`);

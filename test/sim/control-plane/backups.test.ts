@@ -481,6 +481,22 @@ describe('a backup', () => {
     assert.match(outcomes(run)['pgdata'] ?? '', /node2 has not yet put back/);
   });
 
+  it('gives way to any number of restores', async (t) => {
+    const cluster = await configured(t);
+    cluster.saveMs = 600_000;
+    await cluster.run();
+    for (let change = 0; change < 6; change += 1) {
+      cluster.isRestoring = !cluster.isRestoring;
+      await cluster.data.sim.store.update((tx) => tx.create('RESTORE', { status: { phase: 'RESTORE_FAILED' } }));
+      await cluster.clock.advance(10_000);
+    }
+    await cluster.clock.advance(hourMs);
+    assert.deepEqual(
+      cluster.runs().map(({ state, attempts }) => [state, attempts]),
+      [['BACKUP_COMPLETE', 4]],
+    );
+  });
+
   it('is finished by the next leader, also if the last one had saved the manifest', async (t) => {
     const cluster = await configured(t);
     cluster.saveMs = 60_000;
