@@ -42,6 +42,14 @@ for (const [header, message] of [
   });
 }
 
+test('--keep-existing writes to a numbered name', async () => {
+  for (const name of ['db-2.tar', 'db-3.tar']) {
+    assert.match((await backUp('--keep-existing')).err, new RegExp(`db.tar exists, .* written to ${name}`));
+    assert.deepEqual([saved(), readFileSync(join(engine.directory, name), 'utf8')], ['good', 'new']);
+  }
+  assert.match((await backUp('--keep-existing -o -')).err, /needs --output/);
+});
+
 test('a backup that does not fit or is cut off leaves the previous one', async () => {
   headers = { 'Tallship-Size': String(2 ** 52) };
   assert.match((await backUp('--force')).err, /not enough space/);

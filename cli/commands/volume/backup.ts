@@ -31,6 +31,7 @@ interface BackupFlags extends KeyFlags {
   readonly force?: boolean;
   readonly freezeTimeout?: string;
   readonly leftover?: boolean;
+  readonly keepExisting?: boolean;
 }
 
 export function backupCommand(context: Context): Command {
@@ -40,12 +41,15 @@ export function backupCommand(context: Context): Command {
     .argument('<volume>', sourceHelp)
     .option('-o, --output <file>', 'write to a file instead of standard output; *.gz and *.tgz are compressed')
     .option('-f, --force', 'replace the output file even if the volume is empty, and accept a copy that was moved away')
+    .option('--keep-existing', 'if the output file exists, keep it and write to a numbered name')
     .option('--leftover', 'read the copy that `tsctl volume ls --leftover` lists, instead of the one that services use')
     .option(
       '--freeze-timeout <duration>',
       'how long containers that write to it may be frozen, at most 10m (default: 10s)',
     )
-    .action(async (source: string, { output = '-', force = false, freezeTimeout, ...flags }: BackupFlags) => {
+    .action(async (source: string, { output: asked = '-', force = false, freezeTimeout, ...flags }: BackupFlags) => {
+      if (flags.keepExisting && asked === '-') throw new AppError('invalid', '--keep-existing needs --output');
+      const output = flags.keepExisting ? unusedName(io.cwd, asked) : asked;
       const freezetimeoutms = freezeTimeout === undefined ? undefined : parseFreezeTimeout(freezeTimeout);
       if (output === '-' && isTerminal(io.stdout)) {
         throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
@@ -86,7 +90,16 @@ export function backupCommand(context: Context): Command {
       await writing.catch((error: Error) => {
         throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
       });
+      if (output !== asked) note(io, `${asked} exists, so the archive was written to ${output}`);
     });
+}
+
+/** Returns `path` if no file has that name, and otherwise a name such as `data-2.tar.gz`. */
+function unusedName(directory: string, path: string): string {
+  let name = path;
+  for (let number = 2; statSync(resolve(directory, name), { throwIfNoEntry: false })?.isFile(); number += 1)
+    name = path.replace(/(\.tar)?(\.\w+)?$/, `-${number}$&`);
+  return name;
 }
 
 function parseFreezeTimeout(text: string): number {

@@ -40,7 +40,7 @@ export const dataLeftBehind: Check = {
       title: `service ${name} has left data on ${namesText(left.map((one) => nameOf(one.node)))}`,
       cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}`,
       command: reachable
-        ? tsctl('--node', host, 'volume', 'backup', '-o', `${source.slice(0, 12)}.tar.gz`, source)
+        ? tsctl('--node', host, 'volume', 'backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
         : tsctl('service', 'ps', name),
       causedBy: reachable ? [] : [`node-down/${node.id}`],
       serviceIds: [id],

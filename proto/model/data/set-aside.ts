@@ -47,15 +47,15 @@ export function setAsideAdvice(name: string): string {
   return `download its files with ${downloadCommand(name)}; if you do not need them, delete it with ${command('volume', 'rm', '--leftover', name)}`;
 }
 
-/** The command that downloads a volume or directory. Each gets a file of its own, so that one download does not replace another. */
+/** The command that downloads a volume or directory. It keeps an earlier download, because the same name can hold other data later. */
 export function downloadCommand(name: string, hostname?: string): string {
   const file = name
     .slice(-200)
     .replaceAll('/', '-')
     .replace(/^[-.]+/, '');
   return hostname === undefined
-    ? command('volume', 'backup', '-o', `${file}.tar.gz`, name)
-    : command('--node', hostname, 'volume', 'backup', '-o', `${file}-${hostname}.tar.gz`, name);
+    ? command('volume', 'backup', '-o', `${file}.tar.gz`, '--keep-existing', name)
+    : command('--node', hostname, 'volume', 'backup', '-o', `${file}-${hostname}.tar.gz`, '--keep-existing', name);
 }
 
 /** The response to `GET /tallship/leftover`: what only the node knows about a volume or directory. */

@@ -146,7 +146,7 @@ describe('leftovers', { concurrency: 4 }, () => {
         await shop.deploy(app(image, after), '--copy-data', 2),
         /delete it with `tsctl volume rm --leftover /,
       );
-      assert.match(await outputOf(cluster, step(2).replace(/ -o \S+/, '')), /late/);
+      assert.match(await outputOf(cluster, step(2).replace(/ -o \S+ --keep-existing/, '')), /late/);
       await follow(cluster, `${step(3)} --yes`);
       await shop.deploy(app(image, after), '--copy-data');
       assert.equal(shop.read(to), `${image.at(-1)} early`);

@@ -308,7 +308,7 @@ test('the status names the anonymous volume that stays on a dead host, and the s
   assert.deepEqual(data.nodesOf('db'), [stale]);
   assert.match(
     entry('data-left-behind').command,
-    new RegExp(`^tsctl --node node${lost} volume backup -o \\S+ ${name}$`),
+    new RegExp(`^tsctl --node node${lost} volume backup -o \\S+ --keep-existing ${name}$`),
   );
   await data.power(lost, 'off');
   await type(`node rm --force node${lost}`);
