@@ -17,7 +17,7 @@ import {
   unreadableDatabases,
 } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
-import { tsctl, type Description } from '../check.ts';
+import { endWithAdvice, tsctl, type Description } from '../check.ts';
 
 type Advice = Pick<Description, 'cause' | 'command' | 'wait'>;
 
@@ -37,10 +37,11 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     const history = tsctl('stack', 'history', '--no-trunc', stack);
     // The restore is not the entry's command, because the old version has started, and may have been taking writes for days.
     const wayBack = canRestore
-      ? `; the release may have changed the data, so if the previous version fails on it, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside`
-      : '';
+      ? (earlierFailureWarnings(view, saved)[0] ??
+        `the release may have changed the data, so if the previous version fails on it, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside`)
+      : undefined;
     return {
-      cause: [cause + wayBack, ...(canRestore ? earlierFailureWarnings(view, saved) : [])].join('; '),
+      cause: endWithAdvice(cause, wayBack),
       command: logged === undefined ? history : tsctl('service', 'logs', '--tail', '50', logged),
     };
   }
@@ -74,11 +75,10 @@ function checkpointAdvice(view: View, target: Revision, cause: string): Advice {
   const upgrades = unreadableDatabases(view, stack);
   const lead = upgrades.length > 0 ? `${upgrades.join('; ')}; or` : 'the release may have changed the data, so';
   return {
-    cause: [
-      cause,
-      `${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside`,
-      ...earlierFailureWarnings(view, target),
-    ].join('; '),
+    cause: endWithAdvice(
+      `${cause}; ${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside`,
+      earlierFailureWarnings(view, target)[0],
+    ),
     command: rollbackWithData(stack, revision),
   };
 }
