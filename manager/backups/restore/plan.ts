@@ -188,9 +188,10 @@ class Planner {
       // the original stack.
       const canLoad = !this.#rehearsal && (view.byName('SERVICE', user) ?? services.find(({ name }) => name === user));
       const reason = (item.error || item.skipped) + (canLoad ? adviseLoad(item, run, this.#input) : '');
+      const isSpare = item.skipped !== '' && items.some((one) => isSaved(one) && labelOf(one) === labelOf(item));
       const text = isLeftOut(item)
         ? `${labelOf(item)} ${leftOut}`
-        : `the backup does not have ${labelOf(item)}: ${reason}`;
+        : `the backup does not have ${isSpare ? 'another copy of ' : ''}${labelOf(item)}: ${reason}`;
       this.#warnings.push(text);
       if (canLoad) this.#unrestored.push(text);
     }

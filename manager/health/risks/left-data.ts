@@ -1,48 +1,58 @@
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import { isJob } from '../../../proto/model/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
-import { storageOf } from '../../store/index.ts';
+import { storageOf, type View } from '../../store/index.ts';
 import { nameOf, tsctl, type Check } from '../check.ts';
-import { allServices, serviceOf, serviceRemoved } from '../checks/services.ts';
-import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
+import { serviceOf, serviceRemoved } from '../checks/services.ts';
+import { isMember, minuteMs, risk, riskDelays } from './risk.ts';
 
-/** Detects a service whose task has moved to another node without its anonymous volume. */
+/**
+ * Detects a service whose task has moved to another node without its anonymous volume. Each former node is a subject of its own, so that an
+ * acknowledgement does not hide data that is left on another node later.
+ */
 export const dataLeftBehind: Check = {
   kind: 'data-left-behind',
   ...riskDelays,
-  subjects: allServices,
+  subjects: (view) => view.list('NODE').flatMap((node) => subjectsOn(node.id, storageOf(view, node).entries)),
   affected({ kind, object, previous }, view) {
-    if (kind === 'SERVICE') return [object.id];
-    if (kind === 'TASK') return object.nodeId === previous?.nodeId ? [] : [object.serviceId];
+    if (kind === 'SERVICE') return subjectsOfService(view, object.id);
+    if (kind === 'TASK')
+      return object.nodeId === (previous?.nodeId ?? '') ? [] : subjectsOfService(view, object.serviceId);
     if (kind === 'NODE')
-      return object.status.state === previous?.status.state ? [] : servicesOf(storageOf(view, object).entries);
+      return object.status.state === previous?.status.state
+        ? []
+        : subjectsOn(object.id, storageOf(view, object).entries);
     if (kind !== 'NODE_STORAGE') return [];
     const states = new Map(previous?.entries.map(({ source, state }) => [source, state]));
-    return servicesOf(object.entries.filter(({ source, state }) => states.get(source) !== state));
+    return subjectsOn(
+      object.id,
+      object.entries.filter(({ source, state }) => states.get(source) !== state),
+    );
   },
-  judge(view, id, { nowMs }) {
+  judge(view, subject, { nowMs }) {
+    const [id = '', nodeId] = subject.split('@');
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
     const { name, mode } = service.spec;
-    const mayHaveData =
-      !isJob(mode) && view.list('NODE').some((node) => slotVolumesOn(node.id, service, view).length > 0);
-    const left = mayHaveData ? leftDataOf(service, view).filter(({ node }) => isMember(node)) : [];
-    const reachable = left.find(({ node }) => node.status.state === 'READY');
-    const first = reachable ?? left[0];
-    if (first === undefined) return { state: 'ok', cause: 'no node has a volume that a task has left behind' };
+    const left = isJob(mode)
+      ? []
+      : leftDataOf(service, view).filter(({ node }) => node.id === nodeId && isMember(node));
+    const [first] = left;
+    if (first === undefined) return { state: 'ok', cause: 'the node has no volume that a task has left behind' };
     const { source, slot, target, node } = first;
+    const isReachable = node.status.state === 'READY';
     const host = nameOf(node);
-    const advice = reachable
+    const advice = isReachable
       ? 'save the earlier files if you need them'
       : `the earlier files can be saved once ${host} is back`;
     const description = {
-      object: name,
-      title: `service ${name} has left data on ${namesText(left.map((one) => nameOf(one.node)))}`,
+      object: `${name}@${host}`,
+      title: `service ${name} has left data on ${host}`,
       cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}`,
-      command: reachable
+      command: isReachable
         ? tsctl('--node', host, 'volume', 'backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
         : tsctl('service', 'ps', name),
-      causedBy: reachable ? [] : [`node-down/${node.id}`],
+      causedBy: isReachable ? [] : [`node-down/${node.id}`],
       serviceIds: [id],
       grade: Math.min(999, left.length),
     };
@@ -51,6 +61,11 @@ export const dataLeftBehind: Check = {
   },
 };
 
-function servicesOf(entries: readonly StorageEntry[]): string[] {
-  return entries.flatMap(({ slotMount }) => slotMount?.serviceId ?? []);
+function subjectsOn(nodeId: string, entries: readonly StorageEntry[]): string[] {
+  return [...new Set(entries.flatMap(({ slotMount }) => (slotMount ? `${slotMount.serviceId}@${nodeId}` : [])))];
+}
+
+function subjectsOfService(view: View, id: string): string[] {
+  const service = view.get('SERVICE', id);
+  return service ? view.list('NODE').flatMap((node) => subjectsOn(node.id, slotVolumesOn(node.id, service, view))) : [];
 }

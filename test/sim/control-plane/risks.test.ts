@@ -310,7 +310,13 @@ test('the status names the anonymous volume that stays on a dead host, and the s
     entry('data-left-behind').command,
     new RegExp(`^tsctl --node node${lost} volume backup -o \\S+ --keep-existing ${name}$`),
   );
-  await data.power(lost, 'off');
-  await type(`node rm --force node${lost}`);
+  await type(`status ack data-left-behind/queue@node${lost}`);
+  const second = queueOf(data, 'queue');
+  data.agent(second.node).disk.rows.set(second.name, ['row']);
+  data.agent(second.node).reportDisk();
+  for (const node of [6 - lost - second.node, second.node]) await data.setAvailability(node, 'DRAIN');
+  assert.match((await listed(60)).join(), new RegExp(`risk data-left-behind queue@node${second.node}`));
+  await data.power(second.node, 'off');
+  await type(`node rm --force node${second.node}`);
   assert.doesNotMatch((await listed(50)).join(), /data-left-behind/);
 });
