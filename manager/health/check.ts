@@ -152,10 +152,10 @@ function withoutCutCommand(text: string): string {
   return end < 0 ? text : `${text.slice(0, end)}…`;
 }
 
-/** Appends advice to a cause, and shortens the cause if the advice would otherwise be cut off. */
+/** Appends advice to a cause, and shortens a long cause to make room for it. */
 export function endWithAdvice(cause: string, advice: string | undefined): string {
   if (advice === undefined) return cause;
-  return `${withoutCutCommand(oneLine(cause, lengthMax.cause - advice.length - 2))}; ${advice}`;
+  return `${withoutCutCommand(oneLine(cause, Math.max(lengthMax.cause - advice.length - 2, lengthMax.cause / 2)))}; ${advice}`;
 }
 
 export function asText({ object, title, cause, command, wait }: Text): Text {

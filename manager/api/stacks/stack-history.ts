@@ -165,7 +165,7 @@ export function recordRevision(
     }
   }
   const { inputs } = { ...tx.get('STACK', stack) };
-  const beforeFailures = last && revisionBeforeFailures(tx.view, last, summary.restored);
+  const beforeFailures = revisionBeforeFailures(tx.view, stack, live.services, summary.restored);
   const added = tx.create('REVISION', {
     id: `${stack}/${summary.revision}`,
     stack,

@@ -2,7 +2,7 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
-import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
@@ -10,6 +10,7 @@ import type { Transaction, View } from '../../store/index.ts';
 import { stateOn, successorOf } from '../../volumes/inventory/node-inventory.ts';
 import { isStaleOn } from '../../volumes/volumes.ts';
 import { updateStack } from '../stack.ts';
+import { hasOtherImage } from './affected.ts';
 import { describeCopy } from './local-copies.ts';
 
 export const checkpointLifeMs = 7 * 24 * 3600_000;
@@ -54,17 +55,26 @@ export function withoutCopies(record: Checkpoint, obstacle: string): Checkpoint 
   return { ...record, items: record.items.map((item) => (item.name === '' ? item : { ...item, name: '', obstacle })) };
 }
 
-/** Returns `Revision.beforeFailures` for a rollback from the revision `last` to the revision `restored`. */
-export function revisionBeforeFailures(view: View, last: Revision, restored: number): number | undefined {
-  const target = view.get('REVISION', `${last.stack}/${restored}`);
-  if (target === undefined || isVerified(last.summary)) return undefined;
-  const records = checkpointsOf(view, last.stack);
+/** Returns `Revision.beforeFailures` for the stack's next revision, which has these specs. `restored` is 0 unless that is a rollback. */
+export function revisionBeforeFailures(
+  view: View,
+  stack: string,
+  specs: readonly ServiceSpec[],
+  restored: number,
+): number | undefined {
+  const [history, records] = [view.lookup('REVISION', 'stack', stack), checkpointsOf(view, stack)];
   const hasReplacedData = records.some(
-    ({ revision, items }) => revision === last.summary.revision && items.some(({ kept }) => kept !== ''),
+    ({ revision, items }) => revision === history.at(-1)?.summary.revision && items.some(({ kept }) => kept !== ''),
   );
-  // The target's own checkpoint may already have the damage of an earlier attempt.
-  if (hasReplacedData) return target.beforeFailures;
-  return records.find((one) => one.revision >= (target.beforeFailures ?? restored) && hasCopies(one))?.revision;
+  // A rollback with data also restores any damage that its target had inherited.
+  if (hasReplacedData) return view.get('REVISION', `${stack}/${restored}`)?.beforeFailures;
+  const healthy = history.findLast(({ summary }) => isVerified(summary));
+  const candidates = [healthy?.beforeFailures, healthy === history.at(-1) ? undefined : healthy?.summary.revision];
+  const number = candidates.find((one) => records.some((record) => record.revision === one && hasCopies(record)));
+  const isNewRelease = view
+    .get('REVISION', `${stack}/${number}`)
+    ?.services.some((old) => specs.some((spec) => spec.name === old.name && hasOtherImage(old, spec)));
+  return isNewRelease === true && restored === 0 ? undefined : number;
 }
 
 /** Adds a checkpoint, by default for the stack's last revision, and gives up the copies and records that are no longer needed. */

@@ -37,8 +37,7 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     const history = tsctl('stack', 'history', '--no-trunc', stack);
     // The restore is not the entry's command, because the old version has started, and may have been taking writes for days.
     const wayBack = canRestore
-      ? (earlierFailureWarnings(view, saved)[0] ??
-        `the release may have changed the data, so if the previous version fails on it, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside`)
+      ? `if the previous version fails on the data, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside${olderWayBack(view, saved)}`
       : undefined;
     return {
       cause: endWithAdvice(cause, wayBack),
@@ -69,6 +68,11 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     : { cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
 }
 
+function olderWayBack(view: View, target: Revision): string {
+  if (earlierFailureWarnings(view, target).length === 0) return '';
+  return `; revision ${target.beforeFailures} has the data from before the earlier failures`;
+}
+
 function checkpointAdvice(view: View, target: Revision, cause: string): Advice {
   const [{ stack }, { revision }] = [target, target.summary];
   // Name an upgrade first, because it keeps all writes. It cannot be the entry's command, because it needs the project's files.
@@ -76,8 +80,8 @@ function checkpointAdvice(view: View, target: Revision, cause: string): Advice {
   const lead = upgrades.length > 0 ? `${upgrades.join('; ')}; or` : 'the release may have changed the data, so';
   return {
     cause: endWithAdvice(
-      `${cause}; ${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside`,
-      earlierFailureWarnings(view, target)[0],
+      cause,
+      `${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside${olderWayBack(view, target)}`,
     ),
     command: rollbackWithData(stack, revision),
   };

@@ -214,6 +214,8 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     const before = shop.read('shop_data');
     assert.doesNotMatch(await shop.deploy(failing, '--rollback-on-failure', 6), /earlier failed release/);
     shop.write('shop_data', 'damaged');
+    await shop.run('service update --env-add DEBUG=1 shop_static');
+    await shop.deploy(migrated('1'));
     for (let retry = 0; retry < 6; retry += 1)
       assert.match(
         await shop.deploy(failing, '--rollback-on-failure', 6),
@@ -221,7 +223,10 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
       );
     const notified = await Notified.start(t, shop.sim.store, shop.sim.clock, shop.sim);
     await shop.sim.clock.advance(1000);
-    assert.match(JSON.stringify(notified.problems()), /before that release, .*--with-data shop 1`/);
+    assert.match(
+      JSON.stringify(notified.problems()),
+      /writes aside; revision 1 has the data from before the earlier failures/,
+    );
     await shop.run('stack rollback --with-data shop 1');
     assert.equal(shop.read('shop_data'), before);
     assert.doesNotMatch(await shop.deploy(failing, '', 1), /earlier failed release/);
@@ -237,7 +242,10 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
       await shop.sim.clock.advance(1000);
       return notified.problems().find(({ kind }) => kind === 'deploy-failed')?.cause ?? assert.fail();
     };
-    assert.match(await cause(), /if the previous version fails on it, run `tsctl stack rollback --with-data shop 1`/);
+    assert.match(
+      await cause(),
+      /if the previous version fails on the data, run `tsctl stack rollback --with-data shop 1`/,
+    );
     await shop.run('service update --detach --env-add A=1 shop_static');
     assert.doesNotMatch(await cause(), /--with-data/);
   });

@@ -38,8 +38,8 @@ export interface RevisionInput {
    */
   'awaitedJobs'?: (string)[];
   /**
-   * For a rollback that has left the data of failed releases as it is: the revision whose checkpoint predates them. Such a rollback can be
-   * healthy on damaged data, so that revision and its checkpoint are kept while this one is the last healthy revision.
+   * If this revision runs the old images on data that failed releases have left: the revision whose checkpoint predates those releases. A
+   * revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy revision.
    */
   'beforeFailures'?: (number);
   /**
@@ -79,8 +79,8 @@ export interface Revision {
    */
   'awaitedJobs': (string)[];
   /**
-   * For a rollback that has left the data of failed releases as it is: the revision whose checkpoint predates them. Such a rollback can be
-   * healthy on damaged data, so that revision and its checkpoint are kept while this one is the last healthy revision.
+   * If this revision runs the old images on data that failed releases have left: the revision whose checkpoint predates those releases. A
+   * revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy revision.
    */
   'beforeFailures'?: (number);
   /**
