@@ -99,7 +99,7 @@ for (const [name, value] of Object.entries(config.proxies)) {
   // Set the lower-case variable too. Git reads `http_proxy` only in lower case, and prefers lower case for the other variables.
   process.env[`${name}_proxy`] = value;
 }
-const onExitSignal = deferExitSignals(startWaitMs);
+const onExitSignal = deferExitSignals(clock, startWaitMs);
 useBackgroundCgroup('tallship-background');
 lockCodeInMemory();
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
