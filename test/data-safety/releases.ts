@@ -77,7 +77,7 @@ export class RollbackReports {
     const partOf = (name: string) => shown.parts.find((part) => part.subject === name);
     reportRestore(this.#ledgers, items, ({ data, origin, from, hostname }) => {
       const keptName = `${hostname} ${from}`;
-      const isUndo = origin === 'ORIGIN_KEPT' && !this.#keptByUpgrades.has(keptName);
+      const isUndo = (origin === 'ORIGIN_KEPT' || origin === 'ORIGIN_KEPT_COPY') && !this.#keptByUpgrades.has(keptName);
       const undo = isUndo ? (this.#restoreIdsByKeptName.get(keptName) ?? from) : undefined;
       // Data that the user was not told about must keep all its rows.
       const timeMs = partOf(describeSource(data.source, data.anonymous))?.takenAtMs ?? times.atMs;

@@ -9,7 +9,7 @@ import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import { keptLabel } from '../../../proto/model/data/replication-steps.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { withoutSettings, type Labels } from '../../../proto/model/data/replication-options.ts';
-import type { ItemReference } from '../../../proto/model/backups/restore.ts';
+import { isCloned, type ItemReference } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
   inodeOf,
@@ -92,7 +92,7 @@ function volumePlace(reference: ItemReference, volumes: VolumeStore): Place {
   const live = volumes.directoryOf(name);
   const { staging } = stagingIn(dirname(live), reference);
   const isUndo = isFromKept(reference);
-  const entry = origin === 'ORIGIN_CHECKPOINT' || origin === 'ORIGIN_COPY' ? `${staging}-volume` : undefined;
+  const entry = isCloned({ origin }) ? `${staging}-volume` : undefined;
   const paths = {
     incoming: isUndo ? volumes.directoryOf(from) : (entry ?? join(staging, 'volume')),
     kept: volumes.directoryOf(keptName),

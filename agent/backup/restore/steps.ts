@@ -210,7 +210,7 @@ export class RestoreSteps {
 
   async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
     const { origin, from, data } = step.item;
-    const isNew = origin !== 'ORIGIN_CHECKPOINT' && from !== data.source;
+    const isNew = (origin === 'ORIGIN_COPY' || origin === 'ORIGIN_UPGRADE') && from !== data.source;
     // The leader knows only the directories that tasks have mounted.
     if (isNew && !existsSync(this.#journalPath(step)) && this.#hasContent(place.path, step))
       throw refusal(step, 'already has data');

@@ -25,6 +25,7 @@ function itemLine(item: RestoreItem): string {
     ORIGIN_STALE: 'its stale copy',
     ORIGIN_CHECKPOINT: 'a checkpoint',
     ORIGIN_COPY: from,
+    ORIGIN_KEPT_COPY: from,
     ORIGIN_UPGRADE: `a dump of ${from}`,
   }[origin];
   const verb = previousNodeId === '' || hasLeft(item) ? 'restore' : 'replace';

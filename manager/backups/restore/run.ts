@@ -3,12 +3,13 @@ import type { DataUpgrade } from '../../../proto/gen/tallship/v1/DataUpgrade.ts'
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { isFinal, isWanted, sourceOnNode, type Task } from '../../../proto/model/index.ts';
-import type {
-  ItemAction,
-  ItemReference,
-  Restore,
-  RestoreItem,
-  RestoreReply,
+import {
+  isCloned,
+  type ItemAction,
+  type ItemReference,
+  type Restore,
+  type RestoreItem,
+  type RestoreReply,
 } from '../../../proto/model/backups/restore.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { StackWriter } from '../../deployments/index.ts';
@@ -117,7 +118,7 @@ export class RestoreRun {
     const { status, work } = this.#restore;
     await this.#onEachNode(status.items, async (item) => {
       if (item.origin === 'ORIGIN_KEPT') await this.#call('seal', item);
-      if (item.origin === 'ORIGIN_CHECKPOINT' || item.origin === 'ORIGIN_COPY') await this.#call('clone', item);
+      if (isCloned(item)) await this.#call('clone', item);
       if (item.origin !== 'ORIGIN_FILES') return;
       await this.#retrying(() =>
         this.#reader.run(item.nodeId, { type: 'download', ...referenceOf(this.#restore, item) }),

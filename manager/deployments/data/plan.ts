@@ -1,4 +1,5 @@
 /** Plans what a deploy or a rollback does with existing data: the checkpoint that it keeps, and the data that it replaces. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
@@ -20,7 +21,7 @@ import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedO
 import { checkpointsOf } from './checkpoints.ts';
 import { describeCopy, hasDataAnywhere, itemFor, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { missedCopies } from './missed-copies.ts';
-import { dataOfRevision, mounts, warningsOf } from './revision-data.ts';
+import { dataOfRevision, mounts, needsCopy, warningsOf } from './revision-data.ts';
 import {
   conversionWarningOf,
   outdatedDatabases,
@@ -192,16 +193,15 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   const items = data.saved.flatMap(({ item }) => {
     const { name, kept } = item;
     if (name === '' && kept === '') return [];
-    return itemFor(
-      view,
-      item,
-      name === '' ? { origin: 'ORIGIN_KEPT', from: kept } : { origin: 'ORIGIN_CHECKPOINT', from: name },
-    );
+    if (name !== '') return itemFor(view, item, { origin: 'ORIGIN_CHECKPOINT', from: name });
+    return itemFor(view, item, { origin: needsCopy(target, item) ? 'ORIGIN_KEPT_COPY' : 'ORIGIN_KEPT', from: kept });
   });
   const left = leftBy(view, graph.services, specs);
   const sources = [...data.saved.map(({ item }) => item), ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
+  const isRunning = users.some(({ id }) => view.tasksOfService(id).some(({ status }) => status.state === 'RUNNING'));
+  if (isRunning) for (const { item } of data.saved) requireActiveNode(view, item);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
     items,
@@ -215,6 +215,18 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
     paused: order.toReversed(),
     warnings: warningsOf(view, target, data),
   };
+}
+
+/** Throws if the services that a rollback stops could not start again on the node that has the item. */
+function requireActiveNode(view: View, item: CheckpointItem): void {
+  const node = view.get('NODE', item.nodeId);
+  if (node === undefined || node.spec.availability === 'ACTIVE') return;
+  const { hostname } = node.description;
+  const activate = command('node', 'update', '--availability', 'active', hostname);
+  throw new AppError(
+    'failedPrecondition',
+    `the checkpoint of ${describeCopy(item)} is on ${hostname}, which accepts no tasks; first run ${activate}`,
+  );
 }
 
 /** The sources that a rollback with data restores, and those that it may leave because their services get their earlier data back. */

@@ -165,10 +165,13 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
   ];
 }
 
-/** Marks the data that a rollback has put back in use. Only the expiring copies are still as the revision left them. */
+/** Marks the data that a rollback has put back in use. Only the data that it has copied is still as the revision left it. */
 function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreItem[]): void {
   const data = dataOfRevision(tx.view, target);
-  const used = ('saved' in data ? data.saved : []).filter(({ item }) => item.name === '');
+  const used = ('saved' in data ? data.saved : []).filter(
+    ({ item }) =>
+      item.name === '' && !restored.some(({ origin, from }) => origin === 'ORIGIN_KEPT_COPY' && from === item.kept),
+  );
   // `used` lacks the set-aside copies whose node has already reported that they are gone.
   const isUsed = (id: string, { data: { source }, kept }: CheckpointItem): boolean =>
     restored.some(({ origin, from }) => origin === 'ORIGIN_KEPT' && from === kept && !parseEmptyKept(kept)) ||

@@ -6,8 +6,10 @@ import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointIt
 import type { CheckpointSummary } from '../../../proto/gen/tallship/v1/CheckpointSummary.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isJob, mountsOf, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
 import { hasLeftPath, mountsAnonymous } from '../../volumes/inventory/anonymous.ts';
@@ -94,6 +96,11 @@ function isAbandoned(view: View, stack: string, record: Checkpoint): boolean {
     record.takenAtMs < endedAtMs &&
     checkpointsOf(view, stack).some(({ revision, takenAtMs }) => revision === record.revision && takenAtMs >= endedAtMs)
   );
+}
+
+/** Whether a rollback leaves data that was set aside where it is, and restores a copy. A release that has failed may damage its data again. */
+export function needsCopy({ summary }: Revision, { kept }: CheckpointItem): boolean {
+  return kept !== '' && parseEmptyKept(kept) === undefined && !isVerified(summary);
 }
 
 export function hasCheckpoint(view: View, revision: Revision): boolean {
@@ -210,7 +217,15 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
       ({ item }) =>
         `${describeCopy(item)} was restored from a backup after revision ${target.summary.revision} had ended, so it lacks the writes since that backup too`,
     );
-  return [...new Set([...left, ...related, ...replaced, ...foreign, ...earlierFailureWarnings(view, target)])];
+  const copied = saved
+    .filter(({ item }) => needsCopy(target, item))
+    .map(
+      ({ item }) =>
+        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${item.kept}, which is kept`,
+    );
+  return [
+    ...new Set([...left, ...related, ...replaced, ...copied, ...foreign, ...earlierFailureWarnings(view, target)]),
+  ];
 }
 
 /** Names an older checkpoint if a failed release may have damaged the data before this revision's checkpoint was taken. */

@@ -60,6 +60,11 @@ export type RestoreStep =
 /** An agent's reply to a restore step. `runs` is absent if the repository does not exist. */
 export type RestoreReply = Partial<Omit<Fields<Response>, 'hasRepository'>>;
 
+/** Whether the `clone` step stages the whole item, from data that its node has. */
+export function isCloned({ origin }: Pick<RestoreItem, 'origin'>): boolean {
+  return origin === 'ORIGIN_CHECKPOINT' || origin === 'ORIGIN_COPY' || origin === 'ORIGIN_KEPT_COPY';
+}
+
 export function isUnderway({ status: { phase } }: Pick<Restore, 'status'>): boolean {
   return phase !== 'RESTORE_DONE' && phase !== 'RESTORE_FAILED';
 }

@@ -53,6 +53,30 @@ describe('a rollback with data', { concurrency: 4 }, () => {
       assert.deepEqual(shop.mismatches, ['app:2 on 1']);
     });
 
+  it('gives a failed release only a copy of the writes that were set aside', async (t) => {
+    const shop = await start(t, app('app:1'));
+    await shop.deploy(app('app:2-bad'), '', 1);
+    shop.write('shop_data', 'b');
+    const said = await shop.run('stack rollback --with-data');
+    const kept = /is kept as volume (\S+)/.exec(said)?.[1] ?? assert.fail(said);
+    for (let round = 0; round < 2; round += 1) {
+      assert.match(await shop.run(advised(said, 'to undo this'), { code: 7 }), /gets a copy of \S+, which is kept/);
+      shop.write('shop_data', 'damage');
+      assert.deepEqual([shop.read('shop_data'), shop.read(kept)], ['2 a b damage', '2 a b']);
+    }
+  });
+
+  it('is refused while its services could not start again', async (t) => {
+    const shop = await start(t, app('app:1'));
+    await shop.deploy(app('app:2'));
+    await shop.run(`node update --availability pause ${shop.host.nodeId}`);
+    const said = await shop.run('stack rollback --with-data', { code: 1 });
+    assert.deepEqual(shop.images(), ['app:2']);
+    await shop.run(/first run `tsctl (.*)`/.exec(said)?.[1] ?? assert.fail(said));
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', ['app:1']]);
+  });
+
   it('restores an anonymous volume', async (t) => {
     const shop = await CheckpointCluster.start(t);
     await shop.deploy(app('app:1', ['/data']));

@@ -148,7 +148,7 @@ export class SimulatedBackups {
       disk.put(journal, state);
     };
     const readOrigin = (): Files => {
-      const isCopy = item.origin === 'ORIGIN_COPY' || item.origin === 'ORIGIN_UPGRADE';
+      const isCopy = item.origin !== 'ORIGIN_CHECKPOINT';
       const origin = isCopy ? dataOf(item.from) : `${agent.volumes.checkpoints.pathOf(item.from)}/_data`;
       if (!exists(origin)) throw refusal(`cannot be restored, because ${origin} is gone`);
       return disk.readTree(origin);

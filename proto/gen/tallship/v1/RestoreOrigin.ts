@@ -18,6 +18,10 @@ export const RestoreOrigin = {
    * The data is dumped by one image and loaded by another; see DataUpgrade.
    */
   ORIGIN_UPGRADE: 'ORIGIN_UPGRADE',
+  /**
+   * Like ORIGIN_KEPT, but the data is copied, and also stays where it was set aside.
+   */
+  ORIGIN_KEPT_COPY: 'ORIGIN_KEPT_COPY',
 } as const;
 
 export type RestoreOriginInput =
@@ -44,5 +48,10 @@ export type RestoreOriginInput =
    */
   | 'ORIGIN_UPGRADE'
   | 6
+  /**
+   * Like ORIGIN_KEPT, but the data is copied, and also stays where it was set aside.
+   */
+  | 'ORIGIN_KEPT_COPY'
+  | 7
 
 export type RestoreOrigin = typeof RestoreOrigin[keyof typeof RestoreOrigin]
