@@ -236,11 +236,15 @@ function changedCulprits(view: View, last: Deployment): Service[] | undefined {
   return !isUndone && culprits.length > 0 && culprits.every(hasMovedOn) ? culprits : undefined;
 }
 
-/** Whether a service that was only too late for a deploy has completed that deploy's update since, with working tasks. */
+/** Whether a service that was only too late for a deploy or `stack rollback` has completed that update since, with working tasks. */
 function hasCaughtUp(service: Service, { status, hadMoreSteps, version, updatedAtMs }: Deployment): boolean {
   const { specVersion, update, spec } = service;
-  if (hadMoreSteps === undefined || status.rollback !== undefined || isJob(spec.mode)) return false;
-  const isCompleted = update.state === 'UPDATE_COMPLETED' && update.completedAtMs > updatedAtMs;
+  // An automatic rollback follows a failed release, which stays a problem even if the rollback completes.
+  const isAutomatic = status.rollback !== undefined && status.error !== undefined;
+  if (hadMoreSteps === undefined || isAutomatic || isJob(spec.mode)) return false;
+  // A rollback has no `succeeded`. Its message has a caveat if it completed without working tasks.
+  const isRolledBack = status.rollback !== undefined && update.message === 'rollback completed';
+  const isCompleted = (update.state === 'UPDATE_COMPLETED' || isRolledBack) && update.completedAtMs > updatedAtMs;
   return specVersion <= version && isCompleted && isRepaired(service);
 }
 
@@ -249,6 +253,16 @@ function judgeCaughtUp(view: View, deployment: Deployment, late: readonly Servic
   const { status, hadMoreSteps, updatedAtMs: sinceMs } = deployment;
   const { stack } = status;
   const names = late.map(({ spec }) => spec.name).join(', ');
+  if (status.rollback !== undefined) {
+    if (!hadMoreSteps)
+      return { state: 'ok', cause: `the rollback took effect after all: the update of ${names} completed` };
+    const cause = `the update of ${names} has completed since, but the rollback to revision ${status.rollback.revision} stopped before its remaining steps`;
+    const title = `the rollback of stack ${stack} failed`;
+    return {
+      state: 'failing',
+      description: { object: stack, title, cause, command: tsctl('stack', 'status', stack), stack, sinceMs },
+    };
+  }
   if (!hadMoreSteps) return { state: 'ok', cause: `the release went live after all: the update of ${names} completed` };
   const cause = `the update of ${names} has completed since, but the deploy stopped before its remaining steps; deploy again to finish the release`;
   const advice = deployAdvice(view, deployment, cause);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { CheckpointCluster } from './checkpoint-cluster.ts';
 import { chain, service, Stack } from './stack.ts';
 
 for (const hasDependent of [false, true])
@@ -54,3 +55,29 @@ test('a scheduled run that fails during a deploy is listed, but does not fail th
   await stack.mustDeploy({ services: [report, slow], groups: [{ services: ['report', 'web'] }] });
   await notified.expectListed(15_000, ['tasks-failing report']);
 });
+
+for (const hasDependent of [false, true])
+  test(`an update completes after its rollback gave up, with ${hasDependent ? 'a' : 'no'} step left`, async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    const { sim } = shop;
+    const notified = await Notified.start(t, sim.store, sim.clock, sim);
+    const setAvailability = (availability: 'DRAIN' | 'ACTIVE') =>
+      sim.store.update((tx) => {
+        for (const { id, spec } of tx.view.list('NODE')) tx.patch('NODE', id, { spec: { ...spec, availability } });
+      });
+    const failure = () => notified.problems().find(({ kind }) => kind === 'deploy-failed');
+    for (const image of ['app:1', 'app:2'])
+      await shop.deploy({
+        app: { image, volumes: ['data:/data'] },
+        ...(hasDependent && { web: { image, depends_on: ['app'] } }),
+      });
+    await setAvailability('DRAIN');
+    await shop.run('stack rollback --with-data', { code: 7 });
+    await sim.clock.advance(1000);
+    assert.equal(failure()?.title, 'the rollback of stack shop failed');
+    await setAvailability('ACTIVE');
+    await sim.clock.advance(60_000);
+    if (!hasDependent) return assert.deepEqual([failure(), shop.images()], [undefined, ['app:1']]);
+    assert.match(failure()?.cause ?? '', /completed since, but the rollback to revision 1 stopped before/);
+    assert.equal(failure()?.command, 'tsctl stack status shop');
+  });
