@@ -422,9 +422,10 @@ export class NodeStorage {
     const slotMounts = this.#anonymous.mountsByName();
     for (const source of sources) {
       const slotMount = slotMounts.get(source);
+      const displaced = slotMount === undefined ? this.#displaced(source) : undefined;
       const entry =
-        slotMount !== undefined || this.#isListed(source)
-          ? { ...this.#entryOf(source), ...(slotMount && { slotMount }) }
+        slotMount !== undefined || displaced !== undefined || this.#isListed(source)
+          ? { ...this.#entryOf(source), ...displaced, ...(slotMount && { slotMount }) }
           : undefined;
       isChanged ||= !isEqual(entry, this.#entries.get(source));
       if (entry === undefined) this.#entries.delete(source);
@@ -432,6 +433,14 @@ export class NodeStorage {
     }
     if (isChanged) this.#options.onChange();
     void this.#save();
+  }
+
+  /** The origin of an anonymous volume whose slot has taken another one, as when its task returns to this node with a newer volume. */
+  #displaced(source: string): { keptFrom: string } | undefined {
+    if (isBindSource(source) || this.#isListed(source) || !this.#options.volumes.find(source)) return undefined;
+    const { anonymous, isDisposable } = this.#copies.get(source);
+    if (anonymous === undefined || isDisposable || this.#hasLiveContainer(source)) return undefined;
+    return { keptFrom: `${anonymous.service}:${anonymous.target}` };
   }
 
   #isListed(source: string): boolean {

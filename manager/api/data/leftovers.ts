@@ -13,6 +13,7 @@ import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { needsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { listCopies } from '../../volumes/inventory/copies.ts';
+import { dataOf } from '../../volumes/inventory/data-inventory.ts';
 import { Mounters, type Mounter } from '../../volumes/inventory/mounters.ts';
 import { claimsFormerId, currentNodes, entryOn } from '../../volumes/inventory/node-inventory.ts';
 import { involves } from '../../volumes/move/state.ts';
@@ -68,10 +69,21 @@ function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] 
     const services = copy.services.filter(
       (name) => view.byName('SERVICE', name) === undefined || present.some(({ spec }) => spec.name === name),
     );
+    const unpinned = status === 'unpinned' ? unpinnedUseOf(view, source) : undefined;
+    if (unpinned?.node.id === nodeId && services.length === 0) services.push(unpinned.service);
     const leftover = leftoverOf(view, copy, node, all);
     const isIdle = status === 'active' && present.length === 0;
     return { ...copy, services, ...(isIdle && { status: 'unassigned' }), ...(leftover && { leftover }) };
   });
+}
+
+/** Where a service uses an anonymous volume that has moved. Its record has only the stale copies, so that it ties no task to a node. */
+function unpinnedUseOf(view: View, source: string): { service: string; node: Node } | undefined {
+  const service = view.byName('SERVICE', view.get('VOLUME', source)?.anonymous?.service ?? '');
+  if (service === undefined || service.removing) return undefined;
+  const entry = dataOf(service, view).find((one) => one.source === source && one.exclusion === '');
+  const node = view.get('NODE', entry?.nodeId ?? '');
+  return node && { service: service.spec.name, node };
 }
 
 function exists({ state }: StorageEntry): boolean {
@@ -89,11 +101,14 @@ function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly
   const current = currentCopies(volume ?? { copies: [] });
   if (status === 'stale') {
     if (overlapsCurrent(view, source, node.id)) return undefined;
-    const holders = current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
+    const unpinned = unpinnedUseOf(view, source)?.node;
+    const holders = unpinned ? [unpinned] : current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
     const isSafe = holders.some(
       (one) => one.status.state === 'READY' && entryOn(view, one, source)?.state === 'STORAGE_USED',
     );
-    const { hostname, sinceMs } = { ...(volume && copyOn(volume, volume.ownerNodeId)) };
+    const { hostname = unpinned?.description.hostname, sinceMs } = {
+      ...(volume && copyOn(volume, volume.ownerNodeId)),
+    };
     const origin = hostname === undefined ? 'given up' : `replaced by the copy on ${hostname}`;
     // Only a move passes all writes on. A restore, an adoption or a merge replaces the copy with other data.
     const isPassedOn = volume !== undefined && copyOn(volume, node.id)?.isSuperseded === true;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/data/volumes.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { recordOf, withoutObsoletePin } from '../../../manager/volumes/inventory/discovery.ts';
@@ -362,6 +363,35 @@ test('a restore to another node can be undone, and so can the undo', async (t) =
   assert.deepEqual(messagesOf(cluster.data), [1, ['old', 'new']]);
   await cluster.restore({ undo: undo.id }, 20_000);
   assert.deepEqual(messagesOf(cluster.data), [2, ['later']]);
+});
+
+test('the list of copies knows where a moved anonymous volume is in use', async (t) => {
+  const { cluster, name } = await leaveNode(t, 'move');
+  const { store } = cluster.data.sim;
+  const [old, current] = listVolumeCopies(store.view()).filter(({ source }) => source === name);
+  assert.deepEqual(old?.leftover, { kind: 'stale', origin: 'replaced by the copy on node2', warnings: [] });
+  assert.deepEqual([current?.services, current?.leftover], [['db'], undefined]);
+  await cluster.data.power(2, 'off');
+  const last = listVolumeCopies(store.view()).find(({ source }) => source === name);
+  assert.match(last?.leftover?.warnings.join() ?? '', /may be the only one/);
+});
+
+test('a volume that a drain left behind is a leftover once its task returns with a newer one', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', [queue]);
+  enqueue(cluster, 'old');
+  const { node, name } = queueOf(cluster);
+  await cluster.setAvailability(node, 'DRAIN');
+  await cluster.deploy('db', ['data', queue]);
+  enqueue(cluster, 'new');
+  await cluster.setAvailability(node, 'ACTIVE');
+  await move(cluster, 'data', node);
+  assert.deepEqual(messagesOf(cluster), [node, ['new']]);
+  assert.deepEqual(listVolumeCopies(cluster.sim.store.view()).find(({ source }) => source === name)?.leftover, {
+    kind: 'set-aside',
+    origin: 'kept from db:/queue',
+    warnings: ['it may have the only copy of some writes'],
+  });
 });
 
 test('a move back replaces the stale copy, and the command names the volume by its mount', async (t) => {
