@@ -69,8 +69,6 @@ function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] 
     const services = copy.services.filter(
       (name) => view.byName('SERVICE', name) === undefined || present.some(({ spec }) => spec.name === name),
     );
-    const unpinned = status === 'unpinned' ? unpinnedUseOf(view, source) : undefined;
-    if (unpinned?.node.id === nodeId && services.length === 0) services.push(unpinned.service);
     const leftover = leftoverOf(view, copy, node, all);
     const isIdle = status === 'active' && present.length === 0;
     return { ...copy, services, ...(isIdle && { status: 'unassigned' }), ...(leftover && { leftover }) };
@@ -78,12 +76,11 @@ function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] 
 }
 
 /** Where a service uses an anonymous volume that has moved. Its record has only the stale copies, so that it ties no task to a node. */
-function unpinnedUseOf(view: View, source: string): { service: string; node: Node } | undefined {
+function unpinnedUseOf(view: View, source: string): Node | undefined {
   const service = view.byName('SERVICE', view.get('VOLUME', source)?.anonymous?.service ?? '');
   if (service === undefined || service.removing) return undefined;
   const entry = dataOf(service, view).find((one) => one.source === source && one.exclusion === '');
-  const node = view.get('NODE', entry?.nodeId ?? '');
-  return node && { service: service.spec.name, node };
+  return view.get('NODE', entry?.nodeId ?? '');
 }
 
 function exists({ state }: StorageEntry): boolean {
@@ -101,7 +98,7 @@ function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly
   const current = currentCopies(volume ?? { copies: [] });
   if (status === 'stale') {
     if (overlapsCurrent(view, source, node.id)) return undefined;
-    const unpinned = unpinnedUseOf(view, source)?.node;
+    const unpinned = unpinnedUseOf(view, source);
     const holders = unpinned ? [unpinned] : current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
     const isSafe = holders.some(
       (one) => one.status.state === 'READY' && entryOn(view, one, source)?.state === 'STORAGE_USED',

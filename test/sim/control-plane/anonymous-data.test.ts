@@ -370,7 +370,7 @@ test('the list of copies knows where a moved anonymous volume is in use', async 
   const { store } = cluster.data.sim;
   const [old, current] = listVolumeCopies(store.view()).filter(({ source }) => source === name);
   assert.deepEqual(old?.leftover, { kind: 'stale', origin: 'replaced by the copy on node2', warnings: [] });
-  assert.deepEqual([current?.services, current?.leftover], [['db'], undefined]);
+  assert.deepEqual([current?.status, current?.leftover], ['unpinned', undefined]);
   await cluster.data.power(2, 'off');
   const last = listVolumeCopies(store.view()).find(({ source }) => source === name);
   assert.match(last?.leftover?.warnings.join() ?? '', /may be the only one/);
