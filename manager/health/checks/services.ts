@@ -232,18 +232,24 @@ function changedCulprits(view: View, last: Deployment): Service[] | undefined {
   // A service that only waited for a restored one completes its update by itself.
   const isRestored = culprits.some((service) => hasRecovered(service, updatedAtMs));
   const hasMovedOn = (service: Service): boolean =>
-    isChanged(service) || hasCaughtUp(service, last) || (isRestored && service.update.completedAtMs > updatedAtMs);
+    isChanged(service) ||
+    hasCaughtUp(view, service, last) ||
+    (isRestored && service.update.completedAtMs > updatedAtMs);
   return !isUndone && culprits.length > 0 && culprits.every(hasMovedOn) ? culprits : undefined;
 }
 
 /** Whether a service that was only too late for a deploy or `stack rollback` has completed that update since, with working tasks. */
-function hasCaughtUp(service: Service, { status, hadMoreSteps, version, updatedAtMs }: Deployment): boolean {
+function hasCaughtUp(
+  view: View,
+  service: Service,
+  { status, hadMoreSteps, version, updatedAtMs }: Deployment,
+): boolean {
   const { specVersion, update, spec } = service;
   // An automatic rollback follows a failed release, which stays a problem even if the rollback completes.
   const isAutomatic = status.rollback !== undefined && status.error !== undefined;
   if (hadMoreSteps === undefined || isAutomatic || isJob(spec.mode)) return false;
-  // A rollback has no `succeeded`. Its message has a caveat if it completed without working tasks.
-  const isRolledBack = status.rollback !== undefined && update.message === 'rollback completed';
+  // A rollback has no `succeeded`, and can complete without a working task.
+  const isRolledBack = status.rollback !== undefined && view.tasksOfService(service.id).some(isServing);
   const isCompleted = (update.state === 'UPDATE_COMPLETED' || isRolledBack) && update.completedAtMs > updatedAtMs;
   return specVersion <= version && isCompleted && isRepaired(service);
 }
@@ -356,7 +362,7 @@ export const deployFailed: Check = {
     if (down.length > 0 && !isOpen && nowMs > last.updatedAtMs + flapMs) return unknown;
     const culprits = changedCulprits(view, last);
     if (culprits?.every(isRepaired)) {
-      const late = culprits.filter((service) => hasCaughtUp(service, last));
+      const late = culprits.filter((service) => hasCaughtUp(view, service, last));
       if (late.length > 0) return judgeCaughtUp(view, last, late);
       if (culprits.some((service) => hasRecovered(service, last.updatedAtMs)))
         return { state: 'ok', cause: 'its services work on the restored data' };
