@@ -425,7 +425,7 @@ export class NodeStorage {
       const displaced = slotMount === undefined ? this.#displaced(source) : undefined;
       const entry =
         slotMount !== undefined || displaced !== undefined || this.#isListed(source)
-          ? { ...this.#entryOf(source), ...displaced, ...(slotMount && { slotMount }) }
+          ? { ...this.#entryOf(source, displaced), ...(slotMount && { slotMount }) }
           : undefined;
       isChanged ||= !isEqual(entry, this.#entries.get(source));
       if (entry === undefined) this.#entries.delete(source);
@@ -435,12 +435,12 @@ export class NodeStorage {
     void this.#save();
   }
 
-  /** The origin of an anonymous volume whose slot has taken another one, as when its task returns to this node with a newer volume. */
-  #displaced(source: string): { keptFrom: string } | undefined {
+  /** The origin of an otherwise unlisted anonymous volume whose slot has taken another one, as when its task returns with a newer one. */
+  #displaced(source: string): string | undefined {
     if (isBindSource(source) || this.#isListed(source) || !this.#options.volumes.find(source)) return undefined;
     const { anonymous, isDisposable } = this.#copies.get(source);
     if (anonymous === undefined || isDisposable || this.#hasLiveContainer(source)) return undefined;
-    return { keptFrom: `${anonymous.service}:${anonymous.target}` };
+    return `${anonymous.service}:${anonymous.target}`;
   }
 
   #isListed(source: string): boolean {
@@ -455,12 +455,12 @@ export class NodeStorage {
     return !volume.anonymous || database !== undefined || wasReceived || isLeftOver;
   }
 
-  #entryOf(source: string): StorageEntry {
+  #entryOf(source: string, displacedFrom?: string): StorageEntry {
     const { mark, database, anonymous } = this.#copies.get(source);
     const own = this.#options.volumes.find(source)?.labels ?? {};
     const [access, byKey] = [own[accessLabel], pickVolumeLabels(own)];
     const labels = Object.keys(byKey).length > 0 && { labels: { byKey } };
-    const keptFrom = own[keptLabel] ?? this.#state.setAside.get(source)?.keptFrom;
+    const keptFrom = own[keptLabel] ?? this.#state.setAside.get(source)?.keptFrom ?? displacedFrom;
     const details = {
       ...(mark && { mark }),
       ...(database && { database }),

@@ -387,6 +387,8 @@ test('a volume that a drain left behind is a leftover once its task returns with
   await cluster.setAvailability(node, 'ACTIVE');
   await move(cluster, 'data', node);
   assert.deepEqual(messagesOf(cluster), [node, ['new']]);
+  const entries = cluster.sim.store.view().get('NODE_STORAGE', `node${node}`)?.entries;
+  assert.equal(entries?.find(({ source }) => source === name)?.isSetAside, true);
   assert.deepEqual(listVolumeCopies(cluster.sim.store.view()).find(({ source }) => source === name)?.leftover, {
     kind: 'set-aside',
     origin: 'kept from db:/queue',
