@@ -3,7 +3,12 @@ export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
 export { graphOf } from './data/affected.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
-export { explainAbsence, revisionBeforeFailures, wasCarriedOver } from './data/checkpoints.ts';
+export {
+  explainAbsence,
+  revisionBeforeFailures,
+  revisionsUntilCheckpoint,
+  wasCarriedOver,
+} from './data/checkpoints.ts';
 export {
   dataOfRevision,
   earlierFailureWarnings,

@@ -69,12 +69,22 @@ export function revisionBeforeFailures(
   // A rollback with data also restores any damage that its target had inherited.
   if (hasReplacedData) return view.get('REVISION', `${stack}/${restored}`)?.beforeFailures;
   const healthy = history.findLast(({ summary }) => isVerified(summary));
+  // Prefer the inherited revision, because the healthy one's own checkpoint may already be damaged.
   const candidates = [healthy?.beforeFailures, healthy === history.at(-1) ? undefined : healthy?.summary.revision];
-  const number = candidates.find((one) => records.some((record) => record.revision === one && hasCopies(record)));
+  const number = candidates.find((one) => revisionsUntilCheckpoint(view, stack, one).length > 0);
+  // A new image that works has accepted the data as it is.
   const isNewRelease = view
     .get('REVISION', `${stack}/${number}`)
     ?.services.some((old) => specs.some((spec) => spec.name === old.name && hasOtherImage(old, spec)));
   return isNewRelease === true && restored === 0 ? undefined : number;
+}
+
+/** The numbers from `revision` to the next revision with a checkpoint, all of which a rollback reads. Empty if that has no copies. */
+export function revisionsUntilCheckpoint(view: View, stack: string, revision = Infinity): number[] {
+  const records = checkpointsOf(view, stack).filter((one) => one.revision >= revision && one.items.length > 0);
+  const next = records.findLast((one) => one.revision === records[0]?.revision);
+  if (next === undefined || !hasCopies(next)) return [];
+  return Array.from({ length: next.revision - revision + 1 }, (_, at) => revision + at);
 }
 
 /** Adds a checkpoint, by default for the stack's last revision, and gives up the copies and records that are no longer needed. */

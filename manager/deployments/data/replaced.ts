@@ -168,9 +168,9 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
 /** Marks the data that a rollback has put back in use. Only the data that it has copied is still as the revision left it. */
 function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreItem[]): void {
   const data = dataOfRevision(tx.view, target);
+  const isCopy = restored.some(({ origin }) => origin === 'ORIGIN_KEPT_COPY');
   const used = ('saved' in data ? data.saved : []).filter(
-    ({ item }) =>
-      item.name === '' && !restored.some(({ origin, from }) => origin === 'ORIGIN_KEPT_COPY' && from === item.kept),
+    ({ item }) => item.name === '' && (item.kept === '' || !isCopy),
   );
   // `used` lacks the set-aside copies whose node has already reported that they are gone.
   const isUsed = (id: string, { data: { source }, kept }: CheckpointItem): boolean =>

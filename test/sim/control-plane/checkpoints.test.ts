@@ -236,6 +236,7 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     const shop = await start(t, migrated('1'));
     const failing = { ...migrated('1'), migrate: { image: 'job:1', command: ['fail'], depends_on: ['db'] } };
     const before = shop.read('shop_data');
+    await shop.deploy({ ...migrated('1'), static: { image: 'static', command: ['fail'] } }, '', 1);
     assert.doesNotMatch(await shop.deploy(failing, '--rollback-on-failure', 6), /earlier failed release/);
     shop.write('shop_data', 'damaged');
     await shop.run('service update --env-add DEBUG=1 shop_static');

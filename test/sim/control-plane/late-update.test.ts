@@ -72,6 +72,7 @@ for (const hasDependent of [false, true])
         ...(hasDependent && { web: { image, depends_on: ['app'] } }),
       });
     await setAvailability('DRAIN');
+    await sim.clock.advance(20_000);
     await shop.run('stack rollback --with-data', { code: 7 });
     await sim.clock.advance(1000);
     assert.equal(failure()?.title, 'the rollback of stack shop failed');
