@@ -39,6 +39,7 @@ async function askOlderManagers(context: Context, { id, description }: Node): Pr
     isThirdVoter: false,
     unpinned: [],
     expendableSources: [],
+    divergedSources: [],
   };
 }
 

@@ -6,12 +6,13 @@ import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { isWanted, type Node } from '../../../proto/model/index.ts';
 import { AppError, type Implementation } from '../../../proto/rpc/index.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
-import { repositoryHostOf } from '../../protection/index.ts';
+import { divergedVolumesOf, repositoryHostOf } from '../../protection/index.ts';
 import { fitsElsewhere, tryPlacement } from '../../scheduler/index.ts';
 import { previewTransaction, storageOf, type Store, type View } from '../../store/index.ts';
 import { applyMoveRequest, unfinishedTasks } from '../../volumes/index.ts';
 import { dataOf, disposesOf } from '../../volumes/inventory/data-inventory.ts';
 import { managersMin, wantsFailover } from '../../volumes/replication/fence.ts';
+import { copyOn } from '../../volumes/volumes.ts';
 import { listVolumeCopies } from '../data/leftovers.ts';
 
 export function departuresService(store: Store): Implementation<'Departures'> {
@@ -32,6 +33,7 @@ export function departureOf(view: View, node: Node): Departure {
     expendableSources: storageOf(view, node).entries.flatMap(({ source, state }) =>
       state === 'STORAGE_EMPTY' || state === 'STORAGE_DISPOSABLE' ? source : [],
     ),
+    divergedSources: divergedSourcesOf(view, node),
     backupDirectory: repository?.node?.id === node.id ? repository.path : '',
     floatingIps: view.list('FLOATING_IP').flatMap(({ id, lease }) => (lease?.nodeId === node.id ? id : [])),
     moveRefusals: moveRefusalsOf(view, node, data.onlyCopies, anonymousToMove(node, { unpinned, strandedServices })),
@@ -39,6 +41,17 @@ export function departureOf(view: View, node: Node): Departure {
     unsentSources: unsentSourcesOf(view, node),
     isThirdVoter: node.manager?.voter === true && voters.length === managersMin,
   };
+}
+
+function divergedSourcesOf(view: View, node: Node): string[] {
+  return storageOf(view, node).entries.flatMap(({ source, state }) => {
+    const volume = view.get('VOLUME', source);
+    const copy = volume && copyOn(volume, node.id);
+    // Only a move passes all writes on.
+    const wasReplaced = copy?.state === 'COPY_STALE' && copy.isSuperseded !== true;
+    const hasFailedOver = divergedVolumesOf(source, view).some((one) => one.nodeId === node.id && one.isPending);
+    return state === 'STORAGE_USED' && (wasReplaced || hasFailedOver) ? source : [];
+  });
 }
 
 function unpinnedOn(view: View, node: Node): Departure['unpinned'] {

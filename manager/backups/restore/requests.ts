@@ -264,7 +264,9 @@ function complete(id: string, content: NewObject<'RESTORE'>, view: View): Restor
     );
     const usable = promotableStandbys(replication).find((one) => newer.includes(one));
     const advice = usable ? `; use it instead with ${command('volume', 'promote', source, usable.hostname)}` : '';
-    return newer.length > 0 ? [stale, `a standby copy is newer than the backup${advice}`] : [stale];
+    return newer.length > 0
+      ? [stale, `a standby copy of ${describeSource(source, anonymous)} is newer than the backup${advice}`]
+      : [stale];
   });
   const retried = retriedBy(restore, view);
   const holderIds = clusterVersion(view) >= 4 ? status.items.map(({ previousNodeId }) => previousNodeId) : [];

@@ -28,9 +28,11 @@ export function copyConflictOf(view: View, target: Revision, withData: boolean):
   const giveUp = restoredSources(view, target).includes(next.source)
     ? `; to return without those writes, run ${command('stack', 'rollback', '--with-data', stack, String(summary.revision))}`
     : '';
+  const data = dataOfRevision(view, target);
+  const lack = withData && 'obstacle' in data ? `; the revision has no checkpoint: ${data.obstacle}` : '';
   return new AppError(
     'failedPrecondition',
-    `revision ${summary.revision} gives service ${service} ${describeSource(next.source)}, which ${state}; ${keep}${giveUp}`,
+    `revision ${summary.revision} gives service ${service} ${describeSource(next.source)}, which ${state}${lack}; ${keep}${giveUp}`,
   );
 }
 

@@ -1,7 +1,9 @@
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
+import { newestFirst } from '../../../proto/model/backups/backups.ts';
+import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { isJob } from '../../../proto/model/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
-import { storageOf, type View } from '../../store/index.ts';
+import { backupFactsOf, storageOf, type View } from '../../store/index.ts';
 import { nameOf, tsctl, type Check } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { isMember, minuteMs, risk, riskDelays } from './risk.ts';
@@ -44,11 +46,17 @@ export const dataLeftBehind: Check = {
     const host = nameOf(node);
     const advice = isReachable
       ? 'save the earlier files if you need them'
-      : `the earlier files can be saved once ${host} is back`;
+      : `save the earlier files once ${host} is back`;
+    const { runs, lostRepositoryHost } = backupFactsOf(view, node.id);
+    const backup = newestFirst(runs).find((run) => backupTimesOf(source, [run]).length > 0);
+    const restore =
+      backup === undefined || lostRepositoryHost !== undefined
+        ? ''
+        : `, or restore them with \`${tsctl('backup', 'restore', '--backup', backup.id.slice(0, 12), source)}\``;
     const description = {
       object: `${name}@${host}`,
       title: `service ${name} has left data on ${host}`,
-      cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}`,
+      cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}${restore}`,
       command: isReachable
         ? tsctl('--node', host, 'volume', 'backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
         : tsctl('service', 'ps', name),

@@ -1,10 +1,18 @@
 /** Handles the request of `tsctl volume promote`. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
 import { operationAdvice } from '../../../proto/model/data/operations.ts';
+import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { copiesLabel } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
+import {
+  backupFactsOf,
+  previewTransaction,
+  type Transaction,
+  type TryPlacement,
+  type View,
+} from '../../store/index.ts';
 import { descriptionsOf } from '../inventory/node-inventory.ts';
 import { beginMove } from '../move/begin.ts';
 import { requireOff, type LatestReports } from '../recovery/other-writer.ts';
@@ -52,7 +60,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
     return { ...status, phase: 'PROMOTION_MOVE' };
   }
   const partial = explainNoPromotion(group);
-  if (partial !== undefined) throw refusal(partial);
+  if (partial !== undefined) throw refusal(partial + restoreAdviceFor(group));
   const isSilent = group.problem === 'down' || group.problem === 'removed';
   const isSafe = !isSilent || isConfirmed || isBehindFence(group);
   if (isConfirmed && !isBehindFence(group)) requireOff(group.ownerId, view, request.reports);
@@ -110,4 +118,12 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
     setAside: keptSince(promotion.sources, hostnameOf(view, promotion.toId), snapshotAtMs, view),
     phase: error === '' ? step : 'PROMOTION_FAILED',
   };
+}
+
+/** Names the restore that would keep the data which a promotion has to give up. Empty if no backup of that data can be read. */
+function restoreAdviceFor({ view, ownerId, unreplicated }: Group): string {
+  const { runs, lostRepositoryHost } = backupFactsOf(view, ownerId);
+  const saved = unreplicated.find((source) => backupTimesOf(source, runs).length > 0);
+  if (saved === undefined || lostRepositoryHost !== undefined) return '';
+  return `; to get that data back from a backup instead, run ${command('backup', 'restore', saved)}`;
 }

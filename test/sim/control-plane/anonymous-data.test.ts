@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/data/volumes.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { recordOf, withoutObsoletePin } from '../../../manager/volumes/inventory/discovery.ts';
 import { DataPreview, leftBehind, retainedVolumes } from '../../../manager/volumes/index.ts';
@@ -394,6 +395,21 @@ test('a volume that a drain left behind is a leftover once its task returns with
     origin: 'kept from db:/queue',
     warnings: ['it may have the only copy of some writes'],
   });
+});
+
+test('the status names the backup of a volume that stayed on a dead host', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('db', [queue], inStack);
+  const first = queueOf(data).node;
+  enqueue(data, 'old');
+  await cluster.backUp();
+  await data.power(first, 'off');
+  const notified = await Notified.start(t, data.sim.store, data.sim.clock, data.sim);
+  await data.sim.clock.advance(60_000);
+  const { cause } = notified.risks().find(({ kind }) => kind === 'data-left-behind') ?? assert.fail();
+  const { code, err } = await cluster.run(/`tsctl (backup restore .*)`/.exec(cause)?.[1] ?? assert.fail(cause));
+  assert.deepEqual([code, messagesOf(data)[1]], [0, ['old']], err);
 });
 
 test('a move back replaces the stale copy, and the command names the volume by its mount', async (t) => {

@@ -83,7 +83,10 @@ describe('leftovers', { concurrency: 4 }, () => {
       assert.match(row, /unused no longer mounted by shop_app .* ago \d+B it is the way back to revision 1/);
       await follow(cluster, `volume rm --leftover --yes ${source}`);
       assert.deepEqual(await rowsOf(cluster, 'volume ls --cluster'), ['shop_files node1 active shop_app']);
-      assert.match(await shop.run('stack rollback --with-data shop 1', { code: 1 }), /which is gone/);
+      assert.match(
+        await shop.run('stack rollback --with-data shop 1', { code: 1 }),
+        /which is gone; the revision has no checkpoint/,
+      );
     });
   }
 

@@ -55,6 +55,9 @@ test('machine replace refuses what would lose data or strand a service, and chan
       await replace('--leave-data --dry-run node1 fresh'),
       /^0 Replacing node1, which is down, with fresh:[^]*leave data \(used by db\)/,
     );
+    await cluster.promote({ isConfirmed: true });
+    await cluster.wait(10);
+    assert.match(await replace('--dry-run node1 fresh'), /leave data \(may have writes that the current copy lacks/);
     // The fake host fails the checks for a new node, which interrupts the replacement.
     assert.equal((await cli.tsctl('status')).err, '');
     assert.match(await replace('--leave-data node1 fresh'), /has stopped/);

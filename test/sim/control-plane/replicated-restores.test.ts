@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { departureOf } from '../../../manager/api/cluster/departure.ts';
 import { adoptVolume, forgetVolume } from '../../../manager/api/data/volumes.ts';
 import { stateDirectory } from './disk.ts';
 import { probeReport, ReplicatedCluster } from './replicated-cluster.ts';
@@ -39,9 +40,26 @@ test('a restore for a lost owner warns of a newer standby copy, and keeps it as 
   await data.wait(35);
   await data.power(1, 'off');
   const { warnings } = await cluster.restore({ source: 'data', node: 'node3' });
-  assert.match(warnings.join(), /a standby copy is newer than the backup/);
+  assert.match(warnings.join(), /a standby copy of volume data is newer than the backup/);
   const kept = /^data-diverged-node2-\S+/m.exec(data.copies().join('\n'))?.[0] ?? 'none';
   assert.deepEqual([cluster.seenBy('db', 'data'), data.rows(2, kept)], [['node3: a'], ['a', 'b']]);
+});
+
+test('a refused promotion names the restore, after which the lost node has the later writes', async (t) => {
+  const data = await ReplicatedCluster.create(t);
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await data.deploy('db', ['data', 'other']);
+  data.write(1, 'x', 'other');
+  data.agent(1).reportDisk();
+  await cluster.backUp();
+  await data.power(1, 'off');
+  await assert.rejects(data.promote(), /from a backup instead, run `tsctl backup restore other`/);
+  await cluster.restore({ source: 'other' });
+  const view = data.sim.store.view();
+  assert.deepEqual(departureOf(view, view.get('NODE', 'node1') ?? assert.fail()).divergedSources.toSorted(), [
+    'data',
+    'other',
+  ]);
 });
 
 test('a standby that was the owner only between two restores deletes its snapshots', async (t) => {

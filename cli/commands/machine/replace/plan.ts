@@ -64,8 +64,13 @@ export function refuseStranded(old: OldHost): void {
     );
 }
 
-/** Describes the data that stays on the old host's disk. */
+/** Describes the data that stays on the old host's disk, and that no other host has. */
 export function stayingData(old: OldHost): string[] {
+  const diverged = old.departure.divergedSources.filter((source) => !dataOf(old).has(source));
+  return [...diverged.map((source) => `${source} (may have writes that the current copy lacks)`), ...unmovedData(old)];
+}
+
+function unmovedData(old: OldHost): string[] {
   const moving = movingData(old);
   return [...dataOf(old)].flatMap(([source, description]) => (moving.has(source) ? [] : description));
 }
@@ -86,15 +91,20 @@ function dataOf({ departure: { onlyCopies, unpinned } }: OldHost): Map<string, s
 /** Throws if the replacement would leave data behind that the user has not given up. */
 export function refuseLeftData(old: OldHost, { leaveData }: ReplaceFlags): void {
   const { hostname } = old.node.description;
-  const left = isUp(old) ? stayingData(old) : awaitedCopies(old);
+  const left = isUp(old) ? unmovedData(old) : awaitedCopies(old);
   if (leaveData || left.length === 0) return;
+  // A promotion is refused unless all data of the volume's services has a standby copy.
+  const isPromotable = (copy: VolumeCopy): boolean =>
+    awaitedCopies(old)
+      .filter(({ services }) => services.some((name) => copy.services.includes(name)))
+      .every(({ protection }) => protection?.standbys.some(({ takenAtMs }) => takenAtMs !== undefined));
   const withAdvice = (copy: VolumeCopy): string =>
-    copy.protection?.standbys.some(({ takenAtMs }) => takenAtMs !== undefined)
+    isPromotable(copy)
       ? `${describeOnlyCopy(copy)}: run ${command('volume', 'promote', copy.source)}`
       : `${describeOnlyCopy(copy)}: see ${command('status')}`;
   const lines = isUp(old)
     ? [
-        [`${hostname} has data that does not move with a service:`, ...stayingData(old)].join('\n  '),
+        [`${hostname} has data that does not move with a service:`, ...unmovedData(old)].join('\n  '),
         'Use --leave-data to leave it on the host. If no global service uses it, you can instead remove it, or move it with `tsctl volume move`.',
       ]
     : [

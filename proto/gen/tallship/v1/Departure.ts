@@ -52,6 +52,10 @@ export interface DepartureInput {
    * The names of the volumes that the node has last reported as empty or disposable.
    */
   'expendableSources'?: (string)[];
+  /**
+   * The volumes and directories whose copy on the node may have writes that the current copy lacks, as after a restore or a failover.
+   */
+  'divergedSources'?: (string)[];
 }
 
 /**
@@ -102,4 +106,8 @@ export interface Departure {
    * The names of the volumes that the node has last reported as empty or disposable.
    */
   'expendableSources': (string)[];
+  /**
+   * The volumes and directories whose copy on the node may have writes that the current copy lacks, as after a restore or a failover.
+   */
+  'divergedSources': (string)[];
 }
