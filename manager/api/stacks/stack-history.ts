@@ -179,7 +179,11 @@ export function recordRevision(
     }),
   });
   const healthy = [...records, added].filter((one) => isVerified(one.summary)).slice(-healthyRevisionsMin);
-  const needed = [keep, ...revisionsUntilCheckpoint(tx.view, stack, healthy.at(-1)?.beforeFailures)];
+  const needed = [
+    keep,
+    last?.summary.revision,
+    ...revisionsUntilCheckpoint(tx.view, stack, healthy.at(-1)?.beforeFailures),
+  ];
   const expendable = records.filter((one) => !healthy.includes(one) && !needed.includes(one.summary.revision));
   for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);
   return [...remaining(), added];

@@ -79,7 +79,7 @@ export function revisionBeforeFailures(
   return isNewRelease === true && restored === 0 ? undefined : number;
 }
 
-/** The numbers from `revision` to the next revision with a checkpoint, all of which a rollback reads. Empty if that has no copies. */
+/** The revisions that a rollback to `revision` reads: those up to the first with a checkpoint. Empty if that checkpoint has no copies. */
 export function revisionsUntilCheckpoint(view: View, stack: string, revision = Infinity): number[] {
   const records = checkpointsOf(view, stack).filter((one) => one.revision >= revision && one.items.length > 0);
   const next = records.findLast((one) => one.revision === records[0]?.revision);

@@ -168,6 +168,7 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
 /** Marks the data that a rollback has put back in use. Only the data that it has copied is still as the revision left it. */
 function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreItem[]): void {
   const data = dataOfRevision(tx.view, target);
+  // An empty original is never copied, but must stay usable together with those that are.
   const isCopy = restored.some(({ origin }) => origin === 'ORIGIN_KEPT_COPY');
   const used = ('saved' in data ? data.saved : []).filter(
     ({ item }) => item.name === '' && (item.kept === '' || !isCopy),

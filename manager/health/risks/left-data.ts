@@ -52,7 +52,7 @@ export const dataLeftBehind: Check = {
     const restore =
       backup === undefined || lostRepositoryHost !== undefined
         ? ''
-        : `, or restore them with \`${tsctl('backup', 'restore', '--backup', backup.id.slice(0, 12), source)}\``;
+        : `, or replace the present files from a backup with \`${tsctl('backup', 'restore', '--backup', backup.id.slice(0, 12), source)}\``;
     const description = {
       object: `${name}@${host}`,
       title: `service ${name} has left data on ${host}`,

@@ -63,7 +63,7 @@ export function explainConstraint(pin: Place, reason: string, [target]: readonly
   return `${describePin(pin, volumes)}, which ${reason}; change the placement${move}`;
 }
 
-function lossOf(source: string, nodeId: string, volumes: Volumes, lostAtMs?: number): Loss {
+export function lossOf(source: string, nodeId: string, volumes: Volumes, lostAtMs?: number): Loss {
   const { view } = volumes;
   const [replication, labels] = [view.get('REPLICATION', source), labelsOfVolume(view, source)];
   return {

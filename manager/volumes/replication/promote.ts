@@ -1,20 +1,14 @@
 /** Handles the request of `tsctl volume promote`. */
-import { command } from '../../../proto/base/text/command-line.ts';
 import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
 import { operationAdvice } from '../../../proto/model/data/operations.ts';
-import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
+import { backupTimesOf, hasReplicaCopies, restoreText, type Loss } from '../../../proto/model/data/recovery-advice.ts';
 import { copiesLabel } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import {
-  backupFactsOf,
-  previewTransaction,
-  type Transaction,
-  type TryPlacement,
-  type View,
-} from '../../store/index.ts';
+import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { descriptionsOf } from '../inventory/node-inventory.ts';
 import { beginMove } from '../move/begin.ts';
+import { lossOf } from '../placement/pin-messages.ts';
 import { requireOff, type LatestReports } from '../recovery/other-writer.ts';
 import { Volumes } from '../volumes.ts';
 import { beginPromotion, chooseTarget, explainNoPromotion, lostMsOf } from './failover.ts';
@@ -120,10 +114,14 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   };
 }
 
-/** Names the restore that would keep the data which a promotion has to give up. Empty if no backup of that data can be read. */
-function restoreAdviceFor({ view, ownerId, unreplicated }: Group): string {
-  const { runs, lostRepositoryHost } = backupFactsOf(view, ownerId);
-  const saved = unreplicated.find((source) => backupTimesOf(source, runs).length > 0);
-  if (saved === undefined || lostRepositoryHost !== undefined) return '';
-  return `; to get that data back from a backup instead, run ${command('backup', 'restore', saved)}`;
+/** Names the restore that would keep the data which a promotion has to give up. Empty unless backups of all that data can be read. */
+function restoreAdviceFor({ view, ownerId, unreplicated, members }: Group): string {
+  const losses = unreplicated.map((source) => lossOf(source, ownerId, new Volumes(view), undefined));
+  const isRestorable = (loss: Loss): boolean =>
+    loss.lostRepositoryHost === undefined &&
+    !hasReplicaCopies(loss) &&
+    backupTimesOf(loss.source, loss.runs).length > 0;
+  const [first] = losses;
+  if (first === undefined || !losses.every(isRestorable) || members.some(({ slot }) => slot === 0)) return '';
+  return `; to get that data back from a backup instead, run ${restoreText(first)}`;
 }

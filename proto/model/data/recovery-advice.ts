@@ -60,12 +60,17 @@ export function backupTimesOf(source: string, runs: readonly BackupRun[]): numbe
   });
 }
 
+/** Whether replicas on several nodes have their own copies of the volume. */
+export function hasReplicaCopies({ volume }: Pick<Loss, 'volume'>): boolean {
+  return new Set(volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1;
+}
+
 function servicesOf({ volume, serviceOf }: Loss): Service[] {
   return (volume?.claims ?? []).flatMap(({ service }) => serviceOf?.(service) ?? []);
 }
 
 /** The commands that restore the data and let its services start. */
-function restoreText(loss: Loss): string {
+export function restoreText(loss: Loss): string {
   const { restore, updates } = restoreStepsOf(loss.source, servicesOf(loss), loss.nodes ?? []);
   // The updates come first, because a restore fails if the services cannot start afterwards.
   const text = [...updates, ['backup', 'restore', ...restore]].map((words) => command(...words)).join(' and then ');
@@ -101,8 +106,7 @@ function recoveriesOf(loss: Loss): string[] {
 export function explainRecoveries(loss: Loss, fallback: readonly string[], last: string): string {
   // Offer no restore if replicas on several nodes have their own copies. A restore replaces every copy, so it would also roll back the
   // healthy replicas.
-  if (new Set(loss.volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1)
-    return `${last}; the other replicas keep their own copies`;
+  if (hasReplicaCopies(loss)) return `${last}; the other replicas keep their own copies`;
   const found = recoveriesOf(loss);
   const { promoteError, failoverError, standbys = [] } = { ...loss.replication };
   const blocked = standbys.find((standby) => standby.snapshot !== undefined && standby.obstacle !== '');
@@ -121,7 +125,7 @@ export function explainRecoveries(loss: Loss, fallback: readonly string[], last:
 
 /** Offers the most recent stale copy of an unreplicated volume, such as one that a move has left, and names the nodes of the others. */
 function staleChoicesOf({ source, volume, replication, nodes = [] }: Loss): string[] {
-  if (replication !== undefined || new Set(volume?.claims.flatMap(({ nodeId }) => nodeId || [])).size > 1) return [];
+  if (replication !== undefined || hasReplicaCopies({ volume })) return [];
   const [latest, ...others] = (volume?.copies ?? [])
     .filter(({ state }) => state === 'COPY_STALE')
     .toSorted((a, b) => (b.sinceMs ?? 0) - (a.sinceMs ?? 0))

@@ -66,8 +66,12 @@ export function refuseStranded(old: OldHost): void {
 
 /** Describes the data that stays on the old host's disk, and that no other host has. */
 export function stayingData(old: OldHost): string[] {
+  return [...divergedData(old), ...unmovedData(old)];
+}
+
+export function divergedData(old: OldHost): string[] {
   const diverged = old.departure.divergedSources.filter((source) => !dataOf(old).has(source));
-  return [...diverged.map((source) => `${source} (may have writes that the current copy lacks)`), ...unmovedData(old)];
+  return diverged.map((source) => `${source} (may have writes that the current copy lacks)`);
 }
 
 function unmovedData(old: OldHost): string[] {

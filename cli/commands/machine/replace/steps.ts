@@ -17,7 +17,7 @@ import { moveOff, tryMoveOff } from '../../volume/move.ts';
 import { add } from '../add.ts';
 import { checkLosses, findMember, remove } from '../remove.ts';
 import { makeBackup, moveBackups, recheckBackups, verifyBackups } from './backups.ts';
-import { isUp, movingData, stayingData, refuseLeftData, refuseStranded, type OldHost } from './plan.ts';
+import { divergedData, isUp, movingData, stayingData, refuseLeftData, refuseStranded, type OldHost } from './plan.ts';
 import type { ReplaceFlags, Replacement } from './replacement.ts';
 
 /** How long the leader may take to try a new node for a standby copy, or a new node to start its proxy. */
@@ -94,7 +94,8 @@ export async function handOver(
     if (isUp(latest) && latest.node.spec.availability === 'DRAIN') await waitForSlots(current, replacement, flags);
     const { departure } = latest;
     const spareSources = [...departure.spareSources, ...departure.expendableSources];
-    if (isUp(latest)) return checkLosses(current, leaving, { ...departure, spareSources }, flags);
+    if (isUp(latest))
+      return [...divergedData(latest), ...(await checkLosses(current, leaving, { ...departure, spareSources }, flags))];
     refuseLeftData(latest, flags);
     return stayingData(latest);
   };

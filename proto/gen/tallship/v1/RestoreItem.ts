@@ -17,7 +17,7 @@ export interface RestoreItemInput {
   'data'?: (_tallship_v1_BackupSourceInput);
   'origin'?: (_tallship_v1_RestoreOriginInput);
   /**
-   * Where the data comes from. For ORIGIN_FILES, this is a restic snapshot. For ORIGIN_KEPT and its copy, it is an earlier `kept`.
+   * Where the data comes from. For ORIGIN_FILES, this is a restic snapshot. For ORIGIN_KEPT and ORIGIN_KEPT_COPY, it is an earlier `kept`.
    * For ORIGIN_CHECKPOINT, it is a `CheckpointItem.name`. For ORIGIN_COPY and ORIGIN_UPGRADE, it is a volume or path on the same node.
    */
   'from'?: (string);
@@ -59,7 +59,7 @@ export interface RestoreItem {
   'data': (_tallship_v1_BackupSource);
   'origin': (_tallship_v1_RestoreOrigin);
   /**
-   * Where the data comes from. For ORIGIN_FILES, this is a restic snapshot. For ORIGIN_KEPT and its copy, it is an earlier `kept`.
+   * Where the data comes from. For ORIGIN_FILES, this is a restic snapshot. For ORIGIN_KEPT and ORIGIN_KEPT_COPY, it is an earlier `kept`.
    * For ORIGIN_CHECKPOINT, it is a `CheckpointItem.name`. For ORIGIN_COPY and ORIGIN_UPGRADE, it is a volume or path on the same node.
    */
   'from': (string);
