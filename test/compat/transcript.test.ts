@@ -8,9 +8,13 @@ import { scripts } from './transcript/script.ts';
 
 describe('the commands that were recorded on each release', () => {
   let results: ReadonlyMap<string, readonly Result[]>;
-  before(async () => {
-    results = await play(await currentPrograms(), scripts);
-  });
+  // This hook runs every script, so on a busy machine it needs more than the limit for one test.
+  before(
+    async () => {
+      results = await play(await currentPrograms(), scripts);
+    },
+    { timeout: 840_000 },
+  );
 
   for (const script of scripts) {
     it(`${script} differs only as differences.yaml says`, () => {

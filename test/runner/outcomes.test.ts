@@ -15,6 +15,11 @@ const files: readonly (readonly [string, boolean, string])[] = [
   ['a command that timed out', true, `it('a', () => run('sleep', ['60'], { timeoutMs: 1 }))`],
   ['a test that timed out', true, `it('a', { timeout: 1 }, () => new Promise((done) => setTimeout(done, 500)))`],
   ['a timeout in a hook', true, `describe('a', () => { before(wait); it('b', () => {}) })`],
+  [
+    'a hook that timed out',
+    true,
+    `describe('a', () => { before(() => new Promise((done) => setTimeout(done, 500)), { timeout: 1 }); it('b', () => {}) })`,
+  ],
   ['a failed assertion', false, `it('a', () => assert.equal(599, 600))`],
   ['a failed assertion beside a timeout', false, `it('a', wait); it('b', () => assert.fail('timed out'))`],
   ['a command that failed', false, `it('a', () => run('false', []))`],

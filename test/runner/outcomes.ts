@@ -25,7 +25,11 @@ export default async function* outcomes(events: AsyncIterable<TestEvent>): Async
     const failureType = 'failureType' in error ? String(error.failureType) : '';
     if (failureType !== 'subtestsFailed') notPassed.add(file);
     if (derivedFailures.includes(failureType)) continue;
-    const isTimeout = failureType === 'testTimeoutFailure' || error.cause?.name === 'TimeoutError';
+    // Node reports a hook that reaches its time limit only with this text.
+    const cause: unknown = error.cause;
+    const isHookTimeout =
+      failureType === 'hookFailed' && typeof cause === 'string' && cause.startsWith('test timed out');
+    const isTimeout = isHookTimeout || failureType === 'testTimeoutFailure' || error.cause?.name === 'TimeoutError';
     yield isTimeout ? 'timeout\n' : 'error\n';
   }
   // Node names the file that defines a test. A failure in a helper, or in no file, may belong to any test file.
