@@ -149,12 +149,16 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await eventually('the proxies have started', async () =>
       /serving.*serving.*failed/s.test(await client('ingress nodes')),
     );
-    const report = await client('doctor');
-    assert.match(report, /^h1 +domains +warning +h2 cannot reach .* allow inbound 443\/tcp/m);
+    // A finding is a warning until the status lists its problem, and an error from then on.
+    await eventually('the status lists the failed proxy', async () =>
+      (await on('h2', 'tsctl status || true')).includes('the proxy of node h3 fails'),
+    );
+    const report = await client('doctor', 1);
+    assert.match(report, /^h1 +domains +(warning|error) +h2 cannot reach .* allow inbound 443\/tcp/m);
     assert.match(report, /^h2 +domains +ok +the proxy is reachable/m);
     assert.match(report, /^h2 +ports +ok/m);
-    assert.match(report, /^h3 +domains +warning +port 80 is in use/m);
-    assert.match(report, /^h3 +ports +warning +80\/tcp is in use by busybox/m);
+    assert.match(report, /^h3 +domains +error +port 80 is in use/m);
+    assert.match(report, /^h3 +ports +error +80\/tcp is in use by busybox/m);
     assert.match(report, /^h3 +features +warning .*without nats-server this host can only be a worker: install/m);
     await client('service rm site');
   });
