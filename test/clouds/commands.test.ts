@@ -6,7 +6,7 @@ import { describe, it } from 'node:test';
 import { cloudDriverNames } from '../../cli/machine/drivers/index.ts';
 import { run } from '../../deploy/lab/run.ts';
 import type { StartMockCloud } from './mock-cloud.ts';
-import { loadMock } from './mocks.ts';
+import { loadMocks } from './mocks.ts';
 import { skipSleeps, Trial } from './trial.ts';
 
 const stranger = '198.51.100.7';
@@ -215,8 +215,7 @@ function testFirewall(start: StartMockCloud): void {
   });
 }
 
-for (const driver of cloudDriverNames) {
-  const { start, skip = false } = await loadMock(driver);
+for (const { driver, start, skip = false } of await loadMocks(cloudDriverNames)) {
   describe(`tsctl machine with ${driver}`, { skip }, () => {
     testPlans(start, driver);
     testLifecycle(start);

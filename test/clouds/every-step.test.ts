@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { cloudDriverNames } from '../../cli/machine/drivers/index.ts';
 import type { Outcome } from '../../cli/testing/run-tsctl.ts';
 import type { MockRequest, StartMockCloud } from './mock-cloud.ts';
-import { loadMock } from './mocks.ts';
+import { loadMocks } from './mocks.ts';
 import { skipSleeps, Trial } from './trial.ts';
 
 /** `refused` has no effect. The other two strike after the provider has acted, and before its response arrives. */
@@ -134,8 +134,7 @@ async function expectRecovery(trial: Trial, line: string, step: Step, fault: Fau
   return true;
 }
 
-for (const driver of cloudDriverNames) {
-  const { start, skip = false } = await loadMock(driver);
+for (const { driver, start, skip = false } of await loadMocks(cloudDriverNames)) {
   describe(`tsctl machine with ${driver}`, { skip }, () => {
     for (const [name, scenario] of Object.entries(scenarios)) {
       it(`names what is billed after a fault in ${name}, and finishes when it is repeated`, async (context) => {

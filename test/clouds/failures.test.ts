@@ -6,7 +6,7 @@ import { describe, it } from 'node:test';
 import { cloudDriverNames } from '../../cli/machine/drivers/index.ts';
 import type { Outcome } from '../../cli/testing/run-tsctl.ts';
 import type { MockRequest, MockResponse, StartMockCloud } from './mock-cloud.ts';
-import { loadMock } from './mocks.ts';
+import { loadMocks } from './mocks.ts';
 import { simulatedMs, skipSleeps, Trial } from './trial.ts';
 
 const destroy = 'destroy --group shop --delete-data';
@@ -132,8 +132,7 @@ function testSlowOperations(start: StartMockCloud): void {
   });
 }
 
-for (const driver of cloudDriverNames) {
-  const { start, skip = false } = await loadMock(driver);
+for (const { driver, start, skip = false } of await loadMocks(cloudDriverNames)) {
   describe(`tsctl machine with ${driver}`, { skip }, () => {
     testRetries(start);
     testSlowOperations(start);

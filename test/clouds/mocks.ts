@@ -9,3 +9,7 @@ export interface MockModule {
 export function loadMock(driver: string): Promise<MockModule> {
   return import(`./${driver}/mock.ts`);
 }
+
+export function loadMocks<Name extends string>(drivers: readonly Name[]): Promise<(MockModule & { driver: Name })[]> {
+  return Promise.all(drivers.map(async (driver) => ({ driver, ...(await loadMock(driver)) })));
+}

@@ -2,7 +2,7 @@ import './no-route.ts';
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { MockRequest, MockResponse } from './mock-cloud.ts';
-import { loadMock } from './mocks.ts';
+import { loadMock, loadMocks } from './mocks.ts';
 import { skipSleeps, Trial } from './trial.ts';
 
 skipSleeps();
@@ -24,8 +24,10 @@ async function expectCleanDestroy(trial: Trial): Promise<void> {
   assert.deepEqual(await trial.cloud.resources(), []);
 }
 
-for (const [driver, expected] of Object.entries({ hetzner: [10, 10], aws: [7, 7, 6], azure: [20] })) {
-  const { start, skip = false } = await loadMock(driver);
+const aws = await loadMock('aws');
+
+for (const { driver, start, skip = false } of await loadMocks(['hetzner', 'aws', 'azure'])) {
+  const expected = { hetzner: [10, 10], aws: [7, 7, 6], azure: [20] }[driver];
   describe(`placement at ${driver}`, { skip }, () => {
     it('spreads 20 VMs as far as the provider can, and reuses the place of a deleted VM', async () => {
       await using trial = await Trial.start(start);
@@ -79,7 +81,6 @@ it('says that DigitalOcean cannot spread VMs', async () => {
   assert.match(await create(trial, 'vm1 vm2'), /may share a physical host/);
 });
 
-const aws = await loadMock('aws');
 describe('placement groups at AWS', { skip: aws.skip ?? false }, () => {
   it('does not launch a VM again that was launched outside the placement group and is not listed yet', async () => {
     await using trial = await Trial.start(aws.start);

@@ -11,7 +11,7 @@ export type Digests = ReadonlyMap<string, string>;
 /** These jobs read the project's files as text, or run other test files. */
 const readsEverything: readonly Job['kind'][] = ['check', 'static', 'guest'];
 /** The rest of the runner only selects tests, which does not change their results. */
-const runsTests = /^test\/runner\/(outcomes|shared-process)\.ts$/;
+const runsTests = /^test\/runner\/(blocking-output|outcomes|shared-process)\.ts$/;
 const pageName = /(?<=['"`/])[\w-]+\.md(?=['"`])/g;
 /** Code such as `'*.md'` or `${name}.md` can read any page. */
 const anyPage = /(?<![\w-])\.md['"`]/;

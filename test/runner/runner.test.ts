@@ -92,6 +92,20 @@ describe('the selection', () => {
   });
 });
 
+it('a test file that is forced to exit delivers all its results to a slow reader', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'tallship-output-'));
+  const file = join(directory.path, 'a.mjs');
+  writeFileSync(
+    file,
+    "import { it } from 'node:test'; for (let n = 1; n <= 100; n++) it(`${n}:`.padEnd(900, 'x'), () => {});",
+  );
+  const script =
+    '"$0" --import ./test/runner/blocking-output.ts --test-reporter=spec --test-force-exit "$1" | (sleep 2; cat)';
+  const env = { PATH: process.env['PATH'] ?? '' };
+  const { stdout } = await runResult('bash', ['-c', script, process.execPath, file], { cwd: projectDirectory, env });
+  assert.match(stdout, /^ℹ pass 100$/m);
+});
+
 describe('files that share a process', () => {
   async function summaryOf(...files: string[]): Promise<RunResult> {
     using logs = mkdtempDisposableSync(join(tmpdir(), 'tallship-shared-'));

@@ -11,8 +11,7 @@ import { makeTestHost, runToEnd } from '../testing/test-host.ts';
 const programs = '/var/cache/tallship-test/old/usr/bin';
 const skip = skipUnless(existsSync(programs), 'run test/install-old-programs');
 
-if (skip) test('old conmon and crun', { skip });
-else if (inOwnMounts(import.meta.filename)) {
+if (!skip && inOwnMounts(import.meta.filename)) {
   process.env['PATH'] = `${programs}:${process.env['PATH']}`;
   const host = makeTestHost();
   const runtime = await host.open();
@@ -63,3 +62,4 @@ else if (inOwnMounts(import.meta.filename)) {
     assert.match(output, /^(.*Read-only file system\n){3}written\nfile\n(.*\n)*.* ro,noexec.*\n$/);
   });
 }
+if (skip) test('old conmon and crun', { skip });
