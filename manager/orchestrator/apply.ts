@@ -23,7 +23,7 @@ import {
   type Transaction,
 } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
-import { withProgress } from './baseline-requests.ts';
+import { withProgress } from './verdicts/baseline-requests.ts';
 import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';

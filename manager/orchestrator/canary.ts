@@ -14,12 +14,12 @@ import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/serv
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
 import type { Plan, StartAction } from './action.ts';
-import { judgeCanary } from './canary-verdict.ts';
+import { judgeCanary } from './verdicts/canary-verdict.ts';
 import type { IsDirty } from './dirty.ts';
-import type { RequestTally } from './request-tally.ts';
+import type { RequestTally } from './verdicts/request-tally.ts';
 import { currentUpdate, slowStartMs } from './rollout.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
-import type { VisitorCheck } from './visitor-check.ts';
+import type { VisitorCheck } from './verdicts/visitor-check.ts';
 
 export interface CanaryContext {
   readonly service: Service;

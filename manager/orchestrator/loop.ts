@@ -21,7 +21,7 @@ import { applyAction, type RestoreLabels } from './apply.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
-import type { RequestTally } from './request-tally.ts';
+import type { RequestTally } from './verdicts/request-tally.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isGood } from './slot.ts';

@@ -18,7 +18,7 @@ import {
 } from './moves.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { postponeDrains, type PostponedDrains } from './postponed-drains.ts';
-import { planBaseline, regressionCheck, type RegressionContext } from './regression.ts';
+import { planBaseline, regressionCheck, type RegressionContext } from './verdicts/regression.ts';
 import { planOutage } from './outage.ts';
 import { restorableTask } from './restorable-task.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime } from './restart.ts';

@@ -1,10 +1,10 @@
 /** Finds the new tasks of an update that serve visitors worse than the release before them. */
-import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
-import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { formatRoute } from '../../proto/model/routes/domain-name.ts';
-import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
-import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { domainOf } from '../../proto/model/routes/routes.ts';
+import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import { optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
+import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   awaitsVerdict,
   hasReported,
@@ -14,13 +14,13 @@ import {
   regressionOf,
   serves,
   startMsOf,
-} from '../routes/index.ts';
-import type { Plan } from './action.ts';
+} from '../../routes/index.ts';
+import type { Plan } from '../action.ts';
 import { baselineRequests, outageRequests } from './baseline-requests.ts';
-import type { IsDirty } from './dirty.ts';
+import type { IsDirty } from '../dirty.ts';
 import type { RequestTally } from './request-tally.ts';
-import { currentUpdate, type RegressionCheck } from './rollout.ts';
-import { isGood, type Slot } from './slot.ts';
+import { currentUpdate, type RegressionCheck } from '../rollout.ts';
+import { isGood, type Slot } from '../slot.ts';
 import { visitorCheck, type VisitorCheck } from './visitor-check.ts';
 
 export interface RegressionContext {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRandom, systemClock } from '../../proto/base/index.ts';
-import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { latencyBoundsMs } from '../../proto/model/routes/request-stats.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import { createRandom, systemClock } from '../../../proto/base/index.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { latencyBoundsMs } from '../../../proto/model/routes/request-stats.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import { baselineRequests } from './baseline-requests.ts';
 import { judgeCanary } from './canary-verdict.ts';
 import { RequestTally } from './request-tally.ts';

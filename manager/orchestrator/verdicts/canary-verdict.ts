@@ -1,7 +1,7 @@
-import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { isWorse, requestsMin } from '../../proto/model/health/request-health.ts';
-import { compareErrors } from '../../proto/model/services/canary.ts';
+import type { CanaryStatus } from '../../../proto/gen/tallship/v1/CanaryStatus.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import { isWorse, requestsMin } from '../../../proto/model/health/request-health.ts';
+import { compareErrors } from '../../../proto/model/services/canary.ts';
 
 type Verdict = Pick<CanaryStatus, 'state' | 'message'>;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRandom } from '../../proto/base/index.ts';
+import { createRandom } from '../../../proto/base/index.ts';
 import { judgeCanary } from './canary-verdict.ts';
 
 /** Errors and requests of the new version, then of the previous one. */

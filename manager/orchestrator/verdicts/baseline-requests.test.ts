@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../proto/base/index.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import { systemClock } from '../../../proto/base/index.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import { baselineRequests } from './baseline-requests.ts';
 import { RequestTally } from './request-tally.ts';
 

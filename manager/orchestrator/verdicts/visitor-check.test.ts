@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRandom, systemClock, type Random } from '../../proto/base/index.ts';
-import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import { createRandom, systemClock, type Random } from '../../../proto/base/index.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import { RequestTally } from './request-tally.ts';
 import { visitorCheck } from './visitor-check.ts';
 

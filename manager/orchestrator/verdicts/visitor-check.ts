@@ -1,5 +1,5 @@
 /** Compares the responses that visitors get from the new tasks of an update with those of the release before them. */
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import {
   addCounts,
   countSlow,
@@ -8,15 +8,15 @@ import {
   isClearlyWorse,
   isFailing,
   requestsMin,
-} from '../../proto/model/health/request-health.ts';
-import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import { isFinal, type Service, type Task } from '../../proto/model/index.ts';
-import { label, readLabel } from '../../proto/model/labels/table.ts';
-import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
-import { domainOf } from '../../proto/model/routes/routes.ts';
-import { compareErrors } from '../../proto/model/services/canary.ts';
+} from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
+import { label, readLabel } from '../../../proto/model/labels/table.ts';
+import { failedRequestsMin } from '../../../proto/model/routes/request-stats.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { compareErrors } from '../../../proto/model/services/canary.ts';
 import { isSameRelease } from './baseline-requests.ts';
-import type { IsDirty } from './dirty.ts';
+import type { IsDirty } from '../dirty.ts';
 import {
   adviseOnLogs,
   compareRejections,
@@ -26,9 +26,9 @@ import {
   hintsAtRejection,
 } from './rejections.ts';
 import { windowMs, type RequestTally } from './request-tally.ts';
-import { currentUpdate, type RegressionCheck } from './rollout.ts';
+import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { findErrors, type Errors } from './server-errors.ts';
-import { isGood, type Slot } from './slot.ts';
+import { isGood, type Slot } from '../slot.ts';
 import { findBacklog, findSlowness, findUnanswered, type Waits } from './unanswered.ts';
 
 interface Context {

@@ -1,10 +1,16 @@
 /** Compares how often the new tasks of an update answer with a 4xx status with how often the release before them did. */
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { failingShare, isElevated, isWorse, mayBeWorse, requestsMin } from '../../proto/model/health/request-health.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { label } from '../../proto/model/labels/table.ts';
-import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
-import { domainOf } from '../../proto/model/routes/routes.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import {
+  failingShare,
+  isElevated,
+  isWorse,
+  mayBeWorse,
+  requestsMin,
+} from '../../../proto/model/health/request-health.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { label } from '../../../proto/model/labels/table.ts';
+import { failedRequestsMin } from '../../../proto/model/routes/request-stats.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { windowMs } from './request-tally.ts';
 
 const countAdmitted = ({ requests, rejected = 0 }: RequestCounts): number => requests - rejected;

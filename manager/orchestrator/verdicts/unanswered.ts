@@ -1,6 +1,6 @@
 /** Compares how long visitors wait for the new tasks of an update with how long they waited for the release before them. */
-import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import {
   countSlow,
   errorShare,
@@ -10,8 +10,8 @@ import {
   mayBeWorse,
   requestsMin,
   slowMsMin,
-} from '../../proto/model/health/request-health.ts';
-import { latencyBoundsMs } from '../../proto/model/routes/request-stats.ts';
+} from '../../../proto/model/health/request-health.ts';
+import { latencyBoundsMs } from '../../../proto/model/routes/request-stats.ts';
 
 export interface Waits {
   readonly baseline: Partial<ReleaseBaseline> & { readonly requests: RequestCounts };

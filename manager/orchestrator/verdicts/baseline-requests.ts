@@ -1,8 +1,8 @@
 /** Chooses the requests that an update is compared with, and keeps them for later updates. */
-import type { ReleaseRequests } from '../../proto/gen/tallship/v1/ReleaseRequests.ts';
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
-import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import type { ReleaseRequests } from '../../../proto/gen/tallship/v1/ReleaseRequests.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
 import {
   addCounts,
   countSlow,
@@ -10,10 +10,10 @@ import {
   isClearlyWorse,
   isElevated,
   requestsMin,
-} from '../../proto/model/health/request-health.ts';
-import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import { isEqual, type Service, type Task } from '../../proto/model/index.ts';
-import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
+} from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { isEqual, type Service, type Task } from '../../../proto/model/index.ts';
+import { failedRequestsMin } from '../../../proto/model/routes/request-stats.ts';
 import { asErrors } from './rejections.ts';
 import { isClearlyBetter, sampleRequests, type RequestSample, type RequestTally } from './request-tally.ts';
 

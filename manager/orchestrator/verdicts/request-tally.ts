@@ -1,9 +1,9 @@
-import type { Clock } from '../../proto/base/index.ts';
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countResponses, isClearlyWorse, requestsMin } from '../../proto/model/health/request-health.ts';
-import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
-import { OpenRequests } from '../../proto/model/routes/open-requests.ts';
-import { addLatencies, addUnanswered, statusClasses } from '../../proto/model/routes/request-stats.ts';
+import type { Clock } from '../../../proto/base/index.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import { addCounts, countResponses, isClearlyWorse, requestsMin } from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs, type NodeReport } from '../../../proto/model/health/telemetry.ts';
+import { OpenRequests } from '../../../proto/model/routes/open-requests.ts';
+import { addLatencies, addUnanswered, statusClasses } from '../../../proto/model/routes/request-stats.ts';
 
 /** The new tasks of an update are judged by their requests of this last period. */
 export const windowMs = 60_000;

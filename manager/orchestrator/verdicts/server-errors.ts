@@ -1,5 +1,5 @@
 /** Compares how often the new tasks of an update fail requests with how often the release before them did. */
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import {
   addCounts,
   errorShare,
@@ -9,8 +9,8 @@ import {
   isWorse,
   mayBeWorse,
   requestsMin,
-} from '../../proto/model/health/request-health.ts';
-import { compareErrors } from '../../proto/model/services/canary.ts';
+} from '../../../proto/model/health/request-health.ts';
+import { compareErrors } from '../../../proto/model/services/canary.ts';
 import type { Finding } from './unanswered.ts';
 
 /** From this error rate on, the new tasks count as having been down. */
