@@ -46,7 +46,9 @@ class LoaderError extends AppError {}
 
 function referenceOf(restore: Restore, item: RestoreItem): ItemReference {
   const { origin, bytes, fromSubpath } = item;
-  const from = origin === 'ORIGIN_COPY' || origin === 'ORIGIN_UPGRADE' ? sourceOnNode(item.from, item) : item.from;
+  const from = ['ORIGIN_COPY', 'ORIGIN_KEPT_COPY', 'ORIGIN_UPGRADE'].includes(origin)
+    ? sourceOnNode(item.from, item)
+    : item.from;
   const data = { ...item.data, source: sourceOnNode(item.data.source, item) };
   return {
     id: restore.id,

@@ -192,9 +192,11 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   const graph = graphOf(view, stack);
   const items = data.saved.flatMap(({ item }) => {
     const { name, kept } = item;
-    if (name === '' && kept === '') return [];
     if (name !== '') return itemFor(view, item, { origin: 'ORIGIN_CHECKPOINT', from: name });
-    return itemFor(view, item, { origin: needsCopy(target, item) ? 'ORIGIN_KEPT_COPY' : 'ORIGIN_KEPT', from: kept });
+    // Data that was left unmounted is replaced by its own copy, which sets the original aside.
+    if (needsCopy(target, item))
+      return itemFor(view, item, { origin: 'ORIGIN_KEPT_COPY', from: kept || item.data.source });
+    return kept === '' ? [] : itemFor(view, item, { origin: 'ORIGIN_KEPT', from: kept });
   });
   const left = leftBy(view, graph.services, specs);
   const sources = [...data.saved.map(({ item }) => item), ...left].map((one) => one.data.source);

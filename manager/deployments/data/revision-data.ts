@@ -98,9 +98,12 @@ function isAbandoned(view: View, stack: string, record: Checkpoint): boolean {
   );
 }
 
-/** Whether a rollback leaves data that was set aside where it is, and restores a copy. A release that has failed may damage its data again. */
-export function needsCopy({ summary }: Revision, { kept }: CheckpointItem): boolean {
-  return kept !== '' && parseEmptyKept(kept) === undefined && !isVerified(summary);
+/**
+ * Whether a rollback restores a copy of data that was set aside or left unmounted, and keeps the original. A release that has failed may
+ * damage its data again.
+ */
+export function needsCopy({ summary }: Revision, { name, kept }: CheckpointItem): boolean {
+  return name === '' && parseEmptyKept(kept) === undefined && !isVerified(summary);
 }
 
 export function hasCheckpoint(view: View, revision: Revision): boolean {
@@ -221,7 +224,7 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
     .filter(({ item }) => needsCopy(target, item))
     .map(
       ({ item }) =>
-        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${item.kept}, which is kept`,
+        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${item.kept || describeCopy(item)}, which is kept`,
     );
   return [
     ...new Set([...left, ...related, ...replaced, ...copied, ...foreign, ...earlierFailureWarnings(view, target)]),

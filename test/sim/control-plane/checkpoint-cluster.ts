@@ -133,3 +133,18 @@ export class CheckpointCluster {
     return said;
   }
 }
+
+export const app = (image: string, volumes = ['data:/data'], more: object = {}): object => ({
+  app: { image, volumes, ...more },
+});
+
+export function advised(said: string, start: string): string {
+  return new RegExp(`${start}.*?, run: tsctl (.*)`).exec(said)?.[1] ?? assert.fail(said);
+}
+
+export async function start(t: TestContext, services: object, source = 'shop_data'): Promise<CheckpointCluster> {
+  const cluster = await CheckpointCluster.start(t);
+  assert.doesNotMatch(await cluster.deploy(services), /checkpoint/);
+  cluster.write(source, 'a');
+  return cluster;
+}

@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict';
-import { describe, it, type TestContext } from 'node:test';
+import { describe, it } from 'node:test';
 import { watchDeployment } from '../../../manager/api/stacks/watch-deployment.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
-import { CheckpointCluster } from './checkpoint-cluster.ts';
+import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
 import { Stack } from './stack.ts';
 
-const app = (image: string, volumes = ['data:/data'], more: object = {}): object => ({
-  app: { image, volumes, ...more },
-});
 const labelled = (value: string): object => ({ deploy: { labels: { 'tallship.checkpoint': value } } });
 const migrated = (schema: string): object => ({
   db: { image: 'db', volumes: ['data:/data'] },
@@ -18,17 +15,6 @@ const migrated = (schema: string): object => ({
   },
   static: { image: 'static' },
 });
-
-function advised(said: string, start: string): string {
-  return new RegExp(`${start}.*?, run: tsctl (.*)`).exec(said)?.[1] ?? assert.fail(said);
-}
-
-async function start(t: TestContext, services: object, source = 'shop_data'): Promise<CheckpointCluster> {
-  const cluster = await CheckpointCluster.start(t);
-  assert.doesNotMatch(await cluster.deploy(services), /checkpoint/);
-  cluster.write(source, 'a');
-  return cluster;
-}
 
 describe('a rollback with data', { concurrency: 4 }, () => {
   for (const [what, mount, source] of [
@@ -255,6 +241,21 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     await shop.run('stack rollback --with-data shop 1');
     assert.equal(shop.read('shop_data'), before);
     assert.doesNotMatch(await shop.deploy(failing, '', 1), /earlier failed release/);
+  });
+
+  it('keeps more than 10 revisions if the way back from a failed migration needs them', async (t) => {
+    const shop = await start(t, migrated('1'));
+    const before = shop.read('shop_data');
+    for (let attempt = 0; attempt < 8; attempt += 1)
+      await shop.deploy({ ...migrated('1'), static: { image: 'static', command: ['fail', String(attempt)] } }, '', 1);
+    const failing = { ...migrated('1'), migrate: { image: 'job:1', command: ['fail'], depends_on: ['db'] } };
+    for (let retry = 0; retry < 2; retry += 1) {
+      await shop.deploy(failing, '--rollback-on-failure', 6);
+      shop.write('shop_data', 'damaged');
+    }
+    assert.ok(JSON.parse(await shop.run('stack history -o json shop')).length > 10);
+    await shop.run('stack rollback --with-data shop 1');
+    assert.equal(shop.read('shop_data'), before);
   });
 
   it('is named after a job that changed only its command', async (t) => {
@@ -505,95 +506,5 @@ describe('a detached deploy', { concurrency: 4 }, () => {
     for (const desired of [{ upgradesData: true }, { copiesData: true }])
       await assert.rejects(new Stack(shop.sim).submit({ desired, options: { detach: true } }), /cannot be detached/);
     assert.deepEqual([shop.images(), shop.read('shop_data'), shop.read('shop_files')], [['app:1'], '1 a', 'missing']);
-  });
-});
-
-describe('a changed mount', { concurrency: 4 }, () => {
-  for (const [what, before, after, from, to] of [
-    ['a directory to a volume', '/srv/mail:/data', 'data:/data', '/srv/mail', 'shop_data'],
-    ['a volume to another', 'files:/data', 'data:/data', 'shop_files', 'shop_data'],
-    ['a volume to a directory', 'data:/data', '/srv/mail:/data', 'shop_data', '/srv/mail'],
-  ] as const)
-    it(`takes the data from ${what}`, async (t) => {
-      const shop = await start(t, app('app:1', [before]), from);
-      assert.match(
-        await shop.deploy(app('app:1', [after]), '--dry-run'),
-        /without the data that it has there; .* deploy with --copy-data/,
-      );
-      const said = await shop.deploy(app('app:1', [after]), '--copy-data');
-      assert.doesNotMatch(said, /warning/);
-      shop.write(to, 'b');
-      assert.deepEqual([shop.read(from), shop.read(to), shop.images()], ['1 a', '1 a b', ['app:1']]);
-      assert.match(await shop.deploy(app('app:1', [after]), '--copy-data'), /nothing is copied/);
-      await shop.run(advised(said, 'to undo this'));
-      const mounted = shop.host.running().map(({ spec }) => spec.container.mounts[0]?.source);
-      assert.deepEqual([mounted, shop.read(to)], [[from], '1 a b']);
-      assert.match(await shop.deploy(app('app:1', [after]), '--copy-data', 2), /already has data/);
-    });
-
-  it('refuses a plain rollback to the original of a copy, also once that is gone', async (t) => {
-    const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
-    await shop.deploy(app('app:2'), '--copy-data');
-    assert.match(
-      await shop.run('stack rollback', { code: 1 }),
-      /volume shop_files, which lacks the later writes to volume shop_data; .* stack rollback --with-data shop 1/,
-    );
-    shop.host.disk.remove(['shop_files']);
-    await shop.sim.clock.advance(8000);
-    assert.match(await shop.run('stack rollback', { code: 1 }), /volume shop_files, which is gone; [^;]*$/);
-    assert.deepEqual(shop.images(), ['app:2']);
-  });
-
-  it('is named by a plain rollback if no data was copied', async (t) => {
-    const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
-    await shop.deploy(app('app:1'));
-    assert.match(
-      await shop.run('stack rollback'),
-      /gets volume shop_files at \/data; .* stays in volume shop_data on node1/,
-    );
-    shop.host.disk.remove(['shop_data']);
-    await shop.sim.clock.advance(8000);
-    assert.match(await shop.run('stack rollback shop 2'), /gets volume shop_data at \/data, which has no data/);
-  });
-
-  it('is cancelled by a later deploy, which says so', async (t) => {
-    const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
-    const { promise: isCopying, resolve } = Promise.withResolvers<void>();
-    t.mock.method(shop.host.disk.driver, 'measure', (_path: string, { signal }: { signal: AbortSignal }) => {
-      resolve();
-      return new Promise((_, reject) => signal.addEventListener('abort', reject));
-    });
-    const first = shop.deploy(app('app:1'), '--copy-data', 1);
-    await isCopying;
-    assert.match(
-      await shop.deploy(app('app:1', ['files:/data'])),
-      /warning: this deploy cancels the copy of the data of stack shop/,
-    );
-    assert.match(await first, /superseded/);
-  });
-
-  it('leaves the old version running if the copy fails', async (t) => {
-    const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
-    t.mock.method(shop.host.disk.driver, 'measure', () => Promise.reject(new Error('the disk is broken')));
-    const file = { services: app('app:2'), volumes: { data: {} } };
-    const said = await shop.run('stack deploy --no-resolve-image --copy-data --rollback-on-failure', { file, code: 1 });
-    assert.match(said, /cannot copy the data of stack shop: .*broken; no data was replaced/);
-    assert.deepEqual([shop.images(), shop.read('shop_files'), shop.read('shop_data')], [['app:1'], '1 a', 'missing']);
-  });
-
-  it('does not replace a directory that has files', async (t) => {
-    const shop = await start(t, app('app:1'));
-    shop.host.disk.states.set('/srv/other', 'STORAGE_EMPTY');
-    shop.write('/srv/other', 'mine');
-    assert.match(await shop.deploy(app('app:1', ['/srv/other:/data']), '--copy-data', 1), /already has data/);
-    assert.deepEqual([shop.read('/srv/other'), shop.images()], ['mine', ['app:1']]);
-  });
-
-  it('is not rolled back automatically', async (t) => {
-    const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
-    const said = await shop.deploy(app('app:2-bad'), '--copy-data --rollback-on-failure', 1);
-    assert.match(said, /is not rolled back/);
-    await shop.run(advised(said, 'with its data'));
-    assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1'], '1 a']);
   });
 });
