@@ -38,11 +38,13 @@ export function explainRefusal(
   const naming = isBindSource(source) ? '' : ` (in a Compose file, give the volume ${declaration}\`name: ${source}\`)`;
   const { database: kind, copies } = volumes.get(next?.source ?? '');
   const isOlder = isNew && kind !== undefined && copies.some(({ state }) => state !== 'COPY_STALE');
+  // The backup overwrites its file, so the name must not be one that the user or an earlier change may have used.
+  const archive = `${owner}-mount-change-${volumes.view.byName('SERVICE', owner)?.specVersion ?? 0}.tar.gz`;
   const copy = isNew &&
     !isOlder && [
       ...stop,
-      command('volume', 'backup', source, '-o', 'data.tar.gz'),
-      command('--node', hostname, 'volume', 'restore', next.source, '-i', 'data.tar.gz'),
+      command('volume', 'backup', source, '-o', archive),
+      command('--node', hostname, 'volume', 'restore', next.source, '-i', archive),
       ...(isBindSource(next.source) ? [command('volume', 'adopt', next.source, hostname)] : []),
     ];
   const isAdded = volumes.view.byName('SERVICE', service) === undefined;

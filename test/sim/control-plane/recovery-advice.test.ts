@@ -169,6 +169,7 @@ describe('the commands in a message about data help', { concurrency: true }, () 
       const type = source.startsWith('/') ? 'bind' : 'volume';
       const update = `service update -d --replicas 1 --mount-add type=${type},src=${source},dst=${target} ${name}`;
       const [advice = ''] = /to copy it.*/.exec(await refusalOf(cluster, update)) ?? assert.fail();
+      assert.match(advice, new RegExp(`-o ${name}-mount-change-[1-9]`));
       await follow(cluster, ...suggestions(advice));
       await follow(cluster, update);
       assert.deepEqual(seen(cluster, name, source), ['node3: a']);
