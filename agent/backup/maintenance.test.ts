@@ -10,7 +10,7 @@ import { decode } from '../../proto/rpc/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import type { ByteStreams } from '../host/index.ts';
 import { setAsideAltered } from './altered-packs.ts';
-import { repairIndex, verify } from './maintenance.ts';
+import { forget, repairIndex, verify } from './maintenance.ts';
 import { listRunsToRestore, saveManifest, saveTree } from './repository.ts';
 import { withRestic, type Restic } from './restic.ts';
 import { extract } from './restore/read.ts';
@@ -97,7 +97,7 @@ it('a backup whose manifest is lost is named, and does not block the others', { 
     await saveManifest(restic, run);
     for (const file of fs.globSync(join(path, 'data/*/*'))) fs.rmSync(file);
     await repairIndex(restic);
-    const { errors, manifestIds } = await verify(restic, 0);
+    const { errors, manifestIds, unreadableRunIds } = await verify(restic, 0);
     assert.match(errors.join(), /^backup run1 has lost its list of contents/);
     assert.equal(manifestIds.length, 1);
     const other = await saveManifest(restic, { ...run, id: 'run2' });
@@ -116,5 +116,7 @@ it('a backup whose manifest is lost is named, and does not block the others', { 
       { signal: t.signal } as ByteStreams,
     );
     assert.deepEqual(listing, { manifestIds: [other.manifestId], runs: [other] });
+    await forget(restic, { action: 'forget', runIds: unreadableRunIds, prune: false, clusterId: 'c' }, 0);
+    assert.deepEqual([unreadableRunIds, (await verify(restic, 0)).errors], [['run1'], []]);
   });
 });

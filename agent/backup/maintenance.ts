@@ -69,7 +69,7 @@ export async function verify(
   restic: Restic,
   readPercent: number,
   knownAltered: readonly string[] = [],
-): Promise<{ errors: string[]; manifestIds: string[]; alteredPackIds: string[] }> {
+): Promise<{ errors: string[]; manifestIds: string[]; alteredPackIds: string[]; unreadableRunIds: string[] }> {
   const errors: string[] = [];
   const note = (error: unknown): [] => (errors.push(toAppError(error).message), []);
   const suspects = [...new Set([...knownAltered, ...(await checkPacks(restic, readPercent, note))])];
@@ -100,7 +100,8 @@ export async function verify(
     errors.push(...lost.map(({ name }) => `the snapshot of ${name} in backup ${run.id} is missing`));
     if (lost.length > 0) manifestIds.add(run.manifestId);
   }
-  return { errors: [...lacking.values(), ...errors], manifestIds: [...manifestIds], alteredPackIds };
+  const unreadableRunIds = unreadable.map(({ runId }) => runId).filter((id) => runs.every((run) => run.id !== id));
+  return { errors: [...lacking.values(), ...errors], manifestIds: [...manifestIds], alteredPackIds, unreadableRunIds };
 }
 
 /** Names the backups that need data which the index lacks, by manifest ID, because `restic check` names only the IDs of that data. */

@@ -37,7 +37,7 @@ import {
   withCheckDefaults,
 } from './settings.ts';
 import { endRun, executeRun, forgetRuns, type RunPorts } from './run.ts';
-import { verifyOnSchedule, verifyRepository } from './verify.ts';
+import { removeUnrecordedRun, verifyOnSchedule, verifyRepository } from './verify.ts';
 
 /**
  * How often the leader checks the schedule again. Timers do not follow changes of the wall clock, and a restore can end without a store
@@ -128,14 +128,18 @@ export class BackupLeader implements Running {
     return this.#exclusive(signal, async (either) => {
       const { store, log, isRestoring } = this.#options;
       const run = store.view().get('BACKUP_RUN', id);
-      if (run === undefined) throw new AppError('notFound', `backup ${id} not found`);
-      if (!isFinished(run)) throw new AppError('failedPrecondition', `backup ${id} has not finished; ${adviceOn(run)}`);
+      const verification = store.view().get('BACKUP_CONFIG', backupConfigId)?.verification;
+      if (run === undefined && !verification?.unrecordedRunIds.includes(id))
+        throw new AppError('notFound', `backup ${id} not found`);
+      if (run !== undefined && !isFinished(run))
+        throw new AppError('failedPrecondition', `backup ${id} has not finished; ${adviceOn(run)}`);
       if (isRestoring(store.view()))
         throw new AppError('failedPrecondition', 'a restore is running; see `tsctl operation ls`');
       requireOn(requireConfig(store.view()));
       log.info({ actor, backup: id }, 'removing a backup');
+      if (run === undefined) return removeUnrecordedRun(store, this.#client(either), id);
       // Do not prune a damaged repository. restic refuses that while another backup lacks data.
-      const prune = (requireConfig(store.view()).verification?.errors ?? []).length === 0;
+      const prune = (verification?.errors ?? []).length === 0;
       if (isRestorable(run)) await forgetRuns(this.#options, this.#client(either), { runIds: [id], prune });
       else await store.update((tx) => tx.remove('BACKUP_RUN', id));
       return run;

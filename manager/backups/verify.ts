@@ -1,9 +1,10 @@
 /** Checks the repository, records the result, and repairs the damage that would spread to new backups. */
 import type { Log } from '../../proto/base/index.ts';
+import type { BackupRun } from '../../proto/gen/tallship/v1/BackupRun.ts';
 import type { BackupVerification } from '../../proto/gen/tallship/v1/BackupVerification.ts';
 import { backupConfigId, isRestorable, isWhole } from '../../proto/model/backups/backups.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { AppError, decode, encode, toAppError } from '../../proto/rpc/index.ts';
 import { clusterVersion, sinceVersion5, type Store, type View } from '../store/index.ts';
 import { scheduleAfter } from './check-schedule.ts';
 import type { BackupPorts, RepositoryClient } from './repository.ts';
@@ -28,7 +29,9 @@ export async function verifyRepository(
   const lost = stored.filter(({ id }) => listed?.runs.every((run) => run.id !== id));
   errors.push(...lost.map(({ id }) => `backup ${id} has disappeared from the repository`));
   if (listed !== undefined) await client.sync(listed);
-  const damagedRunIds = stored.filter(({ manifestId }) => reply.manifestIds?.includes(manifestId)).map(({ id }) => id);
+  const unrecordedRunIds = [...new Set(reply.unreadableRunIds)].filter((id) => !store.view().get('BACKUP_RUN', id));
+  const damaged = stored.filter(({ manifestId }) => reply.manifestIds?.includes(manifestId));
+  const damagedRunIds = [...damaged.map(({ id }) => id), ...unrecordedRunIds];
   // A backup that has disappeared is no longer listed, so that error does not last. Altered packs have yet to be repaired.
   const isLasting =
     listed === undefined &&
@@ -41,11 +44,29 @@ export async function verifyRepository(
     errors,
     damagedRunIds: [],
     alteredPackIds: [],
-    ...sinceVersion5(store.view(), { damagedRunIds, alteredPackIds, ...(isLasting && { isLasting }) }),
+    unrecordedRunIds: [],
+    ...sinceVersion5(store.view(), {
+      damagedRunIds,
+      alteredPackIds,
+      unrecordedRunIds,
+      ...(isLasting && { isLasting }),
+    }),
   };
   await store.update((tx) => tx.patch('BACKUP_CONFIG', backupConfigId, { verification }));
   log[errors.length === 0 ? 'info' : 'error'](verification, 'verified the backups');
   return verification;
+}
+
+/** Removes a run that only the last verification knows of, and returns a stand-in for its record. */
+export async function removeUnrecordedRun(store: Store, client: RepositoryClient, id: string): Promise<BackupRun> {
+  await client.onAny({ action: 'forget', runIds: [id], prune: false });
+  await store.update((tx) => {
+    const verification = tx.get('BACKUP_CONFIG', backupConfigId)?.verification;
+    if (verification === undefined) return;
+    const unrecordedRunIds = verification.unrecordedRunIds.filter((other) => other !== id);
+    tx.patch('BACKUP_CONFIG', backupConfigId, { verification: { ...verification, unrecordedRunIds } });
+  });
+  return decode('BackupRun', encode('BackupRun', { id, state: 'BACKUP_FAILED' }));
 }
 
 /** Whether the same damage was already known before a complete backup. */

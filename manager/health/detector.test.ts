@@ -136,7 +136,14 @@ test('failed backups suggest another backup, and a failed verification suggests 
   assert.deepEqual(await adviceAfter('1', 'BACKUP_FAILED'), ['tsctl backup run', undefined]);
   assert.deepEqual(await adviceAfter('2', 'BACKUP_RUNNING'), ['tsctl backup ls', 'another backup is running']);
   assert.deepEqual(await adviceAfter('2', 'BACKUP_COMPLETE'), ["tsctl backup verify --read-data '10%'", undefined]);
-  const later = { ...verification, runs: 1, damagedRunIds: [], alteredPackIds: [], finishedAtMs: clock.now() };
+  const later = {
+    ...verification,
+    runs: 1,
+    damagedRunIds: [],
+    alteredPackIds: [],
+    unrecordedRunIds: [],
+    finishedAtMs: clock.now(),
+  };
   await store.update((tx) => tx.patch('BACKUP_CONFIG', 'backups', { verification: later }));
   assert.deepEqual(await adviceAfter('2', 'BACKUP_COMPLETE'), ['tsctl backup run', undefined]);
 });

@@ -56,11 +56,18 @@ function removeCommand(context: Context): Command {
     .action(async (references: string[], { force }: { force?: boolean }) => {
       if (!force && !isTerminal(io.stdin))
         throw new AppError('invalid', 'a deleted backup cannot be recovered; confirm with --force');
-      const { runs } = await callBackups(context, (api, options) => api.getBackups({}, options));
+      const { runs, verification } = await callBackups(context, (api, options) => api.getBackups({}, options));
+      const listed = runs.map((run) => ({
+        id: run.id,
+        title: `the ${statusOf(run)} backup of ${formatTime(run.startedAtMs)}`,
+      }));
+      const unrecorded = (verification?.unrecordedRunIds ?? []).map((id) => ({
+        id,
+        title: 'the backup whose list of contents is lost',
+      }));
       await forEachArgument(io, references, async (reference) => {
-        const run = findRun(runs, reference);
-        if (!force && !(await askYesNo(io, `Delete the ${statusOf(run)} backup of ${formatTime(run.startedAtMs)}?`)))
-          return;
+        const run = findRun(reference === 'latest' ? listed : [...listed, ...unrecorded], reference);
+        if (!force && !(await askYesNo(io, `Delete ${run.title}?`))) return;
         await callBackups(context, (api, options) => api.removeBackup({ id: run.id }, options));
         print(io, reference);
       });

@@ -78,7 +78,7 @@ export const itemListing: Listing<BackupItem> = {
   ],
 };
 
-export function findRun(runs: readonly BackupRun[], reference: string): BackupRun {
+export function findRun<Run extends Pick<BackupRun, 'id'>>(runs: readonly Run[], reference: string): Run {
   const [run, other] =
     reference === 'latest' ? runs.slice(0, 1) : runs.filter(({ id }) => reference !== '' && id.startsWith(reference));
   if (other !== undefined) throw new AppError('invalid', `several backups begin with ${reference}`);

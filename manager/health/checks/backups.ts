@@ -72,9 +72,8 @@ function lastingDamageAdvice(
   if (verification?.isLasting !== true || last?.state !== 'BACKUP_COMPLETE') return {};
   if (verification.damagedRunIds.length === 0 || isDamaged(last, verification))
     return { cause: `a new backup has not repaired the damage, so configure a new, empty repository; ${cause}` };
-  const ids = newestFirst(runs)
-    .filter((run) => isDamaged(run, verification))
-    .map(({ id }) => id.slice(0, 12));
+  const damaged = newestFirst(runs).filter((run) => isDamaged(run, verification));
+  const ids = [...damaged.map(({ id }) => id), ...verification.unrecordedRunIds].map((id) => id.slice(0, 12));
   if (ids.length === 0) return {};
   return {
     cause: `${cause}; removing a damaged backup also deletes its intact volumes`,

@@ -30,6 +30,7 @@ export class BackupCluster {
   password: string | undefined;
   damage = { isInIndex: false, errors: [] as string[] };
   alteredPackIds: string[] = [];
+  unreadableRunIds: string[] = [];
   /** The manifests of the runs that a verification names. */
   damagedManifestIds: string[] = [];
   failingItem = '';
@@ -170,6 +171,7 @@ export class BackupCluster {
           errors: this.damage.errors,
           manifestIds: this.damagedManifestIds,
           alteredPackIds: this.alteredPackIds,
+          unreadableRunIds: this.unreadableRunIds,
         };
       case 'check':
       case 'serve':

@@ -186,6 +186,7 @@ test("a restore's plan warns of a damaged backup", async (t) => {
     errors: ['a blob is missing'],
     damagedRunIds,
     alteredPackIds: [],
+    unrecordedRunIds: [],
   };
   await store.update((tx) => tx.patch('BACKUP_CONFIG', 'backups', { verification }));
   assert.match((await cluster.begin({ stack: 'shop', dryRun: true })).warnings.join(), /backup \w+ is damaged/);

@@ -110,28 +110,45 @@ it('a scheduled verification has lost data uploaded again', async (t) => {
   assert.deepEqual([cluster.runs().length, errorsOf(cluster)], [2, '']);
 });
 
+function adviceOf(cluster: BackupCluster): string {
+  const verdict = backupFailed.judge(cluster.data.sim.store.view(), 'backups', {
+    nowMs: cluster.clock.now(),
+    isOpen: false,
+  });
+  return verdict.state === 'failing' ? verdict.description.command.replace('tsctl backup ', '') : verdict.state;
+}
+
+it('a backup without a manifest and without a record is removed by the suggested command', async (t) => {
+  const cluster = await verifiedHourly(t);
+  const forgotten: string[] = [];
+  cluster.damage.errors = ['its list of contents is lost'];
+  cluster.unreadableRunIds = ['0123456789abcdef'];
+  await cluster.clock.advance(hourMs);
+  cluster.onStep = (_, step) => {
+    if (step.action === 'forget') forgotten.push(...step.runIds);
+  };
+  const removal = `${adviceOf(cluster)} --force`;
+  assert.equal((await cluster.tsctl(removal)).code, 0);
+  assert.deepEqual([forgotten, cluster.runs().length], [cluster.unreadableRunIds, 2]);
+  assert.match((await cluster.tsctl(removal)).err, /not found/);
+  assert.match(adviceOf(cluster), /^verify/);
+});
+
 it('lasting damage starts one backup, is listed, and ends with the suggested commands', async (t) => {
   const cluster = await verifiedHourly(t);
   const { id, manifestId } = cluster.runs()[0] ?? assert.fail();
-  const advice = (): string => {
-    const verdict = backupFailed.judge(cluster.data.sim.store.view(), 'backups', {
-      nowMs: cluster.clock.now(),
-      isOpen: false,
-    });
-    return verdict.state === 'failing' ? verdict.description.command.replace('tsctl backup ', '') : verdict.state;
-  };
   cluster.damage.errors = ['a blob is missing'];
   cluster.damagedManifestIds = [manifestId];
   await cluster.clock.advance(4 * hourMs);
   await cluster.tsctl('verify');
-  assert.deepEqual([cluster.runs().length, advice()], [2, `rm ${id.slice(0, 12)}`]);
+  assert.deepEqual([cluster.runs().length, adviceOf(cluster)], [2, `rm ${id.slice(0, 12)}`]);
   assert.match((await cluster.tsctl('ls')).out, /complete {2}.*\n.*complete \(damaged\)/);
   assert.match((await cluster.tsctl('ls -o json')).out, /"isDamaged": ?true/);
   assert.match((await cluster.tsctl(`ls ${id}`)).err, /is damaged/);
-  await cluster.tsctl(`${advice()} --force`);
+  await cluster.tsctl(`${adviceOf(cluster)} --force`);
   cluster.damage.errors = [];
-  await cluster.tsctl(advice());
-  assert.equal(advice(), 'ok');
+  await cluster.tsctl(adviceOf(cluster));
+  assert.equal(adviceOf(cluster), 'ok');
 });
 
 it('a new leader verifies after a repair whose reply was lost', async (t) => {

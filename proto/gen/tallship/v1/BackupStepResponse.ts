@@ -50,6 +50,10 @@ export interface BackupStepResponseInput {
    * The result of `verify`: the pack files whose content has changed.
    */
   'alteredPackIds'?: (string)[];
+  /**
+   * The result of `verify`: the runs whose manifest is lost.
+   */
+  'unreadableRunIds'?: (string)[];
 }
 
 export interface BackupStepResponse {
@@ -98,4 +102,8 @@ export interface BackupStepResponse {
    * The result of `verify`: the pack files whose content has changed.
    */
   'alteredPackIds': (string)[];
+  /**
+   * The result of `verify`: the runs whose manifest is lost.
+   */
+  'unreadableRunIds': (string)[];
 }

@@ -20,6 +20,10 @@ export interface BackupVerificationInput {
    * The IDs of restic's pack files whose content has changed. The next backup takes them out of use.
    */
   'alteredPackIds'?: (string)[];
+  /**
+   * The damaged runs that the cluster has no record of, because their manifest is lost. RemoveBackup accepts these IDs too.
+   */
+  'unrecordedRunIds'?: (string)[];
 }
 
 export interface BackupVerification {
@@ -39,4 +43,8 @@ export interface BackupVerification {
    * The IDs of restic's pack files whose content has changed. The next backup takes them out of use.
    */
   'alteredPackIds': (string)[];
+  /**
+   * The damaged runs that the cluster has no record of, because their manifest is lost. RemoveBackup accepts these IDs too.
+   */
+  'unrecordedRunIds': (string)[];
 }
