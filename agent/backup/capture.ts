@@ -28,6 +28,8 @@ export interface CaptureOptions {
   readonly advice: string;
   /** Whether the reader may be called again if the files changed while it was reading them. */
   readonly mayRepeat: boolean;
+  /** Whether the reader itself writes to a source, and so cannot read the original. */
+  readonly writesToSource?: boolean;
   readonly signal: AbortSignal;
   /** Called once the read has succeeded and the sources are released. Deleting the copies may still take long. */
   readonly onRead?: () => void;
@@ -113,14 +115,15 @@ class Capture {
   }
 
   async run<T>(read: Reader<T>): Promise<T> {
-    const { sources, signal, mayRepeat } = this.#options;
+    const { sources, signal, mayRepeat, writesToSource = false } = this.#options;
     for (const source of sources) await this.#open(source);
     if (this.#copies.size === 0) return read(await this.#finish());
     const { driver } = this.#parts.volumes;
     const space = driver.spaceOf(this.#staging);
     const guard = new SpaceGuard(driver, this.#staging, space && minimumOf(space, this.#parts.disk?.minFree));
     const isIdle = this.#writers().length === 0;
-    const isTrackable = this.#copies.size === sources.length && (isIdle || (await this.#all((c) => c.showsChanges())));
+    const isTrackable =
+      !writesToSource && this.#copies.size === sources.length && (isIdle || (await this.#all((c) => c.showsChanges())));
     const tryFirst = isTrackable && (isIdle || (mayRepeat && (await this.#all((copy) => copy.isQuiet(signal)))));
     const obstacle = tryFirst ? undefined : await this.#obstacle(guard);
     if (tryFirst || (isTrackable && obstacle !== undefined)) {
@@ -129,7 +132,10 @@ class Capture {
       if (!mayRepeat && obstacle === undefined) throw this.#failure('changed while it was being read; try again');
     }
     const lack = tryFirst ? await this.#obstacle(guard) : obstacle;
-    if (lack !== undefined) throw this.#failure(`is being written to, so it needs a local copy first, but ${lack}`);
+    if (lack !== undefined)
+      throw this.#failure(
+        `${writesToSource ? '' : 'is being written to, so it '}needs a local copy first, but ${lack}`,
+      );
     const captured = await guard.watch({ signal }, this.#parts.clock, async (streams) => {
       await this.#copyLive(streams.signal);
       return this.#finish(streams.signal);

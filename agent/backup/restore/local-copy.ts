@@ -47,7 +47,9 @@ export async function copyOrigin(
     );
   const advice = 'stop the containers that write to it';
   const options = { sources: [from], freezeTimeoutMs: defaultFreezeTimeoutMs, advice, mayRepeat: true, signal };
-  return capture(parts, options, (captured) => {
+  // A mount point has its staging directory inside it.
+  const writesToSource = from === data.source && isWithin(to, place.path);
+  return capture(parts, { ...options, writesToSource }, (captured) => {
     const whole = originOf(parts, captured, 0);
     if (fromSubpath === '') return stage(whole);
     // Resolve symbolic links, because a container may have replaced the subdirectory with a link to a path of the host.

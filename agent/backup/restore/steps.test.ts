@@ -174,6 +174,18 @@ if (inOwnMounts(import.meta.filename))
     });
 
     for (const [name, create] of Object.entries(places)) {
+      it(`replaces ${name} with a copy of itself, and keeps the original`, async () => {
+        const host = new Host(directory());
+        const [source, path] = await create(host);
+        sh(path, 'echo new >row; mkdir sub; chown 9:9 row');
+        const previous = listing(path);
+        const reference = referenceOf(source, { origin: 'ORIGIN_KEPT_COPY', from: source });
+        const kept = await host.each(reference, 'clone', 'swap', 'finish');
+        assert.equal(listing(path), previous);
+        sh(path, 'echo damage >row');
+        assert.equal(listing((await host.volumes()).find(kept)?.path ?? kept), previous);
+      });
+
       it(`restores ${name} with its metadata, keeps what it had, and undoes that`, async () => {
         const host = new Host(directory());
         const [source, path] = await create(host);

@@ -29,7 +29,7 @@ import { completedJobsOf } from '../job-results.ts';
 import { errorOf } from '../plan.ts';
 import { updateStack } from '../stack.ts';
 import { addCheckpoint, checkpointLifeMs, hasCopies, withoutCopies } from './checkpoints.ts';
-import { describeCopy, localCopiesOf, type LocalCopy } from './local-copies.ts';
+import { contains, describeCopy, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { predatesRestore } from './replaced.ts';
 
 export interface CheckpointerOptions extends Omit<DeployerOptions, 'requests'> {
@@ -101,8 +101,6 @@ function copiesOf(view: View, steps: readonly DeploymentStep[], id: string): Out
     view,
     checkpointed.flatMap((name) => view.byName('SERVICE', name) ?? []),
   );
-  const contains = (outer: LocalCopy, { nodeId, data }: LocalCopy): boolean =>
-    outer.nodeId === nodeId && data.source.startsWith(`${outer.data.source}/`);
   const copies = all
     .filter((copy) => !replaced.includes(copy.data.source) && !all.some((outer) => contains(outer, copy)))
     .map((copy, at) => ({

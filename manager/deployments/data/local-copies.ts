@@ -41,7 +41,12 @@ export function hostnameOf(view: View, nodeId: string): string {
   return view.get('NODE', nodeId)?.description.hostname ?? nodeId;
 }
 
-/** The copies that have data, except disposable ones. A directory inside another listed one is part of that one. */
+/** Whether `inner` is a directory below `outer`, on the same node. */
+export function contains(outer: Pick<LocalCopy, 'data' | 'nodeId'>, inner: typeof outer): boolean {
+  return outer.nodeId === inner.nodeId && inner.data.source.startsWith(`${outer.data.source}/`);
+}
+
+/** The copies that have data, except disposable ones. */
 export function localCopiesOf(view: View, services: readonly Service[]): LocalCopy[] {
   const found = new Map<string, LocalCopy>();
   for (const service of services)

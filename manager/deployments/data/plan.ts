@@ -19,7 +19,7 @@ import { epochOf, undoAdviceFor } from './replaced.ts';
 import { affectedBy, graphOf, runsOnce, stopOrder, usersOf, type StackGraph } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedObstacle } from './changed-mounts.ts';
 import { checkpointsOf } from './checkpoints.ts';
-import { describeCopy, hasDataAnywhere, itemFor, localCopiesOf, type LocalCopy } from './local-copies.ts';
+import { contains, describeCopy, hasDataAnywhere, itemFor, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { missedCopies } from './missed-copies.ts';
 import { dataOfRevision, mounts, needsCopy, warningsOf } from './revision-data.ts';
 import {
@@ -190,14 +190,17 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
       `revision ${summary.revision} of stack ${stack} has no checkpoint: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}`,
     );
   const graph = graphOf(view, stack);
-  const items = data.saved.flatMap(({ item }) => {
+  const restored = data.saved.flatMap(({ record, item }) => {
     const { name, kept } = item;
     if (name !== '') return itemFor(view, item, { origin: 'ORIGIN_CHECKPOINT', from: name });
     // Data that was left unmounted is replaced by its own copy, which sets the original aside.
-    if (needsCopy(target, item))
+    if (needsCopy(view, target, { record, item }))
       return itemFor(view, item, { origin: 'ORIGIN_KEPT_COPY', from: kept || item.data.source });
     return kept === '' ? [] : itemFor(view, item, { origin: 'ORIGIN_KEPT', from: kept });
   });
+  const items = restored.filter(
+    (one) => one.from !== one.data.source || !restored.some((outer) => contains(outer, one)),
+  );
   const left = leftBy(view, graph.services, specs);
   const sources = [...data.saved.map(({ item }) => item), ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));

@@ -16,7 +16,7 @@ import { updateStack } from '../stack.ts';
 import { addCheckpoint, checkpointsOf } from './checkpoints.ts';
 import { describeCopy, hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { dataOfRevision, mounts } from './revision-data.ts';
+import { dataOfRevision, mounts, needsCopy } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
@@ -171,7 +171,7 @@ function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreI
   // An empty original is never copied, but must stay usable together with those that are.
   const isCopy = restored.some(({ origin }) => origin === 'ORIGIN_KEPT_COPY');
   const used = ('saved' in data ? data.saved : []).filter(
-    ({ item }) => item.name === '' && (item.kept === '' || !isCopy),
+    (one) => one.item.name === '' && !needsCopy(tx.view, target, one) && (one.item.kept === '' || !isCopy),
   );
   // `used` lacks the set-aside copies whose node has already reported that they are gone.
   const isUsed = (id: string, { data: { source }, kept }: CheckpointItem): boolean =>

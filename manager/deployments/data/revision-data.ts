@@ -55,9 +55,14 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
       if (!first.has(key) && isMountedIn(view, target, item.data) && !isReused(view, target.stack, record, item))
         first.set(key, { record, item });
     }
-  // The copies of one record may have been written together, so the loss of one makes the others useless.
+  // The copies of one record may have been written together, so the loss of one makes the others useless. Copies that the target
+  // does not mount are not needed.
   const lossOf = ({ items }: Checkpoint): string | undefined =>
-    items.map((item) => (item.obstacle === '' ? explainLoss(view, item) : undefined)).find(Boolean);
+    items
+      .map((item) =>
+        item.obstacle === '' && isMountedIn(view, target, item.data) ? explainLoss(view, item) : undefined,
+      )
+      .find(Boolean);
   const all = [...first.values()].map((one) => {
     const obstacle = wasTouched(view, target, one) ? noneKept : one.item.obstacle || lossOf(one.record);
     return { ...one, obstacle };
@@ -99,11 +104,13 @@ function isAbandoned(view: View, stack: string, record: Checkpoint): boolean {
 }
 
 /**
- * Whether a rollback restores a copy of data that was set aside or left unmounted, and keeps the original. A release that has failed may
- * damage its data again.
+ * Whether a rollback restores a copy of data that was set aside, or that another rollback has unmounted, and keeps the original. A release
+ * that has failed may damage its data again.
  */
-export function needsCopy({ summary }: Revision, { name, kept }: CheckpointItem): boolean {
-  return name === '' && parseEmptyKept(kept) === undefined && !isVerified(summary);
+export function needsCopy(view: View, { stack, summary }: Revision, { record, item }: Saved): boolean {
+  if (item.name !== '' || isVerified(summary)) return false;
+  if (item.kept !== '') return parseEmptyKept(item.kept) === undefined;
+  return view.get('REVISION', `${stack}/${record.revision + 1}`)?.summary.action === 'rollback';
 }
 
 export function hasCheckpoint(view: View, revision: Revision): boolean {
@@ -188,12 +195,12 @@ function wasTouched(view: View, target: Revision, { record, item }: Saved): bool
 export function warningsOf(view: View, target: Revision, { saved, gaps }: RevisionData): string[] {
   const { stack } = target;
   const users = Users.of(view);
-  const foreign = saved.flatMap(({ item }) =>
-    (item.name + item.kept === '' ? [] : users.sharing(item.data.source))
+  const foreign = saved.flatMap(({ record, item }) =>
+    (isLeft(item) && !needsCopy(view, target, { record, item }) ? [] : users.sharing(item.data.source))
       .filter(({ spec }) => stackOf(spec) !== stack)
       .map(
         ({ spec }) =>
-          `service ${spec.name} also uses ${describeCopy(item)}, so it restarts, and its writes are discarded too`,
+          `service ${spec.name} also uses ${describeCopy(item)}, so it restarts${isLeft(item) ? '' : ', and its writes are discarded too'}`,
       ),
   );
   const left = gaps.map(
@@ -221,10 +228,10 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
         `${describeCopy(item)} was restored from a backup after revision ${target.summary.revision} had ended, so it lacks the writes since that backup too`,
     );
   const copied = saved
-    .filter(({ item }) => needsCopy(target, item))
+    .filter((one) => needsCopy(view, target, one))
     .map(
       ({ item }) =>
-        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${item.kept || describeCopy(item)}, which is kept`,
+        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${item.kept === '' ? `${describeCopy(item)}, whose original is set aside under another name` : `${item.kept}, which is kept`}`,
     );
   return [
     ...new Set([...left, ...related, ...replaced, ...copied, ...foreign, ...earlierFailureWarnings(view, target)]),

@@ -39,7 +39,7 @@ export function explainRefusal(
   const { database: kind, copies } = volumes.get(next?.source ?? '');
   const isOlder = isNew && kind !== undefined && copies.some(({ state }) => state !== 'COPY_STALE');
   // The backup overwrites its file, so the name must not be one that the user or an earlier change may have used.
-  const archive = `${owner}-mount-change-${volumes.view.byName('SERVICE', owner)?.specVersion ?? 0}.tar.gz`;
+  const archive = `${owner}-mount-change-${volumes.view.get('VOLUME', source)?.version ?? 0}.tar.gz`;
   const copy = isNew &&
     !isOlder && [
       ...stop,

@@ -43,7 +43,20 @@ describe('a changed mount', { concurrency: 4 }, () => {
         [shop.images(), shop.read('shop_files'), shop.read(source), shop.read(kept)],
         [['app:1'], '1 a c', '2 a b damage', '2 a b'],
       );
+      const again = await shop.run(advised(back, 'to undo this'), { code: 7 });
+      assert.deepEqual([shop.read(source), shop.read(kept)], ['2 a b', '2 a b']);
+      shop.host.disk.remove([/is kept as (?:volume )?(\S+)/.exec(again)?.[1] ?? assert.fail(again)]);
+      await shop.sim.clock.advance(8000);
+      await shop.run(advised(again, 'to undo this'));
+      assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1'], '1 a c']);
     });
+
+  it('copies nested directories once when it returns to a failed release', async (t) => {
+    const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
+    await shop.deploy(app('app:2-bad', ['/srv/mail:/data', '/srv/mail/index:/index']), '--copy-data', 1);
+    const said = await shop.run(advised(await shop.run('stack rollback --with-data'), 'to undo this'), { code: 7 });
+    assert.deepEqual(said.match(/previous data of directory \S+/g), ['previous data of directory /srv/mail']);
+  });
 
   it('refuses a plain rollback to the original of a copy, also once that is gone', async (t) => {
     const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
