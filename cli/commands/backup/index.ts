@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { statusOf } from '../../../proto/model/backups/backups.ts';
+import { statusOf, unrecordedRunIdsOf } from '../../../proto/model/backups/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
@@ -61,9 +61,9 @@ function removeCommand(context: Context): Command {
         id: run.id,
         title: `the ${statusOf(run)} backup of ${formatTime(run.startedAtMs)}`,
       }));
-      const unrecorded = (verification?.unrecordedRunIds ?? []).map((id) => ({
+      const unrecorded = unrecordedRunIdsOf(runs, verification).map((id) => ({
         id,
-        title: 'the backup whose list of contents is lost',
+        title: `the damaged backup ${id.slice(0, 12)}, which may belong to another cluster, with its intact volumes`,
       }));
       await forEachArgument(io, references, async (reference) => {
         const run = findRun(reference === 'latest' ? listed : [...listed, ...unrecorded], reference);

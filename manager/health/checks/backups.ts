@@ -6,6 +6,7 @@ import {
   isRestorable,
   isWhole,
   newestFirst,
+  unrecordedRunIdsOf,
   type BackupConfig,
   type BackupItem,
   type BackupRun,
@@ -72,11 +73,13 @@ function lastingDamageAdvice(
   if (verification?.isLasting !== true || last?.state !== 'BACKUP_COMPLETE') return {};
   if (verification.damagedRunIds.length === 0 || isDamaged(last, verification))
     return { cause: `a new backup has not repaired the damage, so configure a new, empty repository; ${cause}` };
+  const unrecorded = unrecordedRunIdsOf(runs, verification);
+  const owner = unrecorded.length === 0 ? '' : ', and a backup that is not listed may belong to another cluster';
   const damaged = newestFirst(runs).filter((run) => isDamaged(run, verification));
-  const ids = [...damaged.map(({ id }) => id), ...verification.unrecordedRunIds].map((id) => id.slice(0, 12));
+  const ids = [...damaged.map(({ id }) => id), ...unrecorded].map((id) => id.slice(0, 12));
   if (ids.length === 0) return {};
   return {
-    cause: `${cause}; removing a damaged backup also deletes its intact volumes`,
+    cause: `${cause}; removing a damaged backup also deletes its intact volumes${owner}`,
     command: tsctl('backup', 'rm', ...ids.slice(0, removalsMax)),
   };
 }

@@ -166,3 +166,8 @@ export function describeUnlisted(count: number): string {
   const backups = count === 1 ? '1 backup of another cluster' : `${count} backups of other clusters`;
   return `the repository also has ${backups}, not listed here; \`tsctl backup restore --cluster --dry-run\` names the newest, or with --time an older one`;
 }
+
+/** The IDs of the damaged backups that only a verification knows of. A repository can also hold those of other clusters. */
+export function unrecordedRunIdsOf(runs: readonly BackupRun[], verification: BackupConfig['verification']): string[] {
+  return (verification?.unrecordedRunIds ?? []).filter((id) => runs.every((run) => run.id !== id));
+}

@@ -19,7 +19,8 @@ export const RestoreOrigin = {
    */
   ORIGIN_UPGRADE: 'ORIGIN_UPGRADE',
   /**
-   * Like ORIGIN_KEPT, but the data is copied, and also stays where it was set aside.
+   * Like ORIGIN_KEPT, but the data is copied, and also stays where it was set aside. If `from` is the item's own source, the
+   * copy takes its place, and the original is set aside.
    */
   ORIGIN_KEPT_COPY: 'ORIGIN_KEPT_COPY',
 } as const;
@@ -49,7 +50,8 @@ export type RestoreOriginInput =
   | 'ORIGIN_UPGRADE'
   | 6
   /**
-   * Like ORIGIN_KEPT, but the data is copied, and also stays where it was set aside.
+   * Like ORIGIN_KEPT, but the data is copied, and also stays where it was set aside. If `from` is the item's own source, the
+   * copy takes its place, and the original is set aside.
    */
   | 'ORIGIN_KEPT_COPY'
   | 7
