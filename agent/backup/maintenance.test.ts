@@ -15,6 +15,7 @@ import { listRunsToRestore, saveManifest, saveTree } from './repository.ts';
 import { withRestic, type Restic } from './restic.ts';
 import { extract } from './restore/read.ts';
 import { runBackupStep, type BackupParts } from './steps.ts';
+import { writeEmptyRepository } from './testing/empty-repository.ts';
 
 const skip = skipUnless(findProgram('restic'), 'needs restic');
 const name = { clusterId: 'c', runId: 'run1', name: 'uploads' };
@@ -55,7 +56,7 @@ for (const [what, files, damage] of [
   it(`a backup to a repository that has ${what} can be restored`, { skip }, async (t) => {
     const { path, source, options, assertNextRestores } = setUp(t);
     await withRestic(options, async (restic) => {
-      await restic.init();
+      writeEmptyRepository(path);
       const parent = await saveTree(restic, name, source, ['--force']);
       assert.equal(await repairIndex(restic), false);
       for (const file of fs.globSync(join(path, files))) damage(file);
@@ -72,7 +73,7 @@ for (const [what, files, damage] of [
 it('altered files are kept aside, and their content is uploaded again', { skip }, async (t) => {
   const { root, path, source, options, assertNextRestores } = setUp(t);
   await withRestic(options, async (restic) => {
-    await restic.init();
+    writeEmptyRepository(path);
     const parent = await saveTree(restic, name, source, ['--force']);
     const packs = fs.globSync(join(path, 'data/*/*'));
     for (const file of packs) fs.writeFileSync(file, fs.readFileSync(file).fill(0, 20, 40));
@@ -93,7 +94,7 @@ it('altered files are kept aside, and their content is uploaded again', { skip }
 it('a backup whose manifest is lost is named, and does not block the others', { skip }, async (t) => {
   const { root, path, options } = setUp(t);
   await withRestic(options, async (restic) => {
-    await restic.init();
+    writeEmptyRepository(path);
     await saveManifest(restic, run);
     for (const file of fs.globSync(join(path, 'data/*/*'))) fs.rmSync(file);
     await repairIndex(restic);

@@ -22,6 +22,7 @@ import { probeDirectory } from './probe.ts';
 import { listRuns, listSnapshots, saveManifest, saveStream, saveTree } from './repository.ts';
 import { withRestic, type Restic, type ResticOptions } from './restic.ts';
 import { extract, readState, spaceToExtract } from './restore/read.ts';
+import { writeEmptyRepository } from './testing/empty-repository.ts';
 
 const [program, weed, sshd] = ['restic', 'weed', 'sshd'].map(findProgram);
 const signal = new AbortController().signal;
@@ -80,7 +81,7 @@ if (inOwnMounts(import.meta.filename))
       await runOrThrow('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', path]);
       t.after(() => runOrThrow('umount', ['--lazy', path]));
       const target = { directory: { path, nodeId: 'other' } };
-      await open(target, (restic) => restic.init());
+      writeEmptyRepository(path);
       const [up, down] = [new PassThrough(), new PassThrough()];
       const served = serveDirectory(path, streams(up, down));
       const saving = open(target, (restic) => saveStream(restic, name, [randomBytes(3_000_000)]), {
@@ -93,7 +94,7 @@ if (inOwnMounts(import.meta.filename))
     it("on another node's disk holds whole runs, of which only the named ones are forgotten", async () => {
       const path = directory('usb');
       const target = { directory: { path, nodeId: 'other' } };
-      await open(target, (restic) => restic.init());
+      writeEmptyRepository(path);
       const [up, down] = [new PassThrough(), new PassThrough()];
       const served = serveDirectory(path, streams(up, down));
       const content = randomBytes(3_000_000);
@@ -135,7 +136,7 @@ if (inOwnMounts(import.meta.filename))
     it('keeps the items of a run whose manifest cannot be read, and misses an item of any cluster', async () => {
       const path = directory('unreadable');
       await open({ directory: { path, nodeId: '' } }, async (restic) => {
-        await restic.init();
+        writeEmptyRepository(path);
         const saved = await saveStream(restic, name, [Buffer.from('rows')]);
         const blank = { ...decode('BackupRun', Buffer.alloc(0)), id: 'run1', clusterId: 'c' };
         const items = [backupItem({ kind: 'BACKUP_DUMP', name: 'db', ...saved })];
@@ -167,7 +168,7 @@ if (inOwnMounts(import.meta.filename))
     it('gets no snapshot from a stream that fails, and no success for files that cannot be read', async () => {
       const target = { directory: { path: directory('local'), nodeId: '' } };
       await open(target, async (restic) => {
-        await restic.init();
+        writeEmptyRepository(target.directory.path);
         async function* truncated(): AsyncGenerator<Buffer> {
           yield Buffer.alloc(2 ** 20);
           while (fs.readdirSync(directory('local/locks')).length === 0) await sleep(20);
@@ -313,7 +314,7 @@ if (inOwnMounts(import.meta.filename))
       const readOnly = /cannot write to \S+, because its file system is read-only; mount it read-write$/;
       const path = directory('read-only');
       const target = { directory: { path, nodeId: '' } };
-      await open(target, (restic) => restic.init());
+      writeEmptyRepository(path);
       await runOrThrow('mount', ['--bind', '-o', 'ro', path, path]);
       t.after(() => runOrThrow('umount', [path]));
       await assert.rejects(

@@ -20,6 +20,7 @@ import { saveManifest, saveTree } from '../repository.ts';
 import { withRestic } from '../restic.ts';
 import type { RecordFiles } from '../sync-records.ts';
 import { RestoreSteps } from './steps.ts';
+import { writeEmptyRepository } from '../testing/empty-repository.ts';
 
 const { signal } = new AbortController();
 const inventory = {
@@ -146,7 +147,7 @@ if (inOwnMounts(import.meta.filename))
         'echo old >row; mkdir sub; head -c 3M /dev/urandom >sub/big; ln -s /etc link; chown 9:9 . row; chmod 750 .',
       );
       await withRestic({ repository, runDirectory: join(root, 'run'), signal }, async (restic) => {
-        await restic.init();
+        writeEmptyRepository(repository.target.directory?.path ?? assert.fail());
         from = (
           await saveTree(restic, { clusterId: 'c', runId: 'run', name: 'data' }, original, [], '[["/sub", "old"]]')
         ).snapshotId;
@@ -161,7 +162,7 @@ if (inOwnMounts(import.meta.filename))
     it('lists the runs with a prefix that the leader does not know yet', async () => {
       const own = { ...repositoryAt(directory()), stateKey: 'state' };
       await withRestic({ repository: own, runDirectory: join(root, 'run'), signal }, async (restic) => {
-        await restic.init();
+        writeEmptyRepository(own.target.directory?.path ?? assert.fail());
         const blank = decode('BackupRun', Buffer.alloc(0));
         for (const id of ['a1', 'a2', 'b1']) await saveManifest(restic, { ...blank, id, clusterId: 'c' });
       });
