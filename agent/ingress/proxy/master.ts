@@ -31,6 +31,11 @@ const loopbackIndex = 1;
  * connection to a task that is only slow to read an upload.
  */
 const retransmissionsMax = 4;
+/**
+ * How much freed memory glibc keeps for each of HAProxy's threads. The default is less than two buffers, so a busy proxy would give its
+ * buffers back to the kernel all the time, and take about ten page faults for each request.
+ */
+const keptFreeBytes = 16 * 2 ** 20;
 
 interface Listener {
   /** The environment variable through which HAProxy's configuration refers to this listener. */
@@ -159,7 +164,10 @@ function environment(
   listeners: readonly Listener[],
   addressOf: (listener: Listener, index: number) => string,
 ): Record<string, string | undefined> {
-  const env: Record<string, string | undefined> = { PATH: process.env['PATH'] };
+  const env: Record<string, string | undefined> = {
+    PATH: process.env['PATH'],
+    MALLOC_TRIM_THRESHOLD_: String(keptFreeBytes),
+  };
   for (const [index, listener] of listeners.entries())
     env[listener.variable] = [env[listener.variable] ?? [], addressOf(listener, index)].flat().join();
   return env;
