@@ -127,7 +127,8 @@ describe('importing WordPress and RabbitMQ from Docker', { skip }, () => {
 
   it('imports them into three other hosts, although it is interrupted as it opens the ports', async () => {
     const output = await hosts.interruptAt('opening the published ports', 'INT');
-    if (!output.includes('imported stack blog')) await hosts.shell(importCommand);
+    assert.equal(output.includes('exit code 0'), !output.includes('runs under Docker'), output);
+    if (!output.includes('exit code 0')) await hosts.shell(importCommand);
     await expectImported();
   });
 

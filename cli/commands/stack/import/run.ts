@@ -31,6 +31,13 @@ export interface ImportFlags extends Omit<DeployFlags, 'build' | 'resolveImage'>
   readonly identity?: string;
 }
 
+interface Settled {
+  /** Says where the project is now. */
+  readonly next: string;
+  /** Whether the failure came so late that the import has succeeded nevertheless. */
+  readonly isFinished: boolean;
+}
+
 /** How long to wait for the lock: briefly for another client, and long for the Docker host's own restart of the project. */
 const lockSeconds = { first: 5, afterFailure: 600 };
 
@@ -71,10 +78,12 @@ async function importProject(run: Import, read: ReadProject, given: ImportFlags,
   if (!flags.yes && isTerminal(io.stdin) && !(await askYesNo(io, question)))
     throw new AppError('cancelled', 'nothing was imported');
   const outageMs = await switchOver(run, plan, flags, report).catch(async (error: unknown) => {
-    const { next, isInterrupted } = await recover(run);
+    const { next, isFinished, isInterrupted } = await recover(run);
+    if (isFinished) return void printMessage(io, next);
     if (isInterrupted) context.exitCode = exitCodes.interrupted;
     throw isInterrupted ? new AppError('cancelled', `interrupted; ${next}`) : withEnding(error, { next });
   });
+  if (outageMs === undefined) return;
   await cleanUp(run);
   await reportUrls(context, plan.deploy.specs.services, { skipsCertificates: plan.local === undefined });
   printMessage(io, `imported stack ${run.stack}; it was stopped for ${Math.round(outageMs / 1000)} seconds`);
@@ -127,7 +136,7 @@ async function settleEarlier(run: Import, { dryRun }: ImportFlags): Promise<Outc
 }
 
 /** Settles a failed or interrupted import. It opens new connections, because Ctrl-C has ended the old ones. Another Ctrl-C interrupts it. */
-async function recover(failed: Import): Promise<{ next: string; isInterrupted: boolean }> {
+async function recover(failed: Import): Promise<Settled & { isInterrupted: boolean }> {
   const { io, targetFlags } = failed.context;
   const again = new AbortController();
   const startMs = systemClock.now();
@@ -139,27 +148,28 @@ async function recover(failed: Import): Promise<{ next: string; isInterrupted: b
   const context = Object.assign(new Context({ ...io, signal: again.signal }), { targetFlags });
   failed.host.useSignal(again.signal);
   try {
-    const next = await settleFailure({ ...failed, context });
-    return { next, isInterrupted };
+    const settled = await settleFailure({ ...failed, context });
+    return { ...settled, isInterrupted };
   } finally {
     restoreSignals();
     context.close();
   }
 }
 
-/** Returns a sentence that says where the project is now. Never throws. */
-async function settleFailure(run: Import): Promise<string> {
+/** Never throws. */
+async function settleFailure(run: Import): Promise<Settled> {
   const { context, host, stack } = run;
   try {
     note(context.io, 'the import has not finished; cleaning up');
     await host.lock(lockSeconds.afterFailure);
     const outcome = await settle(run, { isRepeated: false });
-    if (outcome !== 'returned') return describeOutcome(run, outcome);
-    return `${await describeDocker(run)}; ${describeOutcome(run, outcome)}`;
+    if (outcome !== 'returned') return { next: describeOutcome(run, outcome), isFinished: outcome === 'finished' };
+    return { next: `${await describeDocker(run)}; ${describeOutcome(run, outcome)}`, isFinished: false };
   } catch (error) {
     const cause = context.io.signal.aborted ? 'interrupted' : toAppError(error).message;
     const state = await describeDocker(run).catch(() => `the project on ${host.name} may be stopped`);
-    return `the import could not be cleaned up (${cause}); ${state}; repeat the import, or give it up with: ${undoImportCommand(stack, host.address)}`;
+    const next = `the import could not be cleaned up (${cause}); ${state}; repeat the import, or give it up with: ${undoImportCommand(stack, host.address)}`;
+    return { next, isFinished: false };
   }
 }
 
