@@ -23,6 +23,7 @@ function start(host: Partial<AuditedHost>) {
     publishedPorts: () => [],
     answers: () => assert.fail('a node without published ports probes nothing'),
     examine: async () => [],
+    dockerCopies: async () => [],
   };
   const auditor = new HostAuditor({ ...defaults, ...host }, clock);
   return async (periods: number, report = quiet, runsProxy = false): Promise<NodeAudit | undefined> => {

@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { backoffMs, type Clock } from '../../proto/base/index.ts';
 import type { ClosedPorts } from '../../proto/gen/tallship/v1/ClosedPorts.ts';
 import type { CrowdedTable } from '../../proto/gen/tallship/v1/CrowdedTable.ts';
+import type { DockerCopy } from '../../proto/gen/tallship/v1/DockerCopy.ts';
 import type { NodeAudit } from '../../proto/gen/tallship/v1/NodeAudit.ts';
 import type { Finding } from '../../proto/model/health/host-checks.ts';
 import { faultsOfObservation, foreignAddresses } from '../../proto/model/health/network-fault.ts';
@@ -14,6 +15,7 @@ import { toAppError } from '../../proto/rpc/error.ts';
 import { listenersIn, probeHalfOpen, type HostNetwork } from '../network/index.ts';
 import { withoutPrefixLength } from '../network/records.ts';
 import { examineHost, HostFindings } from './host-findings.ts';
+import { findDockerCopies } from './imported-projects.ts';
 import { PortProber, publishedTargets, type PortTarget } from './port-prober.ts';
 import { ProxyProber } from './proxy-prober.ts';
 
@@ -34,6 +36,7 @@ export interface AuditedHost {
   readonly answers: (targets: readonly PortTarget[]) => Promise<boolean[]>;
   /** Runs the checks of `doctor`. It starts programs, so it is expensive. */
   readonly examine: (paths: readonly PathSample[], peerId: string | undefined) => Promise<Finding[]>;
+  readonly dockerCopies: () => Promise<DockerCopy[]>;
 }
 
 /** A task's container with published TCP ports. */
@@ -116,6 +119,8 @@ export class HostAuditor {
     const hostFindings = await this.#findings.next(this.#host.examinations(), () =>
       this.#host.examine(interval.paths, peerId),
     );
+    // Keep the last result while Docker does not answer, because its containers may still run.
+    const dockerCopies = await this.#host.dockerCopies().catch(() => this.#audit?.dockerCopies ?? []);
     // Report only an error that repeats, because a read fails if its container stops in the middle of it.
     this.#audit = {
       networkFaults,
@@ -123,6 +128,7 @@ export class HostAuditor {
       closedPorts,
       portProbes,
       hostFindings,
+      dockerCopies,
       error: this.#hasFailed ? error : '',
     };
     this.#hasFailed = error !== '';
@@ -226,6 +232,7 @@ export function auditedHost(
     publishedPorts: (peerId) => publishedTargets(model, peerId),
     answers: async (targets) => (await probeHalfOpen(clock, targets)).map((outcome) => outcome === 'answered'),
     examine: (paths, peerId) => examineHost({ model, managers: managers(), paths, peerId, clock }),
+    dockerCopies: () => findDockerCopies(),
   };
 }
 

@@ -112,6 +112,7 @@ import type * as DnsConfig_ from './tallship/v1/DnsConfig.ts';
 import type * as DnsFailure_ from './tallship/v1/DnsFailure.ts';
 import type * as DnsHookStepRequest_ from './tallship/v1/DnsHookStepRequest.ts';
 import type * as DnsHookStepResponse_ from './tallship/v1/DnsHookStepResponse.ts';
+import type * as DockerCopy_ from './tallship/v1/DockerCopy.ts';
 import type * as DomainOptions_ from './tallship/v1/DomainOptions.ts';
 import type * as DomainRoute_ from './tallship/v1/DomainRoute.ts';
 import type * as DumpCommand_ from './tallship/v1/DumpCommand.ts';
@@ -602,6 +603,7 @@ export interface MessageTypes {
   DnsFailure: { input: DnsFailure_.DnsFailureInput; output: DnsFailure_.DnsFailure };
   DnsHookStepRequest: { input: DnsHookStepRequest_.DnsHookStepRequestInput; output: DnsHookStepRequest_.DnsHookStepRequest };
   DnsHookStepResponse: { input: DnsHookStepResponse_.DnsHookStepResponseInput; output: DnsHookStepResponse_.DnsHookStepResponse };
+  DockerCopy: { input: DockerCopy_.DockerCopyInput; output: DockerCopy_.DockerCopy };
   DomainOptions: { input: DomainOptions_.DomainOptionsInput; output: DomainOptions_.DomainOptions };
   DomainRoute: { input: DomainRoute_.DomainRouteInput; output: DomainRoute_.DomainRoute };
   DumpCommand: { input: DumpCommand_.DumpCommandInput; output: DumpCommand_.DumpCommand };

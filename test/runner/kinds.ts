@@ -8,7 +8,7 @@ export type Kind = 'pure' | 'unit' | 'integration' | 'static' | 'sim' | 'guest' 
 /** The first match counts. */
 const kindsByPath: readonly (readonly [RegExp, Kind])[] = [
   [
-    /^test\/(e2e\/reboots|e2e\/healing|e2e\/(ubuntu|import)\/\w+|e2e\/guides\/data|apps\/wordpress)\.test\.ts$/,
+    /^test\/(e2e\/reboots|e2e\/healing|e2e\/ubuntu\/\w+|e2e\/import\/(projects|applications)|e2e\/guides\/data|apps\/wordpress)\.test\.ts$/,
     'alone',
   ],
   [/^test\/(e2e|compat)\//, 'lab'],

@@ -1,6 +1,10 @@
+import type { DockerCopy } from '../../../proto/gen/tallship/v1/DockerCopy.ts';
+import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
 import { undoImportCommand } from '../../../proto/model/data/import-steps.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { flapMs, type Check } from '../check.ts';
+import type { View } from '../../store/index.ts';
+import { flapMs, tsctl, type Check, type Description } from '../check.ts';
+import { nodeCheck } from '../network/audit-checks.ts';
 
 /** An import whose client has gone away after the deploy. Its subject is a stack's name. */
 export const importUnfinished: Check = {
@@ -31,3 +35,30 @@ export const importUnfinished: Check = {
     };
   },
 };
+
+/** Docker runs a project on a node again, while the cluster still has the stack that it was imported as. */
+export function dockerCopyRunning(): Check {
+  const describe = (audit: NodeAudit, node: string, view: View): Omit<Description, 'object'> => {
+    const copies = copiesOfStacks(audit, view);
+    const forStack = (_: View, name: string): Description | undefined => {
+      const own = copies.filter(({ stack }) => stack === name);
+      return own.length === 0 ? undefined : { ...describeCopies(own, node), stack: name };
+    };
+    return { ...describeCopies(copies, node), nodeIds: [], forStack };
+  };
+  return nodeCheck('docker-copy-running', (audit, view) => copiesOfStacks(audit, view).length > 0, describe, 0);
+}
+
+/** Leaves out the projects whose stack the user has removed, in order to go back to Docker. */
+function copiesOfStacks({ dockerCopies }: NodeAudit, view: View): DockerCopy[] {
+  return dockerCopies.filter(({ stack }) => view.lookup('SERVICE', 'stack', stack).some(({ removing }) => !removing));
+}
+
+function describeCopies(copies: readonly DockerCopy[], node: string): Description {
+  return {
+    object: node,
+    title: `Docker on ${node} runs a second copy of ${copies.map(({ stack }) => `stack ${stack}`).join(' and ')}`,
+    cause: `its containers were started after the import, and what they write to Docker's volumes never reaches the cluster; stop them, and whatever starts them`,
+    command: tsctl('machine', 'ssh', node, 'sudo', 'docker', 'stop', ...copies.flatMap(({ containers }) => containers)),
+  };
+}

@@ -11,7 +11,7 @@ import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
 import { withHostAdvice } from './host-advice.ts';
-import { importUnfinished } from './imports.ts';
+import { dockerCopyRunning, importUnfinished } from './imports.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
@@ -56,6 +56,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     withHostAdvice(ofData(volumeUnavailable), hostProbes),
     ofData(dataMissing),
     importUnfinished,
+    dockerCopyRunning(),
     ...[crashLoop, restarting, withHostAdvice(ofData(tasksFailing), hostProbes), jobLate].map(withCauses),
     withCauses({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),

@@ -28,10 +28,11 @@ const reexaminedMs = 180_000;
 const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
 
 /** A check of each node's own audit. `isFaulty` selects the audits that `describe` is called for. */
-function nodeCheck(
+export function nodeCheck(
   kind: string,
-  isFaulty: (audit: NodeAudit) => boolean,
+  isFaulty: (audit: NodeAudit, view: View) => boolean,
   describe: (audit: NodeAudit, node: string, view: View) => Omit<Description, 'object'> | string,
+  listDelayMs = confirmMs,
 ): Check {
   const reports = new Map<string, { readonly audit: NodeAudit; readonly atMs: number }>();
   return {
@@ -41,24 +42,26 @@ function nodeCheck(
     affected: ({ kind: changed, object }) => (changed === 'NODE' && reports.has(object.id) ? [object.id] : []),
     observeFlows(view, { nodeId, audit }, atMs) {
       if (audit === undefined) return [];
-      if (!isFaulty(audit) && !reports.has(nodeId) && view.get('PROBLEM', `${kind}/${nodeId}`) === undefined) return [];
+      if (!isFaulty(audit, view) && !reports.has(nodeId) && view.get('PROBLEM', `${kind}/${nodeId}`) === undefined)
+        return [];
       reports.set(nodeId, { audit, atMs });
       return [nodeId];
     },
     judge(view, nodeId, { nowMs, isOpen }) {
       const node = memberOf(view, nodeId);
       const report = reports.get(nodeId);
-      if (node === undefined || (report !== undefined && !isOpen && !isFaulty(report.audit))) reports.delete(nodeId);
+      if (node === undefined || (report !== undefined && !isOpen && !isFaulty(report.audit, view)))
+        reports.delete(nodeId);
       if (node === undefined) return nodeRemoved;
       if (report === undefined || node.status.state !== 'READY' || nowMs >= report.atMs + freshMs) return covered;
-      if (!isFaulty(report.audit)) return { state: 'ok', cause: 'the node no longer reports it' };
+      if (!isFaulty(report.audit, view)) return { state: 'ok', cause: 'the node no longer reports it' };
       const [object, expiresAtMs] = [nameOf(node), report.atMs + freshMs];
       const found = describe(report.audit, object, view);
       if (typeof found === 'string') return { state: 'unknown', unchecked: found, expiresAtMs };
       return {
         state: 'failing',
         description: { object, nodeIds: [nodeId], ...found },
-        listDelayMs: confirmMs,
+        listDelayMs,
         expiresAtMs,
       };
     },

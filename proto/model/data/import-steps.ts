@@ -11,6 +11,9 @@ import type { CopyPass, SyncRecords } from './volume-move.ts';
  */
 export const importRoute = '/volume-data/import';
 
+/** Where a Docker host has a directory for each project that is or was being imported from it. */
+export const importStateDirectory = '/var/lib/tallship-import';
+
 /** A volume, directory or file that an import creates on a node. */
 export interface ImportedData {
   /** The volume's name, or the path on the node. */

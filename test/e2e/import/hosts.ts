@@ -35,14 +35,16 @@ export class ImportHosts {
   readonly old: string;
   /** The project that the methods act on. */
   project = '';
+  readonly #dockerConfig: object;
 
-  private constructor(cluster: Cluster) {
+  private constructor(cluster: Cluster, dockerConfig: object) {
+    this.#dockerConfig = dockerConfig;
     this.cluster = cluster;
     this.old = `h${cluster.hosts.length}`;
   }
 
-  static async open(name: string, nodeCount: number): Promise<ImportHosts> {
-    const hosts = new ImportHosts(await openReaderHosts(name, nodeCount + 1));
+  static async open(name: string, nodeCount: number, dockerConfig = {}): Promise<ImportHosts> {
+    const hosts = new ImportHosts(await openReaderHosts(name, nodeCount + 1), dockerConfig);
     const { cluster } = hosts;
     await asReader(cluster, String.raw`printf 'Host old\n  HostName vm${nodeCount + 1}\n' >.ssh/config`);
     await Promise.all([hosts.startDocker(), asReader(cluster, 'tsctl machine init admin@vm1')]);
@@ -57,7 +59,7 @@ export class ImportHosts {
   }
 
   startDocker(): Promise<void> {
-    return startDocker(this.cluster.lab, this.old, dockerDirectories());
+    return startDocker(this.cluster.lab, this.old, dockerDirectories(), this.#dockerConfig);
   }
 
   async restartDocker(): Promise<void> {
@@ -99,7 +101,7 @@ export class ImportHosts {
   }
 
   /** Starts an import, and signals its process group, as a terminal does, when it prints `line` as progress. Returns its output. */
-  async interruptAt(line: string, signal: 'INT' | 'KILL', flags = ''): Promise<string> {
+  async interruptAt(line: string, signal: 'INT' | 'KILL' | 'STOP', flags = ''): Promise<string> {
     const script = `{ setsid -w sh -c 'echo $$ >../import.pid; exec ${importCommand} ${flags}' 2>&1 >/dev/null; echo "exit code $?"; } |
       while IFS= read -r line; do
         echo "$line"

@@ -517,6 +517,27 @@ test('an acknowledged finding about a host stays so while its restarted agent ha
   assert.ok(find('host-unfit'));
 });
 
+test("Docker's copy of an imported project is a problem while it runs and the cluster has the stack", async (t) => {
+  const { stack, cluster, notified, find, entry } = await start(t);
+  const { nodeId } = cluster.agents[0] ?? assert.fail();
+  const audit = async (dockerCopies: object[]): Promise<void> => {
+    for (let round = 0; round < 4; round += 1) {
+      notified.reports.notify(decode('NodeReport', encode('NodeReport', { nodeId, audit: { dockerCopies } })));
+      await cluster.clock.advance(10_000);
+    }
+  };
+  const copies = ['s', 'removed'].map((name) => ({ stack: name, containers: [`${name}-web-1`] }));
+  await audit(copies);
+  assert.equal(find('docker-copy-running'), undefined);
+  await stack.deploy(chain(service('web', 'v1')));
+  await audit(copies);
+  await notified.elect();
+  await audit(copies);
+  assert.match(entry('docker-copy-running').command, /^tsctl machine ssh \S+ sudo docker stop s-web-1$/);
+  await audit([]);
+  assert.equal(find('docker-copy-running'), undefined);
+});
+
 test('stack status says that a domain is degraded while an ingress node is down', async (t) => {
   const { cluster, type, tasksOf } = await startSite(t);
   const used = tasksOf('web').map(({ nodeId }) => nodeId);

@@ -80,7 +80,7 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
   ],
   ['deploy-failed', { object: 'shop', stack: 'shop' }, ['stack shop']],
   [
-    'backup-failed',
+    'backup-failed docker-copy-running',
     { forStack: (_, name) => (name === 'shop' ? describe({ stack: name }) : undefined) },
     ['stack shop'],
   ],

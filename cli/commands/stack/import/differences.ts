@@ -136,7 +136,7 @@ export function describeItems(items: readonly PlacedItem[]): string[] {
 }
 
 /** The services that clients can reach without an ingress port or a domain, and so before the import has finished. */
-export function exposedServices({ services, networks }: StackSpecs): ServiceSpec[] {
+export function exposedServices({ services, networks }: Pick<StackSpecs, 'services' | 'networks'>): ServiceSpec[] {
   const own = networks.filter(({ driver }) => ['', 'overlay', 'bridge'].includes(driver)).map(({ name }) => name);
   return services.filter(
     ({ ports, task }) =>

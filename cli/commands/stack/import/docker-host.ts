@@ -1,6 +1,7 @@
 import { PassThrough, type Readable, type Writable } from 'node:stream';
 import { systemClock } from '../../../../proto/base/clock.ts';
 import { quoteForShell } from '../../../../proto/base/text/command-line.ts';
+import { importStateDirectory } from '../../../../proto/model/data/import-steps.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import type { Io } from '../../../base/io.ts';
 import { formatEndpoint } from '../../../client/endpoint.ts';
@@ -49,7 +50,7 @@ export class DockerHost {
   constructor(io: Io, login: Login | undefined, stack: string) {
     this.address = login === undefined ? 'localhost' : formatEndpoint(login.endpoint);
     this.name = login?.endpoint.host ?? 'localhost';
-    this.directory = `/var/lib/tallship-import/${encodeURIComponent(stack)}`;
+    this.directory = `${importStateDirectory}/${encodeURIComponent(stack)}`;
     this.#io = { ...io };
     this.#host = new Host(this.#io, login);
   }

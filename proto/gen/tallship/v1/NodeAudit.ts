@@ -6,6 +6,7 @@ import type { ClosedPortsInput as _tallship_v1_ClosedPortsInput, ClosedPorts as 
 import type { ProxyProbeInput as _tallship_v1_ProxyProbeInput, ProxyProbe as _tallship_v1_ProxyProbe } from '../../tallship/v1/ProxyProbe.ts';
 import type { HostFindingInput as _tallship_v1_HostFindingInput, HostFinding as _tallship_v1_HostFinding } from '../../tallship/v1/HostFinding.ts';
 import type { PortProbeInput as _tallship_v1_PortProbeInput, PortProbe as _tallship_v1_PortProbe } from '../../tallship/v1/PortProbe.ts';
+import type { DockerCopyInput as _tallship_v1_DockerCopyInput, DockerCopy as _tallship_v1_DockerCopy } from '../../tallship/v1/DockerCopy.ts';
 
 /**
  * What an agent found when it last checked its host.
@@ -39,6 +40,7 @@ export interface NodeAuditInput {
    * The results of connecting to the published TCP ports of the node itself and of one other node.
    */
   'portProbes'?: (_tallship_v1_PortProbeInput)[];
+  'dockerCopies'?: (_tallship_v1_DockerCopyInput)[];
 }
 
 /**
@@ -73,4 +75,5 @@ export interface NodeAudit {
    * The results of connecting to the published TCP ports of the node itself and of one other node.
    */
   'portProbes': (_tallship_v1_PortProbe)[];
+  'dockerCopies': (_tallship_v1_DockerCopy)[];
 }

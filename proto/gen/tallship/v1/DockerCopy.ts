@@ -1,0 +1,25 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+
+/**
+ * A Compose project that Docker runs on a node, although `stack import` has moved it into a cluster.
+ */
+export interface DockerCopyInput {
+  'stack'?: (string);
+  /**
+   * The names of Docker's running containers.
+   */
+  'containers'?: (string)[];
+}
+
+/**
+ * A Compose project that Docker runs on a node, although `stack import` has moved it into a cluster.
+ */
+export interface DockerCopy {
+  'stack': (string);
+  /**
+   * The names of Docker's running containers.
+   */
+  'containers': (string)[];
+}
