@@ -51,9 +51,9 @@ test('adds up tasks and outside clients, and shows denials and the requests of t
       'traffic in the 5 minutes before 1970-01-01 00:05:00',
       ' SOURCE DESTINATION PORT VIA CONNECTIONS SENT RECEIVED FAILURES',
       ' external web 8080->80/tcp published 2 0B 0B',
-      ' job db 5432/tcp 0 0B 0B 3 denied by allow-from of db',
-      ' web cahce dns - - - 4 SERVFAIL',
-      ' web db 5432/tcp 2 0B 0B',
+      ' job db 5432/tcp - 0 0B 0B 3 denied by allow-from of db',
+      ' web cahce dns - - - - 4 SERVFAIL',
+      ' web db 5432/tcp direct 2 0B 0B',
       ' ingress proxy → web: 10 requests, 2 with a 5xx status',
       '',
     ],
@@ -116,4 +116,21 @@ test('a large cluster is summarized only on a terminal, and not with -o wide', a
   const boxes = async (flags: string, terminal: boolean): Promise<number> =>
     (await runTsctl(`network topology${flags}`, { env: manager.env, terminal })).out.split('┌').length - 1;
   assert.deepEqual([await boxes('', true), await boxes('', false), await boxes(' -o wide', true)], [0, 9, 9]);
+});
+
+test('a source, a destination and a port have one row, whichever address and network were used', () => {
+  const flow = { ...tcp, source: task('web'), destination: task('db'), port: 5432, network: 'back' };
+  const mixed = trafficOf({
+    flows: [
+      { ...flow, bytesSent: 10 },
+      { ...flow, via: 'vip', refused: 1 },
+      { ...flow, via: 'vip', network: 'front', bytesSent: 5 },
+      { ...flow, connections: 0, denial: { rule: 'allow-from of db', attempts: 1 } },
+    ],
+  });
+  const stored = structuredClone(mixed);
+  const rows = drawTraffic(mixed, false, Infinity).slice(2, -1).join('\n');
+  assert.equal(rows.replaceAll(/ +/g, ' '), ' web db 5432/tcp direct, vip 3 15B 0B 1 denied by allow-from of db');
+  assert.deepEqual(mixed, stored);
+  assert.equal(mixed.flows.length, 3);
 });

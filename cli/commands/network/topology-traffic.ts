@@ -3,6 +3,7 @@ import { statusClasses, sumRequests, type RequestStats } from '../../../proto/mo
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   failureCount,
+  FlowTotals,
   type FlowPeer,
   type NodeReport,
   type ReportKind,
@@ -160,7 +161,8 @@ export function drawTraffic(
   { showsAll = false, advice = 'see `tsctl network flows`' }: { showsAll?: boolean; advice?: string } = {},
 ): string[] {
   const limits = showsAll ? { flows: Infinity, warnings: Infinity } : shownMax;
-  const { flows, requests, warnings, error, untilMs } = traffic;
+  const { requests, warnings, error, untilMs } = traffic;
+  const flows = tableRows(traffic.flows);
   if (error !== undefined) return [printable(`traffic is not shown: ${error}`), ''];
   const period = isPast ? `the ${spanMinutes} minutes before ${localTime(untilMs)}` : `the last ${spanMinutes} minutes`;
   const failures = (row: FlowRow): number =>
@@ -183,4 +185,33 @@ export function drawTraffic(
   ];
   const title = flows.length + requests.length === 0 ? `no traffic was recorded in ${period}` : `traffic in ${period}`;
   return [title, ...body.map((line) => `  ${line}`), ''];
+}
+
+/** Adds up the flows that differ only in their network or in how the destination was addressed, and lists those ways in `via`. */
+function tableRows(flows: readonly FlowRow[]): FlowRow[] {
+  const { id } = flowListing(new Map());
+  const groups = Map.groupBy(flows, (row) => `${id(row, true)} ${row.dnsError}`);
+  return [...groups.values()].flatMap((group) => {
+    // A row has room for one policy's denial, so each further policy keeps a row of its own.
+    const first = group.find(({ denial }) => denial !== undefined)?.denial;
+    const byPolicy = Map.groupBy(group, ({ denial = first }) => `${denial?.rule} ${denial?.audit}`);
+    return [...byPolicy.values()].flatMap(sumRows);
+  });
+}
+
+function sumRows(rows: readonly FlowRow[]): FlowRow[] {
+  const base = rows.find(({ denial }) => denial !== undefined) ?? rows[0];
+  if (base === undefined) return [];
+  const { source, destination, network, denial } = base;
+  const via = [...new Set(rows.flatMap(viaOf))].sort().join(', ') || '-';
+  const noAttempts = denial && { denial: { ...denial, attempts: 0 } };
+  const totals = new FlowTotals();
+  const [total] = rows.map((row) => totals.addFlow({ ...noAttempts, ...row, source, destination, network, via }));
+  return [{ ...base, ...total }];
+}
+
+/** Empty for a DNS lookup, and for a denial that only the enforcing node reported, because that node cannot see a virtual IP. */
+function viaOf({ via, dnsError, denial, connections }: FlowRow): string[] {
+  if (via !== '') return [via];
+  return dnsError !== undefined || (denial !== undefined && connections === 0) ? [] : ['direct'];
 }
