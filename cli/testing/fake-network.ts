@@ -86,7 +86,12 @@ function putObjects(
       status: { state: host === down ? 'DOWN' : 'READY', address: hostAddress(host) },
     });
   for (const [index, name] of networks.entries())
-    manager.put('NETWORK', { id: name, spec: { name, driver: 'overlay' }, vni: 4097 + index });
+    manager.put('NETWORK', {
+      id: name,
+      spec: { name, driver: 'overlay' },
+      vni: 4097 + index,
+      encrypted: name === 'shop_back',
+    });
   for (const { name, byte, networks: own } of services)
     manager.put('SERVICE', {
       id: name,
@@ -203,6 +208,9 @@ function telemetryOf(tasks: readonly SampleTask[], manager: () => FakeManager): 
       tasks: manager().all('TASK'),
       networks: manager().all('NETWORK'),
       endpoints: manager().all('ENDPOINT'),
+      ...manager()
+        .all('CLUSTER')
+        .map((cluster) => ({ cluster }))[0],
     }),
     ListOutages: async () => ({}),
     ReadUsage: unused,

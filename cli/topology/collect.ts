@@ -31,12 +31,13 @@ export async function collectTopology(context: Context, schedule: Schedule = new
 export async function collectWorkloads(context: Context): Promise<Workloads> {
   if (!context.hasManager) return noWorkloads;
   const control = await context.control();
-  const [services, tasks, networks] = await Promise.all([
+  const [services, tasks, networks, [cluster]] = await Promise.all([
     control.list('SERVICE'),
     control.list('TASK'),
     control.list('NETWORK'),
+    control.list('CLUSTER'),
   ]);
-  return { services, tasks, networks };
+  return { services, tasks, networks, cluster };
 }
 
 /** Removes the former nodes of a host that has left the cluster and rejoined, and keeps only its current node. */

@@ -6,7 +6,6 @@ import { counted } from '../output/units.ts';
 import {
   byNumber,
   encryptsAll,
-  isEncrypted,
   networksOf,
   observationOf,
   portLabelsOf,
@@ -20,11 +19,14 @@ import {
 import { pathsOf, summarizePaths } from './paths.ts';
 import { listedProblemsOf, problemsOf, reducedMtuPathsOf, type Problem } from './problems.ts';
 import { describeBackends, drawHostTable, drawNextSteps, drawProblemSummary, type Overview } from './summary.ts';
+import { encryptsNetwork, noWorkloads, type Workloads } from './workloads.ts';
 
 export interface PictureOptions {
   readonly columns: number;
   readonly paint: Paint;
   readonly traffic: readonly string[];
+  /** The records from which a past topology was built. */
+  readonly records?: Workloads | undefined;
   /** If present, a summary is drawn instead of a box for each host. */
   readonly overview?: Overview | undefined;
   /** Whether to name the backends of a virtual IP however many there are, as scripts that read the picture expect. */
@@ -44,7 +46,7 @@ export function isLarge({ hosts }: Topology): boolean {
 /** Draws hosts as boxes joined by the underlay, followed by the networks, the lines of `traffic` and the problems. */
 export function drawTopology(
   topology: Topology,
-  { paint, traffic, overview, namesAllBackends = false, listed, ...options }: PictureOptions,
+  { paint, traffic, overview, namesAllBackends = false, listed, records = noWorkloads, ...options }: PictureOptions,
 ): string[] {
   const columns = Math.max(40, options.columns || 80);
   const layout = { columns, paint, namesAllBackends, isSummary: overview !== undefined };
@@ -64,7 +66,7 @@ export function drawTopology(
     ...(overview
       ? drawHostTable(hosts, problems, overview, layout)
       : drawRows(hosts.map(boxOf), Math.min(columns, 160))),
-    ...networks.flatMap((network) => drawNetwork(network, topology, layout)),
+    ...networks.flatMap((network) => drawNetwork(network, topology, records, layout)),
     ...(networks.length === 0 ? [] : ['']),
     ...traffic,
     ...notes.flatMap((text) => hang(text, columns)),
@@ -168,6 +170,7 @@ function drawRow(boxes: readonly Box[], widths: readonly number[]): string[] {
 function drawNetwork(
   network: ClusterNetwork,
   topology: Topology,
+  records: Workloads,
   { columns, paint, isSummary, namesAllBackends }: Layout,
 ): string[] {
   const { services } = topology;
@@ -189,7 +192,7 @@ function drawNetwork(
       .join(', ');
   };
   const facts = [
-    ...describeNetwork({ ...network, encrypted: isEncrypted(topology, network.id) }),
+    ...describeNetwork({ ...network, encrypted: encryptsNetwork(topology, records, network.id) }),
     counted(attachments.length, 'container'),
   ];
   return [

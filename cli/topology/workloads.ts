@@ -1,7 +1,9 @@
 import { hasBandwidthLimit } from '../../proto/model/network/bandwidth.ts';
-import { isFinal, isJob, type Network, type Service, type Task } from '../../proto/model/index.ts';
+import { isFinal, isJob, type Cluster, type Network, type Service, type Task } from '../../proto/model/index.ts';
 import { completedTasks, hasStoppedByFailure } from '../../proto/model/services/convergence.ts';
 import { hasFailed, isActive, isServing } from '../../proto/model/services/task-status.ts';
+import { isEncrypted as isRecordedAsEncrypted } from '../../proto/model/network/encryption.ts';
+import { isEncrypted, observationOf, type Topology } from './model.ts';
 
 /**
  * The managers' services, tasks and networks, which the pure functions in this file use to tell a fault from a rollout. All lists are empty
@@ -11,6 +13,7 @@ export interface Workloads {
   readonly services: readonly Service[];
   readonly tasks: readonly Task[];
   readonly networks: readonly Network[];
+  readonly cluster?: Cluster | undefined;
 }
 
 export const noWorkloads: Workloads = { services: [], tasks: [], networks: [] };
@@ -121,4 +124,11 @@ export function noHealthyTask({ tasks }: Workloads, { id, spec }: Service): stri
   const { state, error, message } = task.status;
   const detail = (error || message).replaceAll(/\p{Cc}+/gu, ' ').trim();
   return `${start}: the last one is in state ${state.toLowerCase()}${detail === '' ? '' : ` (${detail})`}; see \`tsctl service ps ${spec.name}\``;
+}
+
+/** Whether a network is encrypted. The hosts that have the network decide. For a past time or an unused network, the managers' records do. */
+export function encryptsNetwork(topology: Topology, { networks, cluster }: Workloads, id: string): boolean {
+  const isObserved = topology.hosts.some((host) => observationOf(host)?.networks.some((one) => one.id === id));
+  if (isObserved && topology.atMs === undefined) return isEncrypted(topology, id);
+  return networks.some((network) => network.id === id && isRecordedAsEncrypted(network, cluster));
 }

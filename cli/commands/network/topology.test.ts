@@ -169,3 +169,26 @@ test("the failure of a worker's agent is not reported as an unknown name", async
   t.after(() => engine.stop());
   assert.doesNotMatch(await show(small, 'shop_web', { env: engine.env }), /^[03] |was found/);
 });
+
+test('a network is shown as encrypted also without tasks, and for a past time', async (t) => {
+  const own = await startFakeNetwork({ hosts: 2 });
+  t.after(() => own.stop());
+  own.manager.put('NETWORK', { id: 'quiet', spec: { name: 'quiet', driver: 'overlay' }, vni: 5000 });
+  own.manager.put('SERVICE', { spec: { name: 'stopped', task: { networks: [{ network: 'quiet' }] } } });
+  assert.deepEqual((await show(own, '--at 1m')).match(/\w+(?= overlay VNI \d+ encrypted)/g), ['shop_back']);
+  assert.doesNotMatch(await show(own, 'stopped'), /encrypted/);
+  own.manager.put('CLUSTER', { spec: { dataPathEncryption: true } });
+  for (const args of ['stopped', 'quiet', 'stopped --at 1m', 'blog --at 1m', '--at 1m'])
+    assert.match(await show(own, args), /(quiet|blog_default) overlay VNI \d+ encrypted/, args);
+  // The hosts have not applied the setting.
+  assert.doesNotMatch(await show(own, 'blog'), /encrypted/);
+});
+
+test('a stack has the tasks, addresses, tunnels and traffic of its services', async () => {
+  const text = await show(small, 'shop');
+  assert.match(
+    text,
+    /^0 stack shop .*shop_api.1 h1 10.*shop_db.1 h2 10.*shop_web.1 .*\ntunnels\n.* shop_api shop_db /s,
+  );
+  assert.doesNotMatch(text, /blog/);
+});

@@ -67,6 +67,7 @@ async function showWhole(context: Context, output: string, past: Past | undefine
         columns,
         paint,
         traffic: drawTraffic(traffic, past !== undefined, columns),
+        records: past?.snapshot,
         overview: shown.overview,
         namesAllBackends: isPiped,
         listed: list && drawListed(shown.problems, paint, columns),

@@ -7,7 +7,6 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
   byNumber,
   encryptsAll,
-  isEncrypted,
   networksOf,
   nodeIdOf,
   observationOf,
@@ -19,7 +18,7 @@ import {
 import { pathsOf } from '../paths.ts';
 import { hostProblemsOf, pathProblemsOf, type Problem } from '../problems.ts';
 import type { TrafficFilter } from '../traffic.ts';
-import type { Workloads } from '../workloads.ts';
+import { encryptsNetwork, type Workloads } from '../workloads.ts';
 import { membersOf, type Member } from './members.ts';
 import type { Subject } from './subject.ts';
 import { tunnelKey, tunnelsOf, type MeasuredTunnel, type TunnelQuery } from './tunnels.ts';
@@ -97,21 +96,18 @@ function selectNetworks(
   workloads: Workloads,
   { subject, members, services }: Pick<Part, 'subject' | 'members' | 'services'>,
 ): NetworkFacts[] {
-  const recorded = workloads.networks.map(({ id, spec: { name, driver }, vni, subnets, encrypted }) => ({
+  const recorded = workloads.networks.map(({ id, spec: { name, driver }, vni, subnets }) => ({
     id,
     name,
     driver,
     vni,
     subnets: subnets.map(({ cidr }) => cidr),
-    encrypted: encrypted === true,
+    encrypted: encryptsNetwork(topology, workloads, id),
     attachments: [],
   }));
   const observed = networksOf(topology).map((network) => ({
     ...network,
-    encrypted:
-      topology.atMs === undefined
-        ? isEncrypted(topology, network.id)
-        : recorded.some(({ id, encrypted }) => id === network.id && encrypted),
+    encrypted: encryptsNetwork(topology, workloads, network.id),
   }));
   const own = new Set(members.map(({ host, name }) => `${host} ${name}`));
   const isUsed = ({ id, attachments }: NetworkFacts): boolean =>
@@ -151,15 +147,17 @@ function tunnelQueries(
  */
 function proxyQueries(
   topology: Topology,
-  { networks }: Workloads,
+  workloads: Workloads,
   { subject, members, services }: Pick<Part, 'subject' | 'members' | 'services'>,
 ): TunnelQuery[] {
   return services.filter(domainOf).flatMap(({ spec }) => {
-    const id = ingressNetworkOf(spec.task, { get: (_kind, wanted) => networks.find((one) => one.id === wanted) });
+    const id = ingressNetworkOf(spec.task, {
+      get: (_kind, wanted) => workloads.networks.find((one) => one.id === wanted),
+    });
     if (id === undefined || (subject.kind === 'network' && subject.id !== id)) return [];
     const joined = topology.hosts.filter((host) => observationOf(host)?.networks.some((one) => one.id === id));
     const from = hostsOf(members.filter(({ service }) => service === spec.name));
-    return [{ from, to: joined.map(({ name }) => name), encrypted: isEncrypted(topology, id) }];
+    return [{ from, to: joined.map(({ name }) => name), encrypted: encryptsNetwork(topology, workloads, id) }];
   });
 }
 
