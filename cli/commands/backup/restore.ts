@@ -22,6 +22,7 @@ import { waitForRestarted } from '../volume/move.ts';
 import { waitForPreparation } from '../volume/preparation.ts';
 import { keptLines, planLines } from './restore-text.ts';
 import { readRecoveryKey, readTarget, refuseOtherFlags, withTargetFlags, type TargetFlags } from './target.ts';
+import { refuseProjectPath } from '../volume/project-path.ts';
 
 interface RestoreFlags extends TargetFlags {
   readonly stack?: string;
@@ -86,6 +87,8 @@ export function restoreCommand(context: Context): Command {
     // Reject empty values. With an unset shell variable, `--as "$NAME"` would otherwise restore over the original data.
     const [empty] = Object.entries({ ...flags, source }).find(([, value]) => value === '') ?? [];
     if (empty !== undefined) throw new AppError('invalid', `${empty === 'source' ? 'VOLUME' : `--${empty}`} is empty`);
+    // A slash alone does not show a relative path here, because the name of a backup's item may have one.
+    if (source?.startsWith('.')) await refuseProjectPath(context, source);
     const repository = await repositoryOf(context, flags);
     if (flags.cancel) {
       const cancelled = await call(context, (api, options) => api.cancelRestore({}, options));

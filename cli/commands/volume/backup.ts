@@ -23,8 +23,7 @@ import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from 
 import { findNode } from '../shared/nodes.ts';
 import { listVolumeCopies } from './cluster.ts';
 import { leftoversNamed, notLeftover } from './leftovers.ts';
-
-const sourceHelp = 'volume name, or absolute path of a bind directory or file';
+import { refuseProjectPath, resolveProjectPath } from './project-path.ts';
 
 interface BackupFlags extends KeyFlags {
   readonly output?: string;
@@ -38,7 +37,7 @@ export function backupCommand(context: Context): Command {
   const { io } = context;
   return withKeyFlags(new Command('backup'), 'encrypt')
     .description("Write a volume's content, as of one instant, as a tar archive")
-    .argument('<volume>', sourceHelp)
+    .argument('<volume>', 'volume name, absolute path of a bind source, or project path such as ./data')
     .option('-o, --output <file>', 'write to a file instead of standard output; *.gz and *.tgz are compressed')
     .option('-f, --force', 'replace the output file even if the volume is empty, and accept a copy that was moved away')
     .option('--keep-existing', 'if the output file exists, keep it and write to a numbered name')
@@ -47,7 +46,7 @@ export function backupCommand(context: Context): Command {
       '--freeze-timeout <duration>',
       'how long containers that write to it may be frozen, at most 10m (default: 10s)',
     )
-    .action(async (source: string, { output: asked = '-', force = false, freezeTimeout, ...flags }: BackupFlags) => {
+    .action(async (name: string, { output: asked = '-', force = false, freezeTimeout, ...flags }: BackupFlags) => {
       if (flags.keepExisting && asked === '-') throw new AppError('invalid', '--keep-existing needs --output');
       const output = flags.keepExisting ? unusedName(io.cwd, asked) : asked;
       const freezetimeoutms = freezeTimeout === undefined ? undefined : parseFreezeTimeout(freezeTimeout);
@@ -55,6 +54,7 @@ export function backupCommand(context: Context): Command {
         throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
       }
       if (output !== '-') refuseOverwritingKey(io, flags, output);
+      const source = await resolveProjectPath(context, name);
       const secret = await backupSecret(io, flags, 'encrypt');
       const { node, path, copy } = await locate(context, source, flags.leftover);
       if (copy?.status === 'missing' && context.node === undefined) {
@@ -112,7 +112,7 @@ export function restoreCommand(context: Context): Command {
   const { io } = context;
   return withKeyFlags(new Command('restore'), 'decrypt')
     .description('Create or fill a volume from a tar archive, plain or gzipped')
-    .argument('<volume>', sourceHelp)
+    .argument('<volume>', 'volume name, or absolute path of a bind directory or file')
     .option('-i, --input <file>', 'read from a file instead of standard input')
     .option('-f, --force', "replace the volume's existing content")
     .action(
@@ -124,6 +124,7 @@ export function restoreCommand(context: Context): Command {
           throw new AppError('invalid', 'no archive given; use -i or redirect the input');
         if (input === '-' && flags.passphrase)
           throw new AppError('invalid', '--passphrase reads standard input; name the archive with -i');
+        await refuseProjectPath(context, source);
         const secret = await backupSecret(io, flags, 'decrypt');
         const { node, path, copies } = await locate(context, source);
         if (copies.some(({ status }) => status === 'moving'))
@@ -159,11 +160,6 @@ interface Location {
 }
 
 async function locate(context: Context, source: string, isLeftover = false): Promise<Location> {
-  // Reject a relative path. It cannot be a volume name, and the current directory need not exist on the node that has the data.
-  if (!source.startsWith('/') && (source.startsWith('.') || source.includes('/'))) {
-    const advice = 'use the absolute path that `tsctl volume ls --cluster` shows';
-    throw new AppError('notFound', `${source} is a relative path; ${advice}`);
-  }
   const all = context.hasManager ? await listVolumeCopies(await context.control()) : [];
   const copies = all.filter((copy) => copy.source === normalizeSource(source));
   const node = isLeftover ? leftoverHolderOf(context, source, all) : (context.node ?? holderOf(copies));

@@ -18,6 +18,7 @@ import { ago, labelText } from '../../output/units.ts';
 import type { FilterFlags } from '../shared/filters.ts';
 import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
 import { noteProblems } from '../shared/problems.ts';
+import { refuseProjectPath } from './project-path.ts';
 
 const listing: Listing<VolumeCopy> = {
   id: ({ source }) => source,
@@ -199,6 +200,7 @@ function copyCommand(context: Context, name: 'forget' | 'adopt'): Command {
     .argument('<node>', 'hostname or ID of the node that holds the copy')
     .addOption(tasksAreStoppedOption())
     .action(async (source: string, node: string, { tasksAreStopped }: { tasksAreStopped?: boolean }) => {
+      await refuseProjectPath(context, source);
       const control = await context.control();
       const { copies, warnings } = await untilHostIsOff(context.io, () =>
         callOrRefuse(control, `${name}Volume`, { source, node, ...(tasksAreStopped && { tasksAreStopped }) }),

@@ -29,6 +29,7 @@ import { moveCommand } from './move.ts';
 import { promoteCommand } from './promote.ts';
 import { removeVolume } from './remove.ts';
 import { applyCreationLabels, checkCreationLabels, updateCommand } from './update.ts';
+import { refuseProjectPath } from './project-path.ts';
 
 const listing: Listing<Volume> = {
   id: ({ Name: name }) => name,
@@ -154,6 +155,7 @@ function removeCommand(context: Context): Command {
     )
     .option('-y, --yes', 'do not ask before removing leftovers')
     .action(async (names: string[], { force = false, deleted, leftover, yes = false }: RemoveFlags, self: Command) => {
+      if (!force && !deleted) for (const name of names) await refuseProjectPath(context, name);
       if (leftover) return removeLeftovers(context, names, { force, yes });
       if (names.length === 0)
         self.error("error: missing required argument 'volume'", { code: 'commander.missingArgument' });

@@ -8,18 +8,19 @@ import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { callOrRefuse } from '../../legacy/managers.ts';
 import { request } from './backup.ts';
+import { resolveProjectPath } from './project-path.ts';
 
 export function mergeCommand(context: Context): Command {
   const { io } = context;
   return new Command('merge')
     .description('Combine the separate copies of a volume into one, without overwriting or deleting a file')
-    .argument('<volume>', 'volume name, or absolute path of a bind directory')
+    .argument('<volume>', 'volume name, absolute path of a bind directory, or project path such as ./data')
     .argument('[node]', 'hostname or ID of the node whose copy is kept (default: the first that services used)')
     .option('--dry-run', 'compare each copy with the kept one, and change nothing')
     .action(async (name: string, node: string | undefined, { dryRun = false }: { dryRun?: boolean }) => {
       const control = await context.control();
       const { target, others, token } = await callOrRefuse(control, 'mergeVolume', {
-        source: name,
+        source: await resolveProjectPath(context, name),
         node: node ?? context.node ?? '',
       });
       const { source } = target;

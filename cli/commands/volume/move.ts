@@ -15,6 +15,7 @@ import { callOrRefuse, noVolumeMoves } from '../../legacy/managers.ts';
 import { describeUnpinned, type Losses } from '../shared/departure.ts';
 import { followOperation, type Stage } from '../shared/follow-operation.ts';
 import { listVolumeCopies } from './cluster.ts';
+import { explainLocalPath, resolveProjectPath } from './project-path.ts';
 
 interface MoveFlags {
   readonly from?: string;
@@ -26,21 +27,25 @@ interface MoveFlags {
 export function moveCommand(context: Context): Command {
   return new Command('move')
     .description('Move a volume to another node, with its services and their other data')
-    .argument('<volume>', 'volume name, or absolute path of a bind source')
+    .argument('<volume>', 'volume name, absolute path of a bind source, or project path such as ./data')
     .argument('[node]', 'hostname or ID of the target node; required except with --cancel')
     .option('--from <node>', 'the copy to move, if several nodes have one')
     .option('-f, --force', 'move even if the services cannot run on the target yet')
     .option('-d, --detach', 'return once the move has started')
     .addOption(new Option('--cancel', 'cancel a move that is in progress').conflicts(['force', 'detach']))
-    .action(async (source: string, node: string | undefined, { detach, ...flags }: MoveFlags) => {
-      if (source === '' || (!node && !flags.cancel))
+    .action(async (name: string, node: string | undefined, { detach, ...flags }: MoveFlags) => {
+      if (name === '' || (!node && !flags.cancel))
         throw new AppError('invalid', 'usage: tsctl volume move VOLUME NODE');
+      const source = await resolveProjectPath(context, name);
       const move = await callOrRefuse(await context.control(), 'moveVolume', {
         from: context.node ?? '',
         ...flags,
         id: newId(),
         source,
         node: node ?? '',
+      }).catch(async (error: unknown) => {
+        if (toAppError(error).code !== 'notFound') throw error;
+        throw (await explainLocalPath(context, source).catch(() => undefined)) ?? error;
       });
       if (move.phase === 'done' && move.from === move.to) note(context.io, `${source} is already on ${move.to}`);
       else if (flags.cancel) note(context.io, `cancelled the move to ${move.to}; the data stays on ${move.from}`);

@@ -12,6 +12,7 @@ import { timestamp } from '../../output/units.ts';
 import { untilHostIsOff } from '../shared/host-off.ts';
 import { followOperation } from '../shared/follow-operation.ts';
 import { followMoveById, listSources, noteSetAside, waitForMoved } from './move.ts';
+import { refuseProjectPath } from './project-path.ts';
 
 interface PromoteFlags {
   readonly hostIsOff?: boolean;
@@ -30,6 +31,7 @@ export function promoteCommand(context: Context): Command {
     .option('--force', 'accept that confirmation even if other nodes can still reach the host')
     .option('--dry-run', 'only show which copy would be used and what would be lost')
     .action(async (source: string, node: string | undefined, { hostIsOff, force, dryRun = false }: PromoteFlags) => {
+      await refuseProjectPath(context, source);
       const request = { id: newId(), source, node: node ?? '', dryRun };
       const first = await promote(context, request);
       if (dryRun) return printMessage(context.io, describePlan(first));
