@@ -5,7 +5,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { deniedToReadOnly, isWriteDeniedToReadOnly } from '../../../proto/rpc/rights/read-only.ts';
 import { note } from '../../base/io.ts';
 import type { Project } from '../../compose/project.ts';
-import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
+import { problemsIfKnown } from '../shared/problems.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { checkPorts } from '../service/listeners.ts';
@@ -32,6 +32,7 @@ import { addRoutes, reporting, type Report } from './report.ts';
 import { withResolveFlags } from './deploy/resolve-image.ts';
 import { stackArgument } from './select.ts';
 import { warnOfMissingData } from './deploy/volume-plan.ts';
+import { reportRemainingProblems } from './deploy/remaining-problems.ts';
 
 /** How long an app may answer with errors while it starts. A leader of an earlier release does not wait for a new domain. */
 const startMsMax = 90_000;
@@ -106,10 +107,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   warnOfMissingData(context, tasks);
   for (const line of portNotes) note(context.io, line);
   if (flags.detach) return;
-  // Leave out problems with domains, because `reportUrls` names them too, and without the problem list's delay.
-  const isNews = ({ kind }: OpenProblem): boolean =>
-    !['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow', 'certificate-failed'].includes(kind);
-  warnOfProblems(context, problems.filter(isNews));
+  await reportRemainingProblems(context, problems);
   const recoveryMs = flags.rollbackOnFailure ? Math.min(startMsMax, waitOptionsOf(flags).timeoutMs) : 0;
   const routes = await reportUrls(context, specs.services, { quiet: flags.quiet, recoveryMs });
   addRoutes(report, routes);
