@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { Fleet, throwFailures } from './fleet.ts';
 import type { Login } from './host.ts';
@@ -39,6 +41,17 @@ test('passes tokens, passwords and data on standard input only', async () => {
   const logged = readFileSync(join(directory, 'arguments'), 'utf8');
   assert.match(logged, /cluster join --token -/);
   assert.doesNotMatch(logged, /TSTKN|ecret|StrictHostKeyChecking/);
+});
+
+test("neither a stream nor a pipe has the output of the login's profile", async () => {
+  await using fleet = fleetWith(password);
+  const host = fleet.add(loginTo('vm1'));
+  throwFailures(await fleet.connect('required'));
+  const output = new PassThrough();
+  const [streamed] = await Promise.all([text(output), host.stream('cat', ['--- tallship ---\na'], output)]);
+  assert.equal(streamed, '--- tallship ---\na');
+  await host.pipeTo('cat /bin/bash', host, 'cmp - /bin/bash');
+  await assert.rejects(fleet.add(loginTo('unknown')).pipeTo('true', host, 'cat'), /unknown: Host key/);
 });
 
 for (const [given, reason] of [

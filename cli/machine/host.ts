@@ -102,10 +102,9 @@ export class Host {
   /** Runs `script` here and `receiver` on another host, which reads the script's output through this computer. Throws unless both succeed. */
   async pipeTo(script: string, other: Host, receiver: string): Promise<void> {
     const output = new PassThrough();
-    const skipProfile = `while IFS= read -r line && [[ $line != *'${outputMarker}' ]]; do :; done`;
     const [sent, received] = await Promise.all([
       this.#try(script, [], output),
-      other.#try(`${skipProfile}\n${receiver}\ncat >/dev/null`, output).finally(() => output.destroy()),
+      other.#try(`${receiver}\ncat >/dev/null`, afterMarker(output)).finally(() => output.destroy()),
     ]);
     const failures = [
       ...(sent.code === 0 ? [] : [`${this.name}: ${failureOf(sent)}`]),
