@@ -32,15 +32,21 @@ sync -f "$new"
 ln -sf "$new/nats-server" ${link}
 find ${directory} -mindepth 1 -maxdepth 1 ! -path "$new" -exec rm -rf {} +`;
 
+/** The URL of the user's mirror, if one is set. Throws `invalid` if nothing could be downloaded from it. */
+export function mirrorOf(env: Environment): string | undefined {
+  const mirror = env[mirrorVariable];
+  if (!mirror) return undefined;
+  if (/^https?:\/\//.test(mirror) && URL.canParse(mirror)) return mirror;
+  throw new AppError('invalid', `${mirrorVariable} must be an http or https URL`);
+}
+
 /** Downloads the release's archive, and verifies its checksum. */
 export async function downloadNatsServer(
   architecture: Architecture,
   { env, signal }: { readonly env: Environment; readonly signal?: AbortSignal },
   release: NatsRelease = natsRelease,
 ): Promise<Buffer> {
-  const base = (env[mirrorVariable] || natsReleasesUrl).replace(/\/+$/, '');
-  if (!/^https?:\/\//.test(base) || !URL.canParse(base))
-    throw new AppError('invalid', `${mirrorVariable} must be an http or https URL`);
+  const base = (mirrorOf(env) ?? natsReleasesUrl).replace(/\/+$/, '');
   const url = new URL(`${base}/${release.version}/${natsArchiveName(architecture, release)}.tar.gz`);
   const withoutPassword = `${url.origin}${url.pathname}`;
   // Use the proxy variables, as npm does for the download of Node.js, unless this Node is too old to support them.

@@ -102,10 +102,7 @@ export class Installer {
       report('installing');
     }
     await this.supplyNatsServer(host, report);
-    // The host's installer tries the download itself if nats-server is still missing. Without a mirror here, the host's own applies.
-    const mirror = this.#io.env[mirrorVariable];
-    const setMirror = mirror ? `export ${mirrorVariable}=${quoteForShell(mirror)}\n` : '';
-    await host.run(`${setMirror}${installScript(digest)}`, upload());
+    await host.run(installScript(digest, this.#io.env[mirrorVariable]), upload());
   }
 
   [Symbol.dispose](): void {
@@ -132,8 +129,10 @@ export class Installer {
  * The script that installs the tarball from its standard input. Once the upload is complete, the installation survives a lost connection,
  * and a rerun waits for it. The script unpacks in /usr/lib, because temporary directories are often small or mounted noexec.
  */
-export function installScript(digest: string): string {
-  return `umask 022
+export function installScript(digest: string, natsMirror?: string): string {
+  // The host's installer downloads nats-server if it is still missing. Without a mirror here, the host's own applies.
+  const setMirror = natsMirror ? `export ${mirrorVariable}=${quoteForShell(natsMirror)}\n` : '';
+  return `${setMirror}umask 022
 ${ensureTar}
 find /usr/lib -maxdepth 1 -name 'tallship.upload.*' -mtime +0 -exec rm -rf {} +
 upload=$(mktemp -d /usr/lib/tallship.upload.XXXXXX)

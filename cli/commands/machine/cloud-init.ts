@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
+import { mirrorOf, mirrorVariable } from '../../distribution/nats-server.ts';
 import type { Architecture } from '../../distribution/runtime.ts';
 import { note, print, type Io } from '../../base/io.ts';
 import { Installer } from '../../machine/installer.ts';
@@ -60,8 +61,14 @@ async function downloadOf(io: Io, { url, arch, archive, saveArchive }: CloudInit
   if (parsed === undefined || !/^https?:$/.test(parsed.protocol) || parsed.username !== '') {
     throw new AppError('invalid', '--url must be an http or https URL without a user name');
   }
+  const natsMirror = mirrorOf(io.env);
+  if (natsMirror !== undefined && new URL(natsMirror).username !== '')
+    note(
+      io,
+      `warning: the user data contains the login in ${mirrorVariable}, and containers can usually read user data`,
+    );
   using installer = new Installer(io, archive);
   const { path, digest } = await installer.archive(arch ?? 'amd64');
   if (saveArchive !== undefined) copyFileSync(path, resolve(io.cwd, saveArchive));
-  return { url: parsed.href, digest };
+  return { url: parsed.href, digest, natsMirror };
 }

@@ -5,6 +5,7 @@ import { installScript } from '../installer.ts';
 export interface Download {
   readonly url: string;
   readonly digest: string;
+  readonly natsMirror: string | undefined;
 }
 
 const scriptPath = '/run/tallship-join';
@@ -28,7 +29,7 @@ const requireInstalled = `command -v tsagent >/dev/null || { echo 'Tallship is n
  * The script that downloads, verifies and installs the tarball. It downloads with Python, which cloud-init itself needs, because not every
  * image has curl.
  */
-function downloadScript({ url, digest }: Download): string {
+function downloadScript({ url, digest, natsMirror }: Download): string {
   const python =
     'import socket, sys, urllib.request as r; socket.setdefaulttimeout(60); r.urlretrieve(input(), sys.argv[1])';
   return `archive=$(mktemp -p /var/tmp)
@@ -37,6 +38,6 @@ download() { python3 -c '${python}' "$archive" <<<${quoteForShell(url)}; }
 retry download
 sha256sum --check --quiet <<<"${digest}  $archive"
 (
-${installScript(digest)}
+${installScript(digest, natsMirror)}
 ) <"$archive"`;
 }
