@@ -5,7 +5,11 @@ import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
-import { decodeFeedPage } from '../../proto/rpc/feed-page.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { asReady, decodeFeedPage } from '../../proto/rpc/feed-page.ts';
+
+/** A service is in the middle of a large scale-up while at least so many of its tasks get traffic, and so many are not ready yet. */
+const scaleUpTasksMin = { serving: 8, awaited: 4 };
 
 /**
  * The agent's copy of one feed, which is shared state that the leader streams to agents: a network's state, the node list or the published
@@ -23,6 +27,8 @@ export class FeedReplica {
   #partial: FeedUpdate[] = [];
   /** Endpoints and services that changed since `takeChanges`; undefined when all count as changed. */
   #changedIds: Set<string> | undefined;
+  /** Whether every change since `takeChanges` is the start of a task whose endpoint was already known. */
+  #hasOnlyStarts = false;
 
   /** Applies an update, and returns whether the content changed. Partial updates take effect together with the one that completes them. */
   receive(update: FeedUpdate): boolean {
@@ -46,6 +52,8 @@ export class FeedReplica {
   merge(page: Partial<FeedPage>, reset: boolean): void {
     this.digest = undefined;
     if (reset) this.markAllChanged();
+    this.#hasOnlyStarts &&=
+      !page.removedIds?.length && !page.services?.length && (page.endpoints ?? []).every((one) => this.#isStart(one));
     for (const { id } of [...(page.endpoints ?? []), ...(page.services ?? [])]) this.#changedIds?.add(id);
     for (const id of page.removedIds ?? []) this.#changedIds?.add(id);
     for (const items of [this.endpoints, this.services, this.nodes, this.published]) {
@@ -58,6 +66,31 @@ export class FeedReplica {
     for (const service of page.published ?? []) this.published.set(service.serviceId, service);
   }
 
+  #isStart(endpoint: NetworkEndpoint): boolean {
+    const known = this.endpoints.get(endpoint.id);
+    if (known === undefined || known.ready) return false;
+    // Allow added names, because a Compose task gets its container's short ID as a name when it starts.
+    const names = endpoint.names.filter((name) => known.names.includes(name));
+    return isEqual(asReady(known), asReady({ ...endpoint, names }));
+  }
+
+  /** Whether the changes since `takeChanges` only add backends to services that are in the middle of a large scale-up. */
+  isOnlyScalingUp(): boolean {
+    const changedIds = this.#changedIds;
+    if (!this.#hasOnlyStarts || changedIds === undefined || changedIds.size === 0) return false;
+    const counts = new Map<string | undefined, { serving: number; awaited: number }>();
+    for (const id of changedIds) counts.set(this.endpoints.get(id)?.serviceId, { serving: 0, awaited: 0 });
+    for (const { id, serviceId, ready } of this.endpoints.values()) {
+      const count = counts.get(serviceId);
+      if (count === undefined) continue;
+      if (!ready) count.awaited++;
+      else if (!changedIds.has(id)) count.serving++;
+    }
+    return counts
+      .values()
+      .every(({ serving, awaited }) => serving >= scaleUpTasksMin.serving && awaited >= scaleUpTasksMin.awaited);
+  }
+
   markAllChanged(): void {
     this.#changedIds = undefined;
   }
@@ -66,6 +99,7 @@ export class FeedReplica {
   takeChanges(networkId: string): NetworkState {
     const ids = this.#changedIds && [...this.#changedIds];
     this.#changedIds = new Set();
+    this.#hasOnlyStarts = true;
     const removed = ids?.filter((id) => !this.endpoints.has(id) && !this.services.has(id)) ?? [];
     return {
       networkId,

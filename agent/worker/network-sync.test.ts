@@ -4,7 +4,9 @@ import type { TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import type { AssignmentsInput } from '../../proto/gen/tallship/v1/Assignments.ts';
+import type { FeedPageInput } from '../../proto/gen/tallship/v1/FeedPage.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
+import { encodeFeedPage } from '../../proto/rpc/feed-page.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 
@@ -86,4 +88,71 @@ it('retries a node list that failed, and holds back the published ports until it
     await clock.advance(1000);
   }
   assert.deepEqual(calls, ['nodes', 'nodes', 'nodes', 'published']);
+});
+
+const endpoint = (id: number, ready = true) => ({
+  id: `${id}`,
+  serviceId: 'web',
+  ready,
+  names: ready ? ['slot', 'short-id'] : ['slot'],
+});
+
+/** Streams a service of 20 tasks, of which `readyCount` are ready. `applied` lists the versions after the first that reach the kernel. */
+async function beginScaleUp(t: TestContext, readyCount: number) {
+  const clock = new VirtualClock();
+  const applied: number[] = [];
+  const assign = begin(
+    t,
+    { applyNetwork: async (_, state) => void applied.push(state.version) },
+    async (id) => firstState(id),
+    clock,
+  );
+  let version = 0;
+  const send = async (page: FeedPageInput, rest: AssignmentsInput = {}): Promise<void> => {
+    assign({ ...rest, feeds: [{ feed: 'front', version: ++version, digest: version, pages: [encodeFeedPage(page)] }] });
+    await setImmediate();
+  };
+  const endpoints = Array.from({ length: 20 }, (_, id) => endpoint(id, id < readyCount));
+  await send({ endpoints }, { complete: true, networks: [{ id: 'front' }] });
+  applied.length = 0;
+  return { clock, applied, send };
+}
+
+it('programs the new backends of a large scale-up together, and a single one at once', async (t) => {
+  const { clock, applied, send } = await beginScaleUp(t, 10);
+  await send({ endpoints: [endpoint(10)] });
+  await send({ readyIds: ['11'] });
+  assert.deepEqual(applied, []);
+  await clock.advance(2000);
+  await setImmediate();
+  assert.deepEqual(applied, [3]);
+  await clock.advance(2000);
+  await send({ readyIds: ['12'] });
+  assert.deepEqual(applied, [3, 4]);
+});
+
+it('does not delay the first and the last backends of a scale-up', async (t) => {
+  for (const readyCount of [0, 7, 16, 19]) {
+    const { applied, send } = await beginScaleUp(t, readyCount);
+    await send({ endpoints: [endpoint(19)] });
+    assert.deepEqual(applied, [2]);
+  }
+});
+
+it('does not delay any other change during a scale-up', async (t) => {
+  const changes: FeedPageInput[] = [
+    { removedIds: ['0'] },
+    { services: [{ id: 'web' }] },
+    { endpoints: [{ ...endpoint(0), ready: false }] },
+    { endpoints: [endpoint(20, false)] },
+    { endpoints: [{ ...endpoint(11), nodeId: 'other' }] },
+    { endpoints: [{ ...endpoint(11), policy: {} }] },
+    { endpoints: [{ ...endpoint(11), names: [] }] },
+  ];
+  for (const change of changes) {
+    const { applied, send } = await beginScaleUp(t, 10);
+    await send({ readyIds: ['10'] });
+    await send(change);
+    assert.deepEqual(applied, [3]);
+  }
 });

@@ -31,6 +31,11 @@ export interface NetworkSyncPorts {
 }
 
 const clearTimeoutMs = 15_000;
+/**
+ * The pause between two updates that only add backends during a large scale-up, because each update rewrites the rules of every container
+ * on the network. Any other change ends the pause.
+ */
+const scaleUpPauseMs = 2000;
 const backoff = { firstMs: 100, maxMs: 5000 };
 
 /** A cluster network on this host: its newest known state, and the version that the kernel has. */
@@ -38,6 +43,8 @@ interface AssignedNetwork {
   network: Network;
   readonly replica: FeedReplica;
   appliedVersion: number;
+  /** When the last change was programmed into the kernel. It is -Infinity if the leader has sent the network itself since. */
+  appliedAtMs: number;
   /** The newest version of the network that an older leader, which does not stream the state, has announced. */
   wantedVersion: number;
   readonly reconciler: Reconciler;
@@ -150,7 +157,7 @@ export class NetworkSync {
     await reconciler.stop();
   }
 
-  #reconciler(what: string, reconcile: (signal: AbortSignal) => Promise<void>): Reconciler {
+  #reconciler(what: string, reconcile: (signal: AbortSignal) => Promise<number | void>): Reconciler {
     const { clock, log } = this.#ports;
     const onError = (err: unknown): void => log.warn({ err }, `failed to apply ${what}; retrying`);
     return new Reconciler({ reconcile, clock, backoff, onError });
@@ -211,11 +218,13 @@ export class NetworkSync {
       network,
       replica: new FeedReplica(),
       appliedVersion: 0,
+      appliedAtMs: -Infinity,
       wantedVersion: 1,
       reconciler: this.#reconciler(`network ${network.spec.name}`, (signal) => this.#applyNetwork(assigned, signal)),
       stale: true,
       firstApplied: Promise.withResolvers<void>(),
     };
+    assigned.appliedAtMs = -Infinity;
     assigned.network = network;
     assigned.stale = true;
     this.#assigned.set(network.id, assigned);
@@ -245,13 +254,17 @@ export class NetworkSync {
     assigned.stale = true;
   }
 
-  async #applyNetwork(assigned: AssignedNetwork, signal: AbortSignal): Promise<void> {
+  /** Programs a network's changes, or returns how long they are to wait. */
+  async #applyNetwork(assigned: AssignedNetwork, signal: AbortSignal): Promise<number | void> {
     if (!this.#hasFeeds && assigned.replica.version < assigned.wantedVersion) await this.#fetch(assigned);
     const { network, replica, stale } = assigned;
     const { version } = replica;
     // Stop if the network was unassigned during the fetch, because nothing would remove it again. Also stop if there is nothing new to
     // apply.
     if (signal.aborted || version === 0 || (!stale && version === assigned.appliedVersion)) return;
+    // `Math.abs` bounds the pause if the wall clock was set back.
+    const pauseMs = scaleUpPauseMs - Math.abs(this.#ports.clock.now() - assigned.appliedAtMs);
+    if (pauseMs > 0 && replica.isOnlyScalingUp()) return pauseMs;
     assigned.stale = false;
     try {
       if (stale) await this.#ports.network.applyNetwork(network, replica.takeChanges(network.id));
@@ -261,6 +274,7 @@ export class NetworkSync {
       throw error;
     }
     assigned.appliedVersion = version;
+    if (stale && assigned.network === network) assigned.appliedAtMs = this.#ports.clock.now();
     assigned.firstApplied.resolve();
     this.#ports.onApplied();
   }
