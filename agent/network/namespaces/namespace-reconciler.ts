@@ -53,6 +53,11 @@ const unsettledRetryMs = 5000;
  * time in proportion to the entries, so large namespaces are compared less often.
  */
 const delayPerEntryMs = { notified: 0.5, audit: 5 };
+/**
+ * The extra delay after a read for each container that was attached or detached before that read, and its limit. Every attachment causes
+ * notifications, so a burst of starts would otherwise read all the other containers' links for each start.
+ */
+const attachmentDelayMs = { each: 500, max: 2500 };
 const linkMessages = { first: 16, last: 19 };
 const neighbourMessages = { first: 28, last: 29 };
 const tables = [multicastGroup.link, multicastGroup.neighbour, multicastGroup.address4, multicastGroup.address6];
@@ -78,6 +83,10 @@ export class NamespaceReconciler {
   #needsRead = true;
   /** The last observed state that matched the desired state. It is cleared when the agent changes the namespace. */
   #settled: NamespaceState | undefined;
+  /** Whether a notification has already scheduled a read, so that further notifications need not be parsed. */
+  #isReadScheduled = false;
+  /** The calls of `exclusive` between the last two reads, and since the last read. */
+  #attachments = { beforeRead: 0, sinceRead: 0 };
   #entries = 0;
   #readAtMs = -Infinity;
 
@@ -92,13 +101,15 @@ export class NamespaceReconciler {
     const notifications = kernelChanges(clock, {
       namespacePath: path || undefined,
       groups: scope.ownsTable === undefined ? tables : [...tables, ...routing, ...settings],
-      matters: (messages) => messages?.some((each) => this.#concerns(each) && !this.#ownChanges.includes(each)) ?? true,
+      matters: (messages) =>
+        (this.#isReadScheduled ||=
+          messages?.some((each) => this.#concerns(each) && !this.#ownChanges.includes(each)) ?? true),
       delayMs: () => this.#notificationDelayMs(),
     });
     this.#reconciler = new Reconciler({
       clock,
       inputs: [
-        ...[notifications, this.#auditTimer].map((input) =>
+        ...[tap(notifications, () => (this.#isReadScheduled = false)), this.#auditTimer].map((input) =>
           tap(input, () => (this.#needsRead = this.#needsComparison = true)),
         ),
         ...options.inputs.map((input) => tap(input, () => (this.#needsComparison = true))),
@@ -123,6 +134,7 @@ export class NamespaceReconciler {
   exclusive<T>(work: (netlink: Netlink) => Promise<T>): Promise<T> {
     return this.#queue.run(() => {
       this.#known = this.#settled = undefined;
+      this.#attachments.sinceRead++;
       return work(this.#sockets.netlink);
     });
   }
@@ -142,7 +154,8 @@ export class NamespaceReconciler {
    * set back since the last read.
    */
   #notificationDelayMs(): number {
-    const spacingMs = reconcileDelayMs.long + this.#entries * delayPerEntryMs.notified;
+    const burstMs = Math.min(attachmentDelayMs.max, this.#attachments.beforeRead * attachmentDelayMs.each);
+    const spacingMs = reconcileDelayMs.long + burstMs + this.#entries * delayPerEntryMs.notified;
     return Math.max(reconcileDelayMs.short, spacingMs - Math.abs(this.#context.clock.now() - this.#readAtMs));
   }
 
@@ -214,6 +227,7 @@ export class NamespaceReconciler {
 
   async #read(): Promise<NamespaceState> {
     [this.#known, this.#needsRead, this.#readAtMs] = [undefined, false, this.#context.clock.now()];
+    this.#attachments = { beforeRead: this.#attachments.sinceRead, sinceRead: 0 };
     const observed = await readNamespace(this.#sockets, this.#options.scope);
     this.#entries = observed.neighbours.length + observed.tunnels.length;
     this.#options.onRead();
