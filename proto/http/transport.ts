@@ -31,6 +31,8 @@ interface Certificates {
   readonly caCertificates?: string | undefined;
   readonly clientCertificate?: string | undefined;
   readonly clientKey?: string | undefined;
+  /** Saves parsing the trust store, for a caller that neither verifies nor reads `socket.authorized`. */
+  readonly skipsTrustStore?: boolean;
 }
 
 export interface HttpRequest {
@@ -182,11 +184,18 @@ const secureContexts = new Map<string, SecureContext>();
  * Trusts Node's built-in CAs, the host's trust store and the registry's own CA. A transport that does not verify needs them too,
  * because its caller may read `socket.authorized`.
  */
-function secureContextOf({ caCertificates, clientCertificate: cert, clientKey: key }: Certificates): SecureContext {
+function secureContextOf({
+  caCertificates,
+  clientCertificate: cert,
+  clientKey: key,
+  skipsTrustStore,
+}: Certificates): SecureContext {
+  const tls = process.getBuiltinModule('node:tls');
+  // A client certificate still needs the CAs, because OpenSSL completes its chain from them.
+  if (skipsTrustStore === true && cert === undefined) return tls.createSecureContext({ ca: [] });
   const id = JSON.stringify([caCertificates, cert, key]);
   const known = secureContexts.get(id);
   if (known !== undefined) return known;
-  const tls = process.getBuiltinModule('node:tls');
   // Node before 22.15 cannot list the host's trust store. Only tsctl runs on those versions, and it then uses Node's default CAs.
   const trusted =
     'getCACertificates' in tls ? [...tls.getCACertificates('default'), ...tls.getCACertificates('system')] : [];

@@ -34,7 +34,7 @@ export class Endpoint {
     const loopback = isLoopback(host);
     const insecure = loopback || setting.insecure === true;
     this.#candidates = candidatesOf(address, insecure, loopback);
-    this.#transport = new Transport(setting, !insecure);
+    this.#transport = new Transport({ ...setting, skipsTrustStore: insecure }, !insecure);
     this.#authenticator = new Authenticator(this.#transport, auth);
   }
 

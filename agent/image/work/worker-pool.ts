@@ -8,8 +8,8 @@ import { fromFailure } from './protocol.ts';
 import type { Command, JobName, Jobs, Report } from './protocol.ts';
 
 const threadsMax = Math.min(4, availableParallelism());
-/** How long a worker thread may be idle before it exits to free its memory. */
-const idleMsMax = 10_000;
+/** How long a worker thread may be idle before it exits to free its memory. After eight seconds, V8 would compact its heap twice. */
+const idleMsMax = 5000;
 
 interface Task {
   readonly resolve: (result: Jobs[JobName]['result']) => void;
