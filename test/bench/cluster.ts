@@ -10,10 +10,12 @@ export const options: readonly string[] = ['rounds', 'tasks'];
 /** Cleanup continues after tasks are reported as stopped, and must not fall into the other system's turn. */
 export async function waitUntilIdle(system: System): Promise<void> {
   const periodMs = 250;
+  // Allow for the hosts' own use, because 20 idle hosts take nearly a third of a core.
+  const idleCores = 0.14 + 0.02 * system.lab.spec.hostCount;
   for (let attempt = 0; attempt < 60; attempt++) {
     const before = system.cpuMs();
     await sleep(periodMs);
-    if (system.cpuMs() - before < periodMs / 5) return;
+    if (system.cpuMs() - before < periodMs * idleCores) return;
   }
 }
 

@@ -143,13 +143,13 @@ export class Replicas {
   }
 
   /** From the command until so many tasks run and no other container is left. */
-  async scale(replicas: number, pollMs = 20): Promise<number> {
+  async scale(replicas: number, pollMs = 20, limitMs: number = waitLimitMs): Promise<number> {
     const start = performance.now();
     const { Version, Spec } = await this.#docker.call<ServiceView>('GET', `/services/${this.#id}`);
     const wanted = { ...Spec, Mode: { Replicated: { Replicas: replicas } } };
     await this.#docker.call('POST', `/services/${this.#id}/update?version=${Version.Index}`, wanted);
     while (!(await this.#isSettled(replicas))) {
-      if (performance.now() - start > waitLimitMs) throw new Error(`${replicas} replicas did not start in time`);
+      if (performance.now() - start > limitMs) throw new Error(`${replicas} replicas did not start in time`);
       await sleep(pollMs);
     }
     return performance.now() - start;

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { readTextIfReadable } from '../../agent/host/index.ts';
 import type { System } from './two-systems.ts';
 
 /** The host's init and the containers' own processes. Everything else counts. */
@@ -16,8 +17,6 @@ export interface Usage {
   readonly descriptors: number;
   /** Of the threads that are still alive. */
   readonly cpuMs: number;
-  /** The CPU time in user mode, also of threads that have ended. */
-  readonly userMs: number;
 }
 
 function usageOf(directory: string): Usage[] {
@@ -25,7 +24,6 @@ function usageOf(directory: string): Usage[] {
     const text = readFileSync(`${directory}/smaps_rollup`, 'utf8');
     const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]) / 1024;
     const name = readFileSync(`${directory}/comm`, 'utf8').trim();
-    const userTicks = Number(readFileSync(`${directory}/stat`, 'utf8').split(') ').at(-1)?.split(' ')[11]);
     return [
       {
         name,
@@ -37,7 +35,6 @@ function usageOf(directory: string): Usage[] {
           (sum, thread) => sum + Number.parseInt(readFileSync(`${directory}/task/${thread}/schedstat`, 'utf8')) / 1e6,
           0,
         ),
-        userMs: userTicks * tickMs,
       },
     ];
   } catch (error) {
@@ -51,6 +48,17 @@ export function processesOf(system: System, host: string): Usage[] {
   const proc = `${system.root(host)}/proc`;
   const pids = readdirSync(proc).filter((name) => /^\d+$/.test(name));
   return pids.flatMap((pid) => usageOf(`${proc}/${pid}`)).filter(({ name }) => !excluded.has(name));
+}
+
+/** The CPU time in user mode of a host's processes with these names, including their threads that have ended. */
+export function userMsOf(system: System, host: string, names: ReadonlySet<string>): number {
+  const proc = `${system.root(host)}/proc`;
+  let ticks = 0;
+  for (const pid of readdirSync(proc).filter((name) => /^\d+$/.test(name))) {
+    const [, name = '', fields = ''] = /\((.*)\) (.*)/.exec(readTextIfReadable(`${proc}/${pid}/stat`) ?? '') ?? [];
+    if (names.has(name)) ticks += Number(fields.split(' ')[11]);
+  }
+  return ticks * tickMs;
 }
 
 export const total = (processes: readonly Usage[], field: Exclude<keyof Usage, 'name' | 'pid'>): number =>

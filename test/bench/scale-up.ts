@@ -1,28 +1,30 @@
 import { writeFileSync } from 'node:fs';
-import { exec, hostNames } from '../../deploy/lab/index.ts';
+import { exec, hostNames, until } from '../../deploy/lab/index.ts';
 import { releasePrograms } from '../e2e/bundles.ts';
 import { waitUntilIdle } from './cluster.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
 import { Replicas } from './docker-client.ts';
 import { peerFile } from './newest-peers.ts';
-import { processesOf, total } from './process-usage.ts';
+import { userMsOf } from './process-usage.ts';
 import { boxImage, withSystem, type System } from './two-systems.ts';
 
-/** Scales a Compose service up twice on new hosts, beside an earlier release and Docker Swarm. The parts select those peers. */
+/** Scales a Compose service up twice on new hosts, beside an earlier release and Docker Swarm. A part selects one peer, or none. */
 
-export const parts: readonly string[] = ['release', 'swarm'];
+export const parts: readonly string[] = ['release', 'swarm', 'alone'];
 export const options: readonly string[] = ['hosts', 'tasks', 'rounds', 'image'];
 
 const baseline = 'b18d9c5f';
 /** The tasks are listed rarely, because the daemon that answers is being measured. */
 const pollMs = 250;
+const scalingMsMax = 900_000;
 const daemons = new Set(['tsagent', 'dockerd', 'containerd']);
 
 interface Side {
   readonly name: string;
   readonly kind: System['name'];
   readonly layout?: { readonly programs: string };
-  readonly samples: [row: string, value: number][];
+  /** Each round's first and second scaling. */
+  readonly rounds: (readonly Scaling[])[];
 }
 
 interface Scaling {
@@ -42,22 +44,22 @@ async function deploy(system: System): Promise<Replicas> {
   const file = '/run/compose.yaml';
   writeFileSync(system.root('h1') + file, JSON.stringify({ services: { web } }));
   await exec(system.lab, 'h1', [isSwarm ? peerFile('usr/bin/docker') : 'tsctl', 'stack', 'deploy', '-c', file, 'app']);
-  return Replicas.find(system.api('h1'), 'app_web');
+  const service = await Replicas.find(system.api('h1'), 'app_web');
+  // Docker's deploy returns at once.
+  const isRunning = async (): Promise<true | undefined> =>
+    (await service.tasks()).some(({ Status }) => Status.State === 'running') || undefined;
+  await until('the first task runs', isRunning, { timeoutMs: 60_000, pauseMs: pollMs });
+  return service;
 }
 
 function daemonMs(system: System): number {
-  const processes = hostNames(system.lab.spec).flatMap((host) => processesOf(system, host));
-  return total(
-    processes.filter(({ name }) => daemons.has(name)),
-    'userMs',
-  );
+  return hostNames(system.lab.spec).reduce((sum, host) => sum + userMsOf(system, host, daemons), 0);
 }
 
 async function scaleUp(system: System, service: Replicas, tasks: number): Promise<Scaling> {
-  await service.scale(1, pollMs);
   await waitUntilIdle(system);
   const [daemonBefore, cpuBefore] = [daemonMs(system), system.cpuMs()];
-  const seconds = (await service.scale(tasks, pollMs)) / 1000;
+  const seconds = (await service.scale(tasks, pollMs, scalingMsMax)) / 1000;
   await waitUntilIdle(system);
   return {
     seconds,
@@ -66,18 +68,33 @@ async function scaleUp(system: System, service: Replicas, tasks: number): Promis
   };
 }
 
-async function measure(system: System, tasks: number): Promise<Side['samples']> {
+/** Swarm scales only once, because it takes several times as long, and only Tallship's two scalings are compared with each other. */
+async function measure(system: System, tasks: number): Promise<Scaling[]> {
   const service = await deploy(system);
   const first = await scaleUp(system, service, tasks);
-  const second = await scaleUp(system, service, tasks);
+  if (system.name === 'Swarm') return [first];
+  await service.scale(1, pollMs);
+  return [first, await scaleUp(system, service, tasks)];
+}
+
+function rowsOf({ seconds, cpuMsPerTask, daemonMsPerTask }: Scaling): [row: string, value: number][] {
   return [
-    ...Object.entries({ first, second }).flatMap(([time, scaling]): Side['samples'] => [
-      [`${time} time: 1 to ${tasks}, s`, scaling.seconds],
-      [`${time} time: CPU for a task, ms`, scaling.cpuMsPerTask],
-      [`${time} time: daemons' user CPU for a task, ms`, scaling.daemonMsPerTask],
-    ]),
-    ['CPU of the first time / the second', first.cpuMsPerTask / second.cpuMsPerTask],
+    ['time, s', seconds],
+    ['CPU for a task, ms', cpuMsPerTask],
+    ["daemons' user CPU for a task, ms", daemonMsPerTask],
   ];
+}
+
+/** Prints two series of scalings side by side, if both were measured. */
+function compare(...columns: readonly (readonly [Side, 'first' | 'second'])[]): void {
+  const series = columns.map(([{ name, rounds }, time]) => ({
+    name: `${name}, ${time}`,
+    scalings: rounds.flatMap((round) => round[time === 'first' ? 0 : 1] ?? []),
+  }));
+  if (series.some(({ scalings }) => scalings.length === 0)) return;
+  const results = new Results(series);
+  for (const one of series) for (const [row, value] of one.scalings.flatMap(rowsOf)) results.add(one, row, value);
+  results.print();
 }
 
 async function pullEverywhere(system: System): Promise<void> {
@@ -91,27 +108,31 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
   if (tasks < 2) throw new Error('tasks must be at least 2');
   if (!['absent', 'present'].includes(image)) throw new Error('image must be absent or present');
   const wanted = chosen.length === 0 ? parts : chosen;
-  const own: Side = { name: 'working tree', kind: 'Tallship', samples: [] };
+  const own: Side = { name: 'working tree', kind: 'Tallship', rounds: [] };
   const peers: Side[] = [];
   if (wanted.includes('release'))
     peers.push({
       name: baseline,
       kind: 'Tallship',
       layout: { programs: await releasePrograms(baseline) },
-      samples: [],
+      rounds: [],
     });
-  if (wanted.includes('swarm')) peers.push({ name: 'Swarm', kind: 'Swarm', samples: [] });
+  if (wanted.includes('swarm')) peers.push({ name: 'Swarm', kind: 'Swarm', rounds: [] });
   // Every turn has a cluster of its own, because a host is new only once.
   for (const side of interleaved([own, ...peers], rounds)) {
     const layout = { name: 'up', hostCount, managerCount: hostCount < 3 ? 1 : 3, ...side.layout };
     await withSystem(side.kind, layout, async (system) => {
       if (image === 'present') await pullEverywhere(system);
-      side.samples.push(...(await measure(system, tasks)));
+      const scalings = await measure(system, tasks);
+      side.rounds.push(scalings);
+      for (const scaling of scalings)
+        console.log(
+          `  ${side.name}: ${rowsOf(scaling)
+            .map(([row, value]) => `${row}: ${value.toFixed(1)}`)
+            .join('; ')}`,
+        );
     });
   }
-  for (const peer of peers) {
-    const results = new Results([own, peer]);
-    for (const side of [own, peer]) for (const [row, value] of side.samples) results.add(side, row, value);
-    results.print();
-  }
+  for (const peer of peers) for (const time of ['first', 'second'] as const) compare([own, time], [peer, time]);
+  for (const side of [own, ...peers]) compare([side, 'first'], [side, 'second']);
 }
