@@ -2,14 +2,19 @@ import {
   close,
   constants,
   existsSync,
+  fsync,
+  open,
   openSync,
+  readFile,
   readFileSync,
   renameSync,
   rmSync,
+  writeFile,
   writeFileSync,
+  type WriteFileOptions,
   writeSync,
 } from 'node:fs';
-import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
@@ -32,6 +37,12 @@ const fsetxattr: (file: number, name: string, value: Uint8Array, size: number, f
 const llistxattr: (path: FilePath, list: Buffer | null, size: number) => number = libc.func(
   'long llistxattr(const char *path, void *list, size_t size)',
 );
+
+// These calls use plain descriptors, which take less CPU time for each file than the `FileHandle` of `node:fs/promises`.
+const [openAsync, fsyncAsync, closeAsync] = [promisify(open), promisify(fsync), promisify(close)];
+export const readSmallFile: (path: string, encoding: 'utf8') => Promise<string> = promisify(readFile);
+export const writeSmallFile: (path: string, data: string | Uint8Array, options: WriteFileOptions) => Promise<void> =
+  promisify(writeFile);
 
 const nodeTypes = { character: 0o020000, block: 0o060000, fifo: 0o010000, socket: 0o140000 } as const;
 
@@ -134,8 +145,12 @@ export function writeFully(descriptor: number, data: Uint8Array, position?: numb
 
 /** Makes a file's content, or the entries of a directory, survive a power failure. */
 export async function fsyncPath(path: string): Promise<void> {
-  await using file = await open(path, 'r');
-  await file.sync();
+  const descriptor = await openAsync(path, 'r');
+  try {
+    await fsyncAsync(descriptor);
+  } finally {
+    await closeAsync(descriptor);
+  }
 }
 
 /**
@@ -151,7 +166,7 @@ export function unlinkNow(path: string): Promise<void> {
     close(descriptor);
     throw error;
   }
-  return promisify(close)(descriptor);
+  return closeAsync(descriptor);
 }
 
 /** Writes to a FIFO without waiting for a reader. False if it has none, or does not exist. */
@@ -212,7 +227,7 @@ async function replaceDurably(path: string, data: string | Uint8Array, mode: num
   // The temporary file has a fixed name, so that the next write removes what a crash left behind.
   const temporary = `${path}.tmp`;
   try {
-    const create = (): Promise<void> => writeFile(temporary, data, { flag: 'wx', mode, flush: true });
+    const create = (): Promise<void> => writeSmallFile(temporary, data, { flag: 'wx', mode, flush: true });
     await create().catch((error: unknown) => {
       if (!hasErrorCode(error, 'EEXIST')) throw error;
       return rm(temporary, { force: true }).then(create);

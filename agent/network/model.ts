@@ -7,16 +7,9 @@ import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedServ
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { VirtualService } from './balancer/balancer-plan.ts';
-import {
-  endpointsOf,
-  gatewayEndpointOf,
-  ownsHostLink,
-  peersById,
-  type Cluster,
-  type HostModel,
-} from './namespaces/host-plan.ts';
+import { gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './namespaces/host-plan.ts';
 import { applyIncrement, selectPeers, type PeerChange } from './namespaces/increments.ts';
-import { memoize } from './memoize.ts';
+import { memoize } from '../../proto/base/memoize.ts';
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './namespaces/plan.ts';
 import { RecordStore } from './record-store.ts';
@@ -185,7 +178,9 @@ class Model {
   }
 
   sandboxesOn(networkId: string): SandboxRecord[] {
-    return [...this.sandboxes.values()].filter((sandbox) => endpointsOf(networkId, [sandbox]).length > 0);
+    return [...this.sandboxes.values()].filter(({ endpoints }) =>
+      endpoints.some(({ endpoint }) => endpoint.networkId === networkId),
+    );
   }
 
   ownsLink(name: string): boolean {

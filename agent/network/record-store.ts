@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
-import { appendFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { replaceFileSync, writeFileAtomic } from '../host/index.ts';
+import { replaceFileSync, writeFileAtomic, writeSmallFile } from '../host/index.ts';
 
 export interface RecordStoreOptions {
   readonly directory: string;
@@ -56,7 +56,7 @@ export class RecordStore<T> {
     const room = (this.#room.get(id) ?? 0) - line.length;
     if (room < 0) return this.write(id, whole());
     this.#room.set(id, room);
-    return this.#update(id, (path) => appendFile(path, line));
+    return this.#update(id, (path) => writeSmallFile(path, line, { flag: 'a' }));
   }
 
   async #update(id: string, write: (path: string) => Promise<void>): Promise<void> {

@@ -45,12 +45,12 @@ export function writeEtcFiles(
   mkdirSync(directory, { recursive: true });
   mount('tmpfs', directory, 'tmpfs', mountFlags.noSuid | mountFlags.noDevices | mountFlags.noExec, 'mode=0755,size=1m');
   const files = { hostname: `${hostname}\n`, hosts: sandbox.hosts, 'resolv.conf': sandbox.resolvConf };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text, { mode: 0o644 });
+  for (const [name, text] of Object.entries(files)) writeFileSync(`${directory}/${name}`, text, { mode: 0o644 });
   writeFileSync(join(directory, pristineResolvConf), sandbox.resolvConf);
   return Object.keys(files).map((name) => ({
     destination: `/etc/${name}`,
     type: 'bind',
-    source: join(directory, name),
+    source: `${directory}/${name}`,
     options: ['rbind', 'rprivate', ...(readOnly ? ['ro'] : [])],
   }));
 }

@@ -1,6 +1,9 @@
 import { join } from 'node:path';
 
-/** The paths of the runtime's files. The directory `root` survives a reboot, and `run` does not. */
+/**
+ * The paths of the runtime's files. The directory `root` survives a reboot, and `run` does not. A container's paths are concatenated,
+ * because a start needs them dozens of times, and `join` inspects every character.
+ */
 export class Paths {
   readonly root: string;
   readonly run: string;
@@ -16,24 +19,24 @@ export class Paths {
 
   /** A container's persistent files. */
   home(id: string): string {
-    return join(this.root, id);
+    return `${this.root}/${id}`;
   }
 
   record(id: string): string {
-    return join(this.root, id, 'container.json');
+    return `${this.home(id)}/container.json`;
   }
 
   state(id: string): string {
-    return join(this.root, id, 'state.json');
+    return `${this.home(id)}/state.json`;
   }
 
   /** The file that lists the anonymous volumes of a container that is still being created. */
   newVolumes(id: string): string {
-    return join(this.root, id, 'new-volumes.json');
+    return `${this.home(id)}/new-volumes.json`;
   }
 
   /** The OCI bundle of the current run, with conmon's sockets and PID files. */
   bundle(id: string): string {
-    return join(this.run, 'bundles', id);
+    return `${this.run}/bundles/${id}`;
   }
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { hasErrorCode, writeFileAtomic } from '../host/index.ts';
+import { mkdir, readFile, readdir, rename, rm } from 'node:fs/promises';
+import { hasErrorCode, writeFileAtomic, writeSmallFile } from '../host/index.ts';
 import { withRecordedOwner } from '../legacy/container-record.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
@@ -34,7 +34,7 @@ async function writeState(paths: Paths, entry: ContainerEntry): Promise<void> {
   const { config: _, mounts: __, ...container } = entry.container;
   const stored: StoredState = { version: 1, container, hidden: entry.internal };
   const path = paths.state(entry.id);
-  await writeFile(`${path}.tmp`, JSON.stringify(stored), { mode: 0o600 });
+  await writeSmallFile(`${path}.tmp`, JSON.stringify(stored), { mode: 0o600 });
   await rename(`${path}.tmp`, path);
 }
 

@@ -66,7 +66,7 @@ export async function gatherSpecContext(
  */
 function replaceKernelSymlinks(rootPath: string): void {
   for (const name of ['dev', 'proc', 'sys']) {
-    const path = join(rootPath, name);
+    const path = `${rootPath}/${name}`;
     if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) continue;
     unlinkSync(path);
     mkdirSync(path, { mode: 0o755 });

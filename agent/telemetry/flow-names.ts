@@ -1,6 +1,6 @@
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/health/telemetry.ts';
-import { memoize } from '../network/memoize.ts';
+import { memoize } from '../../proto/base/memoize.ts';
 import type { NetworkModel } from '../network/model.ts';
 import type { NetworkIndex } from '../network/network-index.ts';
 import type { Denial } from '../network/policy/denials.ts';

@@ -31,12 +31,13 @@ const tcp = { protocol: 6, flagsOffset: 13, syn: 2 };
 const protocolNames: Readonly<Record<number, string>> = { 1: 'icmp', 6: 'tcp', 17: 'udp', 58: 'icmp', 132: 'sctp' };
 
 export const flowTable = (family: Family): NftTable => ({ family, name: 'tallship-flows' });
-export const flowSet = (family: Family, side: Side, direction: Direction): NftSet => ({
-  table: flowTable(family),
-  name: `${side}-${direction}`,
-});
+/** Each set is one object for all containers, so that the request that reads it is encoded once. */
+const sets: Record<Family, Record<string, NftSet>> = { ipv4: {}, ipv6: {} };
+const setOf = (family: Family, name: string): NftSet => (sets[family][name] ??= { table: flowTable(family), name });
+export const flowSet = (family: Family, side: Side, direction: Direction): NftSet =>
+  setOf(family, `${side}-${direction}`);
 /** Counts, by conntrack status alone, the packets for which the other sets had no room. */
-export const overflowSet = (family: Family): NftSet => ({ table: flowTable(family), name: 'overflow' });
+export const overflowSet = (family: Family): NftSet => setOf(family, 'overflow');
 
 export interface FlowKey {
   /** The address of the other end, after load balancing. */

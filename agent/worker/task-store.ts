@@ -93,6 +93,6 @@ export class TaskStore {
   }
 
   #path(taskId: string): string {
-    return join(this.#directory, `${taskId}.task`);
+    return `${this.#directory}/${taskId}.task`;
   }
 }

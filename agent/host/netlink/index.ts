@@ -9,6 +9,7 @@ export {
   getLink,
   isLinkUp,
   linkDump,
+  linkIndex,
   linkName,
   omitLinkLocalAddress,
   parseLink,

@@ -246,7 +246,7 @@ export function parseLink(message: Message): Link {
   const info = decodeAttributes(attributes.get(attribute.info));
   const kind = readText(info.get(infoAttribute.kind));
   return {
-    index: body.readInt32LE(4),
+    index: linkIndex(message),
     name: readText(attributes.get(attribute.name)),
     kind,
     mac: readMac(attributes.get(attribute.mac)),
@@ -257,6 +257,8 @@ export function parseLink(message: Message): Link {
     ...(kind === 'vxlan' ? { vxlan: parseVxlan(decodeAttributes(info.get(infoAttribute.data))) } : {}),
   };
 }
+
+export const linkIndex = ({ body }: Message): number => body.readInt32LE(4);
 
 function parseVxlan(data: Attributes): VxlanKind {
   return {

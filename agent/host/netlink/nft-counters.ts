@@ -1,3 +1,4 @@
+import { memoize } from '../../../proto/base/memoize.ts';
 import {
   change,
   expression,
@@ -10,7 +11,7 @@ import {
   type NftSet,
 } from './nftables.ts';
 import type { KernelRequest, Netlink } from './socket.ts';
-import { decodeAttributes, decodeList } from './wire.ts';
+import { decodeAttributes, decodeList, nestedFlag } from './wire.ts';
 
 /** nftables sets that rules fill with packet counters, keyed by conntrack fields. Numbers are from linux/netfilter/nf_tables.h. */
 
@@ -80,7 +81,7 @@ export function countIn(set: string, fields: readonly ConntrackField[]): NftExpr
     expression('dynset', [
       named(1, set),
       ...numbered([3, 0], [4, register]),
-      { type: 7, value: expression('counter', []) },
+      { ...expression('counter', []), type: 7 | nestedFlag },
     ]),
   ];
 }
@@ -116,15 +117,19 @@ export interface SetCounter {
   readonly bytes: number;
 }
 
+interface CounterSet {
+  readonly table: AnyNftTable;
+  readonly name: string;
+}
+
+const elementsQuery = memoize(({ table, name }: CounterSet) => messageBody(table, [named(2, name)]));
+
 /**
  * Reads the counters of a set's elements, or throws ENOENT if there is no such set. While the kernel resizes the set, an element may be
  * missing or repeated.
  */
-export async function readCounters(
-  netlink: Netlink,
-  { table, name }: { readonly table: AnyNftTable; readonly name: string },
-): Promise<SetCounter[]> {
-  const messages = await netlink.dumpInline(getElements, messageBody(table, [named(2, name)]));
+export async function readCounters(netlink: Netlink, set: CounterSet): Promise<SetCounter[]> {
+  const messages = await netlink.dumpInline(getElements, elementsQuery(set));
   return messages.flatMap(({ body }) => decodeList(decodeAttributes(body.subarray(4)).get(3)).flatMap(parseCounter));
 }
 

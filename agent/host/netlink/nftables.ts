@@ -41,7 +41,8 @@ export interface NftChain {
   readonly name: string;
 }
 
-export type NftExpression = readonly Attribute[];
+/** An expression of a rule. It is already encoded, so that an expression which many rules share is encoded only once. */
+export type NftExpression = Attribute;
 
 const subsystem = 10 << 8;
 const message = {
@@ -117,10 +118,7 @@ export const flushChain = ({ table, name }: NftChain): KernelRequest =>
   change('deleteRule', table, `chain ${name}`, [named(2, name)]);
 
 export function newRule({ table, name }: NftChain, expressions: readonly NftExpression[]): KernelRequest {
-  return change('newRule', table, `chain ${name}`, [
-    named(2, name),
-    { type: 4, value: expressions.map((expression) => ({ type: 1, value: expression })) },
-  ]);
+  return change('newRule', table, `chain ${name}`, [named(2, name), { type: 4, value: expressions }]);
 }
 
 export interface NftSet {
@@ -258,8 +256,8 @@ export function addJump(map: NftSet, address: Uint8Array, chain: string): Kernel
   return elements('newElements', map, [{ key: address, data: verdict }]);
 }
 
-export function expression(name: string, attributes: readonly Attribute[]): Attribute[] {
-  return [named(1, name), { type: 2, value: attributes }];
+export function expression(name: string, attributes: readonly Attribute[]): NftExpression {
+  return { type: 1 | nestedFlag, value: encodeAttributes([named(1, name), { type: 2, value: attributes }]) };
 }
 
 export const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>

@@ -1,5 +1,5 @@
-import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readSmallFile, writeSmallFile } from '../files.ts';
 
 let procsFile: string | undefined;
 let isPreparing = false;
@@ -20,12 +20,13 @@ export function prepareCgroupMove(): void {
 
 async function rejoinOwnCgroup(): Promise<void> {
   if (procsFile === undefined) {
-    const groups = await readFile('/proc/self/cgroup', 'utf8');
+    const groups = await readSmallFile('/proc/self/cgroup', 'utf8');
     const [, hierarchy = '', group = ''] = /^\d+:(pids):(.*)$/m.exec(groups) ?? /^0:():(.*)$/m.exec(groups) ?? [];
     procsFile = join('/sys/fs/cgroup', hierarchy, group, 'cgroup.procs');
   }
   // Write only if the cgroup already lists the agent. The agent may have been moved since the path was read, and an agent in a container
   // may see another cgroup under the same path.
   const pid = String(process.pid);
-  if ((await readFile(procsFile, 'utf8')).split('\n').includes(pid)) await writeFile(procsFile, pid, { flag: 'r+' });
+  if ((await readSmallFile(procsFile, 'utf8')).split('\n').includes(pid))
+    await writeSmallFile(procsFile, pid, { flag: 'r+' });
 }

@@ -1,6 +1,6 @@
 import type { NetworkService } from '../../../proto/gen/tallship/v1/NetworkService.ts';
 import { canonical, families, type Family } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NameServerHandle } from '../types.ts';
 
 /**

@@ -40,7 +40,7 @@ import {
 import type { KernelRequest, ObservedBalance } from '../../host/index.ts';
 import { isLarge, slotRange, type VirtualService, type BalancerStep } from './balancer-plan.ts';
 import { families, type Family } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NameServerHandle } from '../types.ts';
 
 /**
@@ -94,12 +94,12 @@ export function balancerRequests(steps: readonly BalancerStep[], offset: number,
       case 'add':
         return addition(step.balance, offset, mapId++);
       case 'refill':
-        return [flushChain(chainOf(step.balance)), ...fill(step.balance, offset, mapId++)];
+        return [sharedRequests(step.balance).flush, ...fill(step.balance, offset, mapId++)];
       case 'patch':
         return [
           ...removeSlots(chainOf(step.balance), step.cleared),
           ...fillSlots(step.balance)(step.filled),
-          ...(step.isResized ? [flushChain(chainOf(step.balance)), ...drawRules(step.balance)] : []),
+          ...(step.isResized ? [sharedRequests(step.balance).flush, ...drawRules(step.balance)] : []),
         ];
       case 'remove':
         return removal(step.balance);
@@ -207,32 +207,47 @@ function trackingRule(): KernelRequest {
   return newRule(partsOf('ipv6').output, [loadDestination('ipv6'), matches(nowhere), redirect('ipv6')]);
 }
 
+const dnsQueries = (['udp', 'tcp'] as const).map((protocol) => ({
+  protocol,
+  expressions: [
+    loadDestination('ipv4'),
+    matches(nameServerAddress),
+    loadProtocol,
+    matches(Buffer.from([protocolNumbers[protocol]])),
+    loadPort,
+    matches(portBytes(53)),
+    loadValue(nameServerAddress),
+  ],
+}));
+const redirectQuery = redirect('ipv4', 'address and port');
+
 /** Redirects 127.0.0.11:53 to the name server, which listens on another port so that the container can bind port 53. */
 function nameServerRules(nameServer: NameServerHandle): KernelRequest[] {
-  return (['udp', 'tcp'] as const).map((protocol) =>
+  return dnsQueries.map(({ protocol, expressions }) =>
     newRule(partsOf('ipv4').output, [
-      loadDestination('ipv4'),
-      matches(nameServerAddress),
-      loadProtocol,
-      matches(Buffer.from([protocolNumbers[protocol]])),
-      loadPort,
-      matches(portBytes(53)),
-      loadValue(nameServerAddress),
+      ...expressions,
       loadValue(portBytes(nameServer[protocol]), 'port'),
-      redirect('ipv4', 'address and port'),
+      redirectQuery,
     ]),
   );
 }
 
-function addition(balance: VirtualService, offset: number, mapId: number): KernelRequest[] {
+/** The requests for a service that depend neither on the container nor on the order of the backends. */
+const sharedRequests = memoize((balance: VirtualService) => {
   const { addresses, services } = partsOf(balance.family);
   const address = addressBytes(balance.address);
-  return [
-    newChain(chainOf(balance)),
-    ...fill(balance, offset, mapId),
-    ...addAddresses(addresses, [address]),
-    ...addJump(services, address, balance.key),
-  ];
+  return {
+    create: newChain(chainOf(balance)),
+    flush: flushChain(chainOf(balance)),
+    register: [...addAddresses(addresses, [address]), ...addJump(services, address, balance.key)],
+    /** The round-robin rules that were built so far, by the ID of their map. */
+    rules: new Map<number, KernelRequest>(),
+  };
+});
+
+function addition(balance: VirtualService, offset: number, mapId: number): KernelRequest[] {
+  const { create, register } = sharedRequests(balance);
+  return [create, ...fill(balance, offset, mapId), ...register];
 }
 
 /** Writes backends to the given slots of a large service's map, which has the same name as the service's chain. */
@@ -275,10 +290,10 @@ function fill(balance: VirtualService, offset: number, mapId: number): readonly 
   if (backends.length === 1) return [newRule(chainOf(balance), [loadValue(only), redirect(family)])];
   const start = offset % backends.length;
   const inTurn = [...backends.slice(start), ...backends.slice(0, start)];
-  return [
-    ...newNumberMap(partsOf(family).table, mapId, inTurn),
-    newRule(chainOf(balance), [...loadNext(mapId, backends.length), redirect(family)]),
-  ];
+  const { rules } = sharedRequests(balance);
+  const rule = rules.get(mapId) ?? newRule(chainOf(balance), [...loadNext(mapId, backends.length), redirect(family)]);
+  rules.set(mapId, rule);
+  return [...newNumberMap(partsOf(family).table, mapId, inTurn), rule];
 }
 
 function removal(balance: VirtualService): KernelRequest[] {

@@ -14,7 +14,7 @@ import {
 } from '../../host/index.ts';
 import type { LinkKind, PortChange } from '../../host/index.ts';
 import type { ContainerRoute } from './container-state.ts';
-import { readLink, withNamespace } from '../namespaces/kernel.ts';
+import { readLink, readLinkIndex, withNamespace } from '../namespaces/kernel.ts';
 import type { Endpoint } from '../types.ts';
 
 const loopbackIndex = 1;
@@ -37,7 +37,7 @@ export interface VethConfig extends InterfaceConfig {
 /** Creates a veth pair between a bridge in the socket's namespace and the container. A leftover link with the port's name is replaced. */
 export async function attachVeth(netlink: Netlink, config: VethConfig): Promise<void> {
   const { port, device, mac, mtu, portOptions } = config;
-  const { index: masterIndex } = await readLink(netlink, config.bridge);
+  const masterIndex = await readLinkIndex(netlink, config.bridge);
   await withNamespace(config.namespace, async (namespace) => {
     const kind = { kind: 'veth', peer: { name: device, mac, mtu, namespace } } as const;
     const requests = [
@@ -73,7 +73,7 @@ export async function configureDevice(
   { device, ipv4, ipv6 }: Pick<Endpoint, 'device' | 'ipv4' | 'ipv6'>,
 ): Promise<void> {
   using netlink = Netlink.open(path);
-  const index = device === 'lo' ? loopbackIndex : (await readLink(netlink, device)).index;
+  const index = device === 'lo' ? loopbackIndex : await readLinkIndex(netlink, device);
   const addresses = [ipv4, ipv6].filter((address) => address !== '');
   await netlink.applyAll([
     ...addresses.map((address) => addAddress({ index, address })),
@@ -85,7 +85,7 @@ export async function setRoutes(path: string, routes: readonly ContainerRoute[])
   if (routes.length === 0) return;
   using netlink = Netlink.open(path);
   for (const [device, own] of Map.groupBy(routes, (route) => route.device)) {
-    const { index } = await readLink(netlink, device);
+    const index = await readLinkIndex(netlink, device);
     await netlink.applyAll(
       own.map(({ destination, gateway }) => replaceRoute({ destination, gateway, index, table: mainTable })),
     );
@@ -94,7 +94,7 @@ export async function setRoutes(path: string, routes: readonly ContainerRoute[])
 
 /** Deletes the neighbour entries for addresses that have a new MAC address. */
 export async function flushNeighbours(netlink: Netlink, device: string, addresses: readonly string[]): Promise<void> {
-  const { index } = await readLink(netlink, device);
+  const index = await readLinkIndex(netlink, device);
   await netlink.applyAll(
     addresses.map((address) => removeNeighbour({ index, address })),
     ['ENOENT'],
@@ -103,6 +103,6 @@ export async function flushNeighbours(netlink: Netlink, device: string, addresse
 
 /** Limits what an interface sends. What a container receives is limited at the outer end of its veth. */
 export async function limitDevice(netlink: Netlink, device: string, bytesPerSecond: number): Promise<void> {
-  const { index } = await readLink(netlink, device);
+  const index = await readLinkIndex(netlink, device);
   await netlink.applyAll([limitEgressRate(index, bytesPerSecond, device)]);
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Cidr } from '../../../proto/model/network/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkModel } from '../model.ts';
 import { nextAddress } from '../address-pool.ts';
 import {

@@ -1,5 +1,5 @@
 import { familyOf, type Family } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 
 /** PURE. The iptables rules that exist once per node. They come last in their chains, so that a joining node only appends. */
 

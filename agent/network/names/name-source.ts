@@ -1,5 +1,5 @@
 import { endpointsOf } from '../namespaces/host-plan.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkModel } from '../model.ts';
 import { clusterNames, composeContainerAt, localNames, resolveName, type Answer, type NameTable } from './names.ts';
 import type { NetworkIndex } from '../network-index.ts';

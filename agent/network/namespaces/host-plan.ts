@@ -8,7 +8,7 @@ import { mainTable } from '../../host/index.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from '../firewall/firewall-plan.ts';
 import { ingressMark, ingressMask, type IngressPeer } from '../firewall/peer-rules.ts';
 import { isAddress, parseSubnet } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import { meshPorts } from '../ports/mesh-ports.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { emptyNamespace, type LinkState, type NamespaceState } from './plan.ts';

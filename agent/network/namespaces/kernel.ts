@@ -13,6 +13,7 @@ import {
   isNamespace,
   isFloatingAddress,
   linkDump,
+  linkIndex,
   neighbourDump,
   parseAddress,
   parseForwarding,
@@ -96,6 +97,10 @@ export async function readLinks(netlink: Netlink): Promise<Link[]> {
 
 export async function readLink(netlink: Netlink, name: string): Promise<Link> {
   return parseLink(await netlink.ask(getLink(name)));
+}
+
+export async function readLinkIndex(netlink: Netlink, name: string): Promise<number> {
+  return linkIndex(await netlink.ask(getLink(name)));
 }
 
 /** Reads all addresses in a namespace except floating IPs, which are not the host's own. */
@@ -229,7 +234,7 @@ async function createNow(
 ): Promise<KernelError[]> {
   const errors = (await createDevice(sockets, link)).flatMap((error) => error ?? []);
   if (errors.length > 0) return errors;
-  const { index } = await readLink(sockets.netlink, link.name);
+  const index = await readLinkIndex(sockets.netlink, link.name);
   const change = { up: link.up, ...(link.master === '' ? {} : { master: link.master }) };
   return (await sockets.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(
     (error) => error ?? [],

@@ -12,7 +12,7 @@ import {
   type SocketEnds,
 } from '../../host/index.ts';
 import { canonical, familyOf } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { addressesOf } from '../records.ts';
 import { gatewayRulesOf, type Nodes } from './gateway-rules.ts';

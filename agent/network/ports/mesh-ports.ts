@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 
 type Port = PublishedService['ports'][number];
 

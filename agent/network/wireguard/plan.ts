@@ -2,7 +2,7 @@ import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts'
 import { wireguardPortOf } from '../../../proto/model/network/encryption.ts';
 import { encryptsAll, isEncrypted, type Cluster } from '../namespaces/host-plan.ts';
 import { canonical, isAddress } from '../ip.ts';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkRecord } from '../records.ts';
 import { tunnelAddressOf, wireguardMtu } from './addressing.ts';
 

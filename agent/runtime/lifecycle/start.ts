@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { bandwidthOf, hasBandwidthLimit } from '../../../proto/model/network/bandwidth.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { prepareCgroupMove, unmount } from '../../host/index.ts';
+import { prepareCgroupMove, readSmallFile, unmount } from '../../host/index.ts';
 import type { LogTarget } from '../../logs/types.ts';
 import type { PortBinding, Sandbox, SandboxRequest } from '../../network/types.ts';
 import { etcDirectory, removeSecretFiles, specText, withSecretEnv } from '../bundle.ts';
@@ -86,7 +86,7 @@ async function refuseSecondServer(context: Context, entry: ContainerEntry): Prom
 async function programsIn(context: Context, id: string): Promise<string[]> {
   const entry = context.containers.find(id);
   const pids = entry === undefined ? [] : await processIds(context, entry);
-  return Promise.all(pids.map((pid) => readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '')));
+  return Promise.all(pids.map((pid) => readSmallFile(`/proc/${pid}/comm`, 'utf8').catch(() => '')));
 }
 
 function enforceLease(
@@ -195,8 +195,8 @@ export function logTarget(context: Context, entry: ContainerEntry): LogTarget {
     env: config.env ?? [],
     driver: config.log?.driver ?? 'local',
     options: config.log?.options ?? {},
-    directory: join(context.paths.home(entry.id), 'logs'),
-    controlPath: join(context.paths.bundle(entry.id), 'ctl'),
+    directory: `${context.paths.home(entry.id)}/logs`,
+    controlPath: `${context.paths.bundle(entry.id)}/ctl`,
   };
 }
 
@@ -205,7 +205,7 @@ export function logTarget(context: Context, entry: ContainerEntry): LogTarget {
  * because the command name may contain spaces and parentheses.
  */
 export async function startTicks(pid: number): Promise<string> {
-  const text = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
+  const text = await readSmallFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
   return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 

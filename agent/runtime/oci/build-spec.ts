@@ -167,11 +167,20 @@ function rootPropagation(mounts: readonly OciMount[]): string {
   return options.has('slave') || options.has('rslave') ? 'rslave' : 'private';
 }
 
+/** The last result for each profile. Most containers have the same profile and capabilities, and so share one object. */
+const lastResolved = new WeakMap<object, { readonly key: string; readonly seccomp: OciSeccomp }>();
+
 function seccompOf(config: ContainerConfig, host: SpecContext): { seccomp?: OciSeccomp } {
   if (host.seccomp === undefined) return {};
   const capabilities = capabilityNames(config.security ?? {}, host.capabilities);
-  const resolved = resolveProfile(host.seccomp, { architecture: host.architecture, capabilities, kernel: host.kernel });
-  return { seccomp: host.seccompIsDefault ? withDockerRestrictions(resolved, capabilities) : resolved };
+  const target = { architecture: host.architecture, capabilities, kernel: host.kernel };
+  const key = JSON.stringify([target, host.seccompIsDefault]);
+  const last = lastResolved.get(host.seccomp);
+  if (last?.key === key) return { seccomp: last.seccomp };
+  const resolved = resolveProfile(host.seccomp, target);
+  const seccomp = host.seccompIsDefault ? withDockerRestrictions(resolved, capabilities) : resolved;
+  lastResolved.set(host.seccomp, { key, seccomp });
+  return { seccomp };
 }
 
 /**

@@ -35,7 +35,7 @@ export async function launchContainer(tools: Tools, launch: Launch): Promise<num
   const stateArgs = ['--exit-dir', tools.exitDirectory, '--persist-dir', launch.bundle, '--log-path', launch.log];
   const args = [...commonArgs(tools, launch), ...stateArgs];
   // Remove the previous run's FIFOs and attach socket, because conmon 2.0.25 fails if they still exist.
-  for (const name of ['ctl', 'winsz', 'attach']) rmSync(join(launch.bundle, name), { force: true });
+  for (const name of ['ctl', 'winsz', 'attach']) rmSync(`${launch.bundle}/${name}`, { force: true });
   const pipe = createPipe();
   const reply = firstLine(pipe.read);
   try {

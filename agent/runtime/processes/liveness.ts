@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { processEnd } from '../../host/index.ts';
+import { processEnd, readSmallFile } from '../../host/index.ts';
 import type { Context } from '../context.ts';
 import { startTicks } from '../lifecycle/start.ts';
 import type { ContainerEntry } from '../container-entry.ts';
@@ -30,7 +29,7 @@ export async function monitorEnd(
 async function findMonitor(directory: string, id: string): Promise<number | undefined> {
   try {
     const pid = readFileSync(join(directory, 'conmon.pid'), 'utf8').trim();
-    return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes(id) ? Number(pid) : undefined;
+    return (await readSmallFile(`/proc/${pid}/cmdline`, 'utf8')).includes(id) ? Number(pid) : undefined;
   } catch {
     return undefined;
   }

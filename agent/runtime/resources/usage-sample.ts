@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { cgroupRoot } from './cgroups.ts';
 
 export interface UsageSample {
@@ -17,7 +16,9 @@ export interface UsageSample {
 export function sampleUsage(cgroupMode: string, path: string): UsageSample {
   const isUnified = cgroupMode === 'v2';
   const read = (controller: string, file: string, pattern: RegExp = /^(\d+)/): number =>
-    Number(pattern.exec(readFileSync(join(cgroupRoot, isUnified ? '' : controller, path, file), 'utf8'))?.[1] ?? 0);
+    Number(
+      pattern.exec(readFileSync(`${cgroupRoot}/${isUnified ? '' : controller}/${path}/${file}`, 'utf8'))?.[1] ?? 0,
+    );
   const used = read('memory', isUnified ? 'memory.current' : 'memory.usage_in_bytes');
   const cache = read('memory', 'memory.stat', isUnified ? /^inactive_file (\d+)/m : /^total_inactive_file (\d+)/m);
   const limit = read('memory', isUnified ? 'memory.max' : 'memory.limit_in_bytes');

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../proto/base/index.ts';
+import { memoize } from '../../../proto/base/memoize.ts';
 import { digestOf, settlesWithin } from '../../host/index.ts';
 import type { OciSpec } from '../oci/spec.ts';
 
@@ -62,6 +63,8 @@ export class SeccompCache {
   }
 }
 
-function profileDigest(spec: OciSpec): string {
-  return digestOf(JSON.stringify(spec.linux.seccomp ?? null));
+const cachedDigest = memoize((seccomp: object) => digestOf(JSON.stringify(seccomp)));
+
+function profileDigest({ linux: { seccomp } }: OciSpec): string {
+  return seccomp === undefined ? '' : cachedDigest(seccomp);
 }

@@ -1,6 +1,6 @@
 import type { Inode } from '../disk.ts';
 import { requireProcess } from '../process.ts';
-import type { SimFileHandle } from './fs-promises.ts';
+import * as promises from './fs-promises.ts';
 
 /** What the production code uses of `node:fs`, on the disk of the machine that it runs on. A file is its own descriptor. */
 
@@ -15,7 +15,7 @@ export function readSync(file: Inode, buffer: Buffer, offset: number, length: nu
 }
 
 /** Half of the time the disk takes nothing, so that the way of the others is tried as well. */
-export function writevSync(file: SimFileHandle, buffers: readonly Uint8Array[], position: number): number {
+export function writevSync(file: promises.SimFileHandle, buffers: readonly Uint8Array[], position: number): number {
   return requireProcess().machine.world.chance(0.5) ? file.writeSync(Buffer.concat(buffers), position) : 0;
 }
 
@@ -23,8 +23,31 @@ export function closeSync(): void {
   // Nothing was opened.
 }
 
-export function close(_file: Inode, done?: (error: null) => void): void {
-  done?.(null);
+type Done = (error: unknown, result?: unknown) => void;
+
+function settle(operation: Promise<unknown>, done: Done): void {
+  operation.then((result) => done(null, result), done);
+}
+
+export function close(file: Inode | promises.SimFileHandle, done: Done = ignore): void {
+  if (file instanceof promises.SimFileHandle) settle(file.close(), done);
+  else done(null);
+}
+
+export function open(path: string, flags: string, done: Done): void {
+  settle(promises.open(path, flags), done);
+}
+
+export function fsync(file: promises.SimFileHandle, done: Done): void {
+  settle(file.sync(), done);
+}
+
+export function readFile(path: string, encoding: BufferEncoding, done: Done): void {
+  settle(promises.readFile(path, encoding), done);
+}
+
+export function writeFile(path: string, data: string | Uint8Array, options: { flush?: boolean }, done: Done): void {
+  settle(promises.writeFile(path, data, options), done);
 }
 
 export { constants } from 'node:fs';
