@@ -25,8 +25,9 @@ eventually() {
   done
 }
 
-nodes() { tsctl machine ls --format '{{.Name}}={{.Status}}' | xargs; }
-nodes_of() { tsctl service ps --filter desired-state=running --format '{{.Node}}' "$1" | sort | xargs; }
+# These lists print the problems and risks of their subjects on standard error.
+nodes() { tsctl machine ls --format '{{.Name}}={{.Status}}' 2>/dev/null | xargs; }
+nodes_of() { tsctl service ps --filter desired-state=running --format '{{.Node}}' "$1" 2>/dev/null | sort | xargs; }
 
 # copy_of VOLUME EXPRESSION: evaluates a property of the replicated volume's current copy.
 copy_of() { tsctl volume ls --cluster -o json | node -p "JSON.parse(fs.readFileSync(0)).find((copy) => copy.source === '$1' && copy.protection).$2"; }

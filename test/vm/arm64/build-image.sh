@@ -75,7 +75,7 @@ chmod +x "$root/second-stage" "$root/usr/sbin/policy-rc.d"
 cp "$image/busybox" "$root/srv/base"
 mkfs.ext4 -qd "$root" "$image/disk" 10G
 # The kernel panics when the script ends, which stops QEMU.
-"$here/boot" "$image" "$image/disk" program=/second-stage -no-reboot -serial "file:$image/log"
+timeout 2h "$here/boot" "$image" "$image/disk" program=/second-stage -no-reboot -serial "file:$image/log"
 grep -q 'the second stage has ended' "$image/log" || { tail -n 50 "$image/log" >&2; exit 1; }
 e2fsck -p "$image/disk" || [ $? = 1 ]
 rm -rf --one-file-system "$root" "$image"/{downloads,initramfs}

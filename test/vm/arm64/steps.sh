@@ -22,7 +22,7 @@ step_init() {
 # The number in an ELF file's header is 62 for amd64, and 183 for arm64.
 native_code_for() {
   rm -rf ~/unpacked && mkdir ~/unpacked
-  tsctl machine cloud-init --arch "$1" --url http://vm1/tallship.tar.gz --save-archive ~/unpacked/archive >/dev/null 2>&1
+  tsctl machine cloud-init --arch "$1" --url http://vm1/tallship.tar.gz --save-archive ~/unpacked/archive >~/output 2>&1 || fail "$(<~/output)"
   tar -xf ~/unpacked/archive -C ~/unpacked
   find ~/unpacked -type f -path '*/bin/*' '(' -name node -o -name '*.node' ')' -printf %f -exec od -An -tu2 -j18 -N2 {} ';' | sort -u | xargs
 }
@@ -136,13 +136,14 @@ END
 }
 
 step_backup() {
-  local sum
+  local sum changed
   on vm1 sudo mkdir -p /srv/backups
   tsctl backup configure --on vm1 /srv/backups
   sum=$(write_data)
   says 'notes_data +vm2 +snapshot.* is complete' tsctl backup run
   tsctl backup verify
-  write_data
+  changed=$(write_data)
+  [ "$changed" != "$sum" ] || fail "the data has not changed since the backup"
   tsctl backup restore --force notes_data
   eventually prints "^aarch64.$sum$" in_keeper 'uname -m; sha256sum /data/file'
 }
