@@ -29,6 +29,8 @@ export class FeedReplica {
   #changedIds: Set<string> | undefined;
   /** Whether every change since `takeChanges` is the start of a task whose endpoint was already known. */
   #hasOnlyStarts = false;
+  /** The endpoints that have stopped being ready, because their tasks stop or are unhealthy. A scale-up does not wait for them. */
+  readonly #withdrawnIds = new Set<string>();
 
   /** Applies an update, and returns whether the content changed. Partial updates take effect together with the one that completes them. */
   receive(update: FeedUpdate): boolean {
@@ -56,7 +58,9 @@ export class FeedReplica {
       !page.removedIds?.length && !page.services?.length && (page.endpoints ?? []).every((one) => this.#isStart(one));
     for (const { id } of [...(page.endpoints ?? []), ...(page.services ?? [])]) this.#changedIds?.add(id);
     for (const id of page.removedIds ?? []) this.#changedIds?.add(id);
-    for (const items of [this.endpoints, this.services, this.nodes, this.published]) {
+    for (const { id, ready } of page.endpoints ?? [])
+      if (!ready && this.endpoints.get(id)?.ready === true) this.#withdrawnIds.add(id);
+    for (const items of [this.endpoints, this.services, this.nodes, this.published, this.#withdrawnIds]) {
       if (reset) items.clear();
       for (const id of page.removedIds ?? []) items.delete(id);
     }
@@ -68,7 +72,7 @@ export class FeedReplica {
 
   #isStart(endpoint: NetworkEndpoint): boolean {
     const known = this.endpoints.get(endpoint.id);
-    if (known === undefined || known.ready) return false;
+    if (known === undefined || known.ready || this.#withdrawnIds.has(known.id)) return false;
     // Allow added names, because a Compose task gets its container's short ID as a name when it starts.
     const names = endpoint.names.filter((name) => known.names.includes(name));
     return isEqual(asReady(known), asReady({ ...endpoint, names }));
@@ -82,7 +86,7 @@ export class FeedReplica {
     for (const id of changedIds) counts.set(this.endpoints.get(id)?.serviceId, { serving: 0, awaited: 0 });
     for (const { id, serviceId, ready } of this.endpoints.values()) {
       const count = counts.get(serviceId);
-      if (count === undefined) continue;
+      if (count === undefined || this.#withdrawnIds.has(id)) continue;
       if (!ready) count.awaited++;
       else if (!changedIds.has(id)) count.serving++;
     }

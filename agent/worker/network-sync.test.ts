@@ -156,3 +156,11 @@ it('does not delay any other change during a scale-up', async (t) => {
     assert.deepEqual(applied, [3]);
   }
 });
+
+it('does not take stopping or unhealthy tasks for a scale-up', async (t) => {
+  const { applied, send } = await beginScaleUp(t, 19);
+  await send({ endpoints: [0, 1, 2, 3, 4].map((id) => endpoint(id, false)) });
+  await send({ endpoints: [endpoint(19)] });
+  await send({ endpoints: [endpoint(0)] });
+  assert.deepEqual(applied, [2, 3, 4]);
+});
