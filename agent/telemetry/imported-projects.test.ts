@@ -28,6 +28,8 @@ test('a running Docker is asked for the containers of the projects that have lef
     write(`var/lib/tallship-import/${stack}/phase`, `${phase} import-1\n`);
   write('var/lib/tallship-import/returned/lock', '');
   assert.deepEqual(await findDockerCopies(root.path), []);
-  write('run/docker.pid', '1');
+  write('run/docker.pid', '99999999');
+  assert.deepEqual(await findDockerCopies(root.path), []);
+  write('run/docker.pid', String(process.pid));
   assert.deepEqual(await findDockerCopies(root.path), [{ stack: 'shop', containers: ['db'] }]);
 });

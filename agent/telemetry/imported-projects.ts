@@ -1,11 +1,11 @@
 /** Finds the Compose projects that `stack import` has moved out of this host's Docker, and that Docker runs again. */
 import { existsSync, readdirSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { DockerCopy } from '../../proto/gen/tallship/v1/DockerCopy.ts';
 import { importStateDirectory } from '../../proto/model/data/import-steps.ts';
+import { readTextIfReadable } from '../host/index.ts';
 
 interface ListedContainer {
   readonly Names: readonly string[];
@@ -17,9 +17,9 @@ const timeoutMs = 10_000;
 
 /** Throws if Docker runs, but does not answer. `root` is the root of the host's file system. */
 export async function findDockerCopies(root = '/'): Promise<DockerCopy[]> {
-  const stacks = await importedStacks(join(root, importStateDirectory));
+  const stacks = importedStacks(join(root, importStateDirectory));
   // Ask only a daemon that runs, because systemd would start a stopped one for the request.
-  if (stacks.length === 0 || !pidFiles.some((file) => existsSync(join(root, file)))) return [];
+  if (stacks.length === 0 || !pidFiles.some((file) => namesProcess(join(root, file)))) return [];
   const running = await listRunning(join(root, 'run/docker.sock'));
   return stacks.flatMap((stack) => {
     const containers = running
@@ -30,13 +30,14 @@ export async function findDockerCopies(root = '/'): Promise<DockerCopy[]> {
   });
 }
 
-async function importedStacks(directory: string): Promise<string[]> {
-  const stacks: string[] = [];
-  for (const name of existsSync(directory) ? readdirSync(directory) : []) {
-    const phase = await readFile(join(directory, name, 'phase'), 'utf8').catch(() => '');
-    if (/^(deploying|done) /.test(phase)) stacks.push(decodeURIComponent(name));
-  }
-  return stacks;
+function namesProcess(pidFile: string): boolean {
+  return existsSync(`/proc/${Number(readTextIfReadable(pidFile))}`);
+}
+
+function importedStacks(directory: string): string[] {
+  return (existsSync(directory) ? readdirSync(directory) : [])
+    .filter((name) => /^(deploying|done) /.test(readTextIfReadable(join(directory, name, 'phase')) ?? ''))
+    .map((name) => decodeURIComponent(name));
 }
 
 async function listRunning(socketPath: string): Promise<ListedContainer[]> {

@@ -42,7 +42,7 @@ export function dockerCopyRunning(): Check {
     const copies = copiesOfStacks(audit, view);
     const forStack = (_: View, name: string): Description | undefined => {
       const own = copies.filter(({ stack }) => stack === name);
-      return own.length === 0 ? undefined : { ...describeCopies(own, node), stack: name };
+      return own.length === 0 ? undefined : describeCopies(own, node);
     };
     return { ...describeCopies(copies, node), nodeIds: [], forStack };
   };
@@ -55,10 +55,12 @@ function copiesOfStacks({ dockerCopies }: NodeAudit, view: View): DockerCopy[] {
 }
 
 function describeCopies(copies: readonly DockerCopy[], node: string): Description {
+  const [first, second] = copies;
   return {
     object: node,
+    ...(first !== undefined && second === undefined && { stack: first.stack }),
     title: `Docker on ${node} runs a second copy of ${copies.map(({ stack }) => `stack ${stack}`).join(' and ')}`,
-    cause: `its containers were started after the import, and what they write to Docker's volumes never reaches the cluster; stop them, and whatever starts them`,
+    cause: `its containers were started after the import; what they write to Docker's volumes never reaches the cluster, and they can corrupt a directory that the stack uses too; stop them, and whatever starts them`,
     command: tsctl('machine', 'ssh', node, 'sudo', 'docker', 'stop', ...copies.flatMap(({ containers }) => containers)),
   };
 }

@@ -79,14 +79,16 @@ async function importProject(run: Import, read: ReadProject, given: ImportFlags,
     throw new AppError('cancelled', 'nothing was imported');
   const outageMs = await switchOver(run, plan, flags, report).catch(async (error: unknown) => {
     const { next, isFinished, isInterrupted } = await recover(run);
-    if (isFinished) return void printMessage(io, next);
+    if (isFinished) return undefined;
     if (isInterrupted) context.exitCode = exitCodes.interrupted;
     throw isInterrupted ? new AppError('cancelled', `interrupted; ${next}`) : withEnding(error, { next });
   });
-  if (outageMs === undefined) return;
-  await cleanUp(run);
-  await reportUrls(context, plan.deploy.specs.services, { skipsCertificates: plan.local === undefined });
-  printMessage(io, `imported stack ${run.stack}; it was stopped for ${Math.round(outageMs / 1000)} seconds`);
+  if (outageMs === undefined) printMessage(io, `imported stack ${run.stack}`);
+  else {
+    await cleanUp(run);
+    await reportUrls(context, plan.deploy.specs.services, { skipsCertificates: plan.local === undefined });
+    printMessage(io, `imported stack ${run.stack}; it was stopped for ${Math.round(outageMs / 1000)} seconds`);
+  }
   if (plan.local === undefined)
     printMessage(io, `${host.name} no longer answers, so point your DNS records at the cluster`);
   printMessage(io, wayBack(run));
