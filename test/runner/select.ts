@@ -22,7 +22,7 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(worse-release|release-trial|route-verdicts|failing-routes|route-options|network-policy)\./,
   /^test\/sim\/control-plane\/(on-call|bad-releases|notify-commands|route-passwords|stack-commands|variable-locks)\./,
   /^test\/sim\/control-plane\/(rollback-audit|failed-rotation|unmatched-removals|cancelled-deploy|late-crashes)\./,
-  /^test\/sim\/control-plane\/(canary|replace-floating-ips|mixed-architectures|notifications)\./,
+  /^test\/sim\/control-plane\/(canary|replace-floating-ips|mixed-architectures|notifications|repairing-deploy)\./,
   /^test\/e2e\/(faults|health|jobs|pipeline|redeploy)\./,
   /^test\/e2e\/(bad-input|bundle-commands|compose-keys|dashboard|docker-api|docker-socket|flows)\./,
   /^test\/e2e\/(host-ties|logs-and-disks|network-kinds|one-off|remote-access|rotation|shared-networks)\./,

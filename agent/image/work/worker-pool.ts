@@ -8,7 +8,7 @@ import { fromFailure } from './protocol.ts';
 import type { Command, JobName, Jobs, Report } from './protocol.ts';
 
 const threadsMax = Math.min(4, availableParallelism());
-/** How long a worker thread may be idle before it exits to free its memory. After eight seconds, V8 would compact its heap twice. */
+/** How long a worker thread may be idle before it exits. It is below the eight seconds after which V8 compacts an idle heap. */
 const idleMsMax = 5000;
 
 interface Task {

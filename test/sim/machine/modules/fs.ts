@@ -46,7 +46,13 @@ export function readFile(path: string, encoding: BufferEncoding, done: Done): vo
   settle(promises.readFile(path, encoding), done);
 }
 
-export function writeFile(path: string, data: string | Uint8Array, options: { flush?: boolean }, done: Done): void {
+export function writeFile(
+  path: string,
+  data: string | Uint8Array,
+  options: { flush?: boolean; flag?: string },
+  done: Done,
+): void {
+  if (options.flag?.startsWith('w') === false) throw new Error(`simulated files lack the flag ${options.flag}`);
   settle(promises.writeFile(path, data, options), done);
 }
 
