@@ -17,13 +17,17 @@ import {
   type Cluster,
 } from '../e2e/cluster.ts';
 import { officialImages } from '../e2e/compose-project/images.ts';
+import { bundleDirectory } from './bench-hosts.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
 import { installPrograms } from './peer-programs.ts';
 
 /** HTTPS requests per second through three proxies on one host, to the same nginx container. The lab's router runs wrk. */
 
+/** The part `newer` runs both Tallship's proxy and the plain one on Debian 13's HAProxy instead of this machine's. */
+export const parts = ['newer'];
 export const options = ['rounds', 'seconds'];
 
+const newerHaproxy = '/var/cache/tallship-test/haproxy-trixie/bin';
 const domain = 'bench.example.test';
 /** Nothing listens here, so neither Tallship nor Traefik reaches a certificate authority. */
 const noAuthority = 'https://127.0.0.1:1/directory';
@@ -117,14 +121,16 @@ async function requestsPerSecond(
   return Number(/Requests\/sec:\s*(\S+)/.exec(output)?.[1]);
 }
 
-export async function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+export async function run(chosen: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
   const [rounds, seconds] = [countOption(given, 'rounds', 9), countOption(given, 'seconds', 4)];
   const traefikProgram = findProgram('traefik');
   if (traefikProgram === undefined) throw new Error('this needs traefik, which test/install-programs installs');
   installPrograms(['wrk']);
   const directory = mkdtempSync(join(tmpdir(), 'tallship-bench-'));
-  const cluster = await openOwnCluster('ingress', { hostCount: 1, managerCount: 1 });
+  const programs = [bundleDirectory(), ...(chosen.includes('newer') ? [newerHaproxy] : [])].join(':');
+  const cluster = await openOwnCluster('ingress', { hostCount: 1, managerCount: 1, programs });
   try {
+    console.log((await exec(cluster.lab, 'h1', ['haproxy', '-v'])).split(' - ')[0]);
     await startProxies(cluster, directory, traefikProgram);
     const tables = [new Results([own, manual]), new Results([own, traefik])];
     const script = join(directory, 'post.lua');
