@@ -29,3 +29,8 @@ test("an import's scripts and their child shells prefer GNU's coreutils", () =>
   withPrograms({ gnusort: 'echo "GNU $1"' }, async (host) => {
     assert.equal(await host.run(`sort 'a b'; bash --norc -c 'sort c'`), 'GNU a b\nGNU c');
   }));
+
+test('an import says that a node with only the docker shim has no Docker', () =>
+  withPrograms({ docker: 'exit 127' }, (host) =>
+    assert.rejects(readDaemon(host, 'shop', 'cluster'), /Docker is not installed$/),
+  ));

@@ -215,7 +215,7 @@ async function undoImport(run: Import, { yes = false }: ImportFlags): Promise<vo
     if (!yes && !isTerminal(io.stdin)) throw new AppError('failedPrecondition', `${loss}; confirm with --yes`);
     if (!yes && !(await askYesNo(io, `${loss}. Return to them?`)))
       throw new AppError('cancelled', 'nothing was changed');
-    await removeStack(run);
+    if (services.length > 0) await removeStack(run);
     if (phase !== 'none') await startContainers(run);
   } else await takeBack(run, { isDeployed: isClosed, mayHaveServed: false, startsDocker: phase !== 'none' });
   if ((await cleanUp(run)) && !hasServed) printMessage(io, 'no node that is up has a partial copy any more');
@@ -223,6 +223,6 @@ async function undoImport(run: Import, { yes = false }: ImportFlags): Promise<vo
   if (hasServed)
     printMessage(
       io,
-      'the cluster keeps the newer data; see `tsctl volume ls --leftover` and `tsctl volume ls --deleted`',
+      'the cluster keeps the data that the stack had; see `tsctl volume ls --leftover` and `tsctl volume ls --deleted`',
     );
 }

@@ -22,12 +22,15 @@ export interface Daemon {
   readonly pathId: string;
 }
 
+/** A node without Docker has deploy/docker-shim as its `docker`, which exits with 127. */
+const isShim = '{ docker --version >/dev/null 2>&1; [ $? = 127 ]; }';
 const byHand = 'copy its volumes by hand, as "Importing from Docker" in the manual describes';
 const rootless = `if the project runs under rootless Docker, which stores other file owners than its containers see, ${byHand}`;
 
 /** Throws unless the host runs a Docker daemon that a project can be imported from. */
 export async function readDaemon(host: DockerHost, stack: string, clusterId: string): Promise<Daemon> {
-  const answer = await host.run(`command -v docker >/dev/null || { echo 'Docker is not installed' >&2; exit 1; }
+  const answer =
+    await host.run(`command -v docker >/dev/null && ! ${isShim} || { echo 'Docker is not installed' >&2; exit 1; }
     docker ps -q >/dev/null || { ! compgen -G '/run/user/*/docker.sock' >/dev/null || echo '${rootless}' >&2; exit 1; }
     docker info --format '{{json .}}'
     cat /proc/sys/kernel/random/boot_id
