@@ -27,6 +27,7 @@ export {
   writeFully,
   writeToFifo,
 } from './files.ts';
+export { importedStacks } from './imported-stacks.ts';
 export type { DeviceNode, FilePath } from './files.ts';
 export { diskFileOptions, makeDiskFile } from './mounts/disk-file.ts';
 export { download } from './download.ts';

@@ -14,6 +14,7 @@ import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../ho
 import { shaperOf } from './bandwidth/shaper.ts';
 import type { BaseContext } from './base-context.ts';
 import type { Context } from './context.ts';
+import { ImportedPorts } from './ports/imported-ports.ts';
 import { Firewall } from './firewall/firewall.ts';
 import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './namespaces/host-plan.ts';
 import { HostResolver } from './names/host-resolver.ts';
@@ -79,6 +80,7 @@ export class HostNetwork implements ContainerNetwork {
   readonly #sandboxes: Sandboxes;
   readonly #underlay: Reconciler;
   readonly #hostSettings: HostSettings;
+  readonly #importedPorts: ImportedPorts;
   readonly #hostResolver: HostResolver;
   /** Cluster networks that the managers removed while a container was still attached. */
   readonly #pendingRemovals = new Set<string>();
@@ -167,6 +169,7 @@ export class HostNetwork implements ContainerNetwork {
     this.#context = { ...base, host, overlays, wireguard, firewall, paths, policies };
     this.#underlay = underlay;
     this.#hostSettings = hostSettings;
+    this.#importedPorts = new ImportedPorts(base);
     this.#hostResolver = new HostResolver(base, '/etc/resolv.conf');
     this.#sandboxes = new Sandboxes(this.#context, { nameServers, dns, resolver: this.#hostResolver });
   }
@@ -223,7 +226,14 @@ export class HostNetwork implements ContainerNetwork {
   /** Stops all network components, but leaves containers, interfaces and rules in place for the next agent. */
   stop(): void {
     const { networks, overlays, wireguard, paths, host, firewall, policies, hostNetlink } = this.#context;
-    const own = [this.#underlay, this.#hostSettings, this.#hostResolver, this.#sandboxes, policies];
+    const own = [
+      this.#importedPorts,
+      this.#underlay,
+      this.#hostSettings,
+      this.#hostResolver,
+      this.#sandboxes,
+      policies,
+    ];
     for (const component of [...own, networks, overlays, wireguard, paths, host, firewall]) void component.stop();
     hostNetlink.close();
   }

@@ -9,6 +9,7 @@ import { findDockerCopies } from './imported-projects.ts';
 
 const ofProject = (project: string, ...Names: string[]) => ({
   Names,
+  State: 'running',
   Labels: { 'com.docker.compose.project': project },
 });
 
@@ -18,9 +19,14 @@ test('a running Docker is asked for the containers of the projects that have lef
     mkdirSync(dirname(join(root.path, name)), { recursive: true });
     writeFileSync(join(root.path, name), text);
   };
-  const running = [ofProject('shop', '/web/db', '/db'), ofProject('blog', '/blog'), { Names: ['/x'], Labels: null }];
+  const containers = [
+    ...['shop', 'wiki'].map((name) => ({ ...ofProject(name, '/web'), State: 'exited' })),
+    ofProject('shop', '/web/db', '/db'),
+    ofProject('blog', '/blog'),
+    { Names: ['/x'], Labels: null },
+  ];
   mkdirSync(join(root.path, 'run'));
-  await using docker = createServer((_, response) => response.end(JSON.stringify(running)));
+  await using docker = createServer((_, response) => response.end(JSON.stringify(containers)));
   await once(docker.listen(join(root.path, 'run/docker.sock')), 'listening');
 
   assert.deepEqual(await findDockerCopies(root.path), []);
@@ -31,5 +37,5 @@ test('a running Docker is asked for the containers of the projects that have lef
   write('run/docker.pid', '99999999');
   assert.deepEqual(await findDockerCopies(root.path), []);
   write('run/docker.pid', String(process.pid));
-  assert.deepEqual(await findDockerCopies(root.path), [{ stack: 'shop', containers: ['db'] }]);
+  assert.deepEqual(await findDockerCopies(root.path), [{ stack: 'shop', containers: ['db', 'web'] }]);
 });

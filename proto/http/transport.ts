@@ -47,6 +47,8 @@ export interface HttpRequest {
   readonly followsRedirects?: boolean;
   /** Connects to this IP address instead of resolving the URL's host. No proxy is used, because it would choose the address. */
   readonly address?: string;
+  /** Connects to this Unix socket instead of the URL's host. No proxy is used. */
+  readonly socketPath?: string;
 }
 
 export interface HttpResponse {
@@ -106,14 +108,16 @@ export class Transport {
     body,
     signal,
     address,
+    socketPath,
     idleMs = idleMsMax,
   }: HttpRequest): Promise<IncomingMessage> {
-    const proxy = address === undefined ? proxyFor(url, this.#environment) : undefined;
+    const proxy = (address ?? socketPath) === undefined ? proxyFor(url, this.#environment) : undefined;
     const agent = this.#agentFor(url.protocol, proxy);
     return new Promise((resolve, reject) => {
       const options: RequestOptions = {
         method,
         agent,
+        ...(socketPath !== undefined && { socketPath }),
         ...(address !== undefined && { hostname: address }),
         headers: {
           'user-agent': 'tallship',

@@ -24,6 +24,8 @@ export interface SocketOptions {
   readonly port: number;
   /** Call listen(2) right after binding, so that `openSocket` itself detects a port conflict. */
   readonly listens?: boolean;
+  /** Keep other programs from listening on the TCP port, although this socket does not listen. */
+  readonly isExclusive?: boolean;
 }
 
 export interface BoundSocket {
@@ -36,7 +38,7 @@ export interface BoundSocket {
  * Binds a socket in a network namespace; a TCP one listens only if asked to. Throws `alreadyExists` (`EADDRINUSE`) when the port is
  * taken there.
  */
-export function openSocket({ namespace, protocol, address, port, listens }: SocketOptions): BoundSocket {
+export function openSocket({ namespace, protocol, address, port, listens, isExclusive }: SocketOptions): BoundSocket {
   const action = `listen on ${protocol} ${isIPv6(address) ? `[${address}]` : address}:${port}`;
   const [domain, type] = [isIPv6(address) ? 10 : 2, socketTypes[protocol] | closeOnExec];
   const descriptor = inNamespace(namespace, () => checked(socketCall(domain, type, 0), action));
@@ -46,6 +48,7 @@ export function openSocket({ namespace, protocol, address, port, listens }: Sock
     if (isIPv6(address)) setOption(descriptor, ...ipv6Only);
     const name = socketAddress(address, port);
     checked(bind(descriptor, name, name.length), action);
+    if (isExclusive === true) setOption(descriptor, ...reuseAddress, 0);
     if (listens === true) checked(listen(descriptor, backlog), action);
     checked(getsockname(descriptor, name, [name.length]), action);
     return { descriptor, port: name.readUInt16BE(2) };

@@ -81,6 +81,16 @@ volumes: { state: {} }\n`;
     assert.match(await hosts.shell("tsctl stack exec worker sh -c 'echo $BUILT'"), /^then$/m);
   });
 
+  it("keeps Docker off the stack's port, also while the stack is stopped", async () => {
+    const expectRefusal = (): Promise<void> =>
+      assert.rejects(hosts.onOld('compose up -d --no-build web'), /address already in use/);
+    await expectRefusal();
+    await hosts.shell('tsctl stack stop');
+    await expectRefusal();
+    await hosts.shell('tsctl stack start');
+    await writer.expectAll(inCluster);
+  });
+
   it('reports a container that Docker starts afterwards, until the suggested command has stopped it', async () => {
     await hosts.onOld('compose up -d --no-build worker');
     await eventually('the status has the copy', async () =>

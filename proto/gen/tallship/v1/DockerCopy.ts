@@ -8,7 +8,7 @@
 export interface DockerCopyInput {
   'stack'?: (string);
   /**
-   * The names of Docker's running containers.
+   * The names of the project's containers. The stopped ones are included, because Compose may be about to start them.
    */
   'containers'?: (string)[];
 }
@@ -19,7 +19,7 @@ export interface DockerCopyInput {
 export interface DockerCopy {
   'stack': (string);
   /**
-   * The names of Docker's running containers.
+   * The names of the project's containers. The stopped ones are included, because Compose may be about to start them.
    */
   'containers': (string)[];
 }
