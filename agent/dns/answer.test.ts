@@ -10,6 +10,7 @@ const many = Array.from({ length: 100 }, (_, index) => `10.0.0.${index}`);
 const known: Readonly<Record<string, { ipv4: string[]; ipv6: string[] }>> = {
   web: { ipv4: ['10.0.1.1', '10.0.1.2'], ipv6: ['fd00::1'] },
   idle: { ipv4: [], ipv6: [] },
+  'tasks.notes_front': { ipv4: many, ipv6: [] },
   many: { ipv4: many, ipv6: [] },
 };
 const names: NameSource = {
@@ -51,6 +52,12 @@ test('too many addresses are cut to what fits a datagram and marked; by TCP all 
   const cut = ask('many', 'A');
   assert.ok(cut?.flag_tc === true && (cut.answers?.length ?? 0) > 10);
   assert.equal(ask('many', 'A', 'tcp')?.answers?.length, 100);
+});
+
+test('owner names are compressed, so that 29 addresses fit 512 bytes', () => {
+  const answer = ask('Tasks.notes_front', 'A');
+  assert.deepEqual(dataOf(answer), many.slice(0, 29));
+  assert.ok(answer?.answers?.every(({ name }) => name === 'Tasks.notes_front'));
 });
 
 test('addresses lead back to names', () => {

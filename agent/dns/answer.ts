@@ -5,6 +5,7 @@ import {
   TRUNCATED_RESPONSE,
   decode,
   encode,
+  encodingLength,
 } from 'dns-packet';
 import type { Answer, DecodedPacket, Question } from 'dns-packet';
 import { formatAddress } from '../../proto/model/network/cidr.ts';
@@ -16,6 +17,10 @@ const extendedBytesMax = 1232;
 const streamBytesMax = 65535;
 /** The TTL of local DNS records. It is short, because every service update changes the containers' addresses. */
 const ttlSeconds = 2;
+const headerBytes = 12;
+const answerCountOffset = 6;
+/** A compression pointer to the question's name, which follows the header (RFC 1035 4.1.4). */
+const questionPointer = Buffer.from([0xc0, headerBytes]);
 
 const codes = { ok: 0, serverFailure: 2, noSuchName: 3, notImplemented: 4, refused: 5 } as const;
 
@@ -86,24 +91,34 @@ function rotate<T>(list: readonly T[], offset: number): T[] {
  * clients that cannot retry still get some answers.
  */
 function respond(query: Query, answers: readonly Answer[]): Buffer {
-  let count = answers.length;
-  for (;;) {
-    const packet = encodeResponse(query, answers.slice(0, count), codes.ok, count < answers.length);
-    if (packet.length <= query.bytesMax || count === 0) return packet;
-    count = Math.min(count - 1, Math.floor((count * query.bytesMax) / packet.length));
+  const records: Buffer[] = [];
+  let bytes = encodingLength({ questions: [query.question] });
+  for (const answer of answers) {
+    const record = encodeRecord(answer);
+    bytes += record.length;
+    if (bytes > query.bytesMax) break;
+    records.push(record);
   }
+  return encodeResponse(query, records, codes.ok, records.length < answers.length);
 }
 
-function encodeResponse(query: Query, answers: Answer[], code: number, truncated: boolean): Buffer {
+/** Encodes a record of the question's name. dns-packet cannot compress, so it encodes the one-byte root name, which the pointer replaces. */
+function encodeRecord(answer: Answer): Buffer {
+  const packet = encode({ answers: [{ ...answer, name: '.' }] });
+  return Buffer.concat([questionPointer, packet.subarray(headerBytes + 1)]);
+}
+
+function encodeResponse(query: Query, records: readonly Buffer[], code: number, truncated: boolean): Buffer {
   const flags = RECURSION_AVAILABLE | (query.recursionDesired ? RECURSION_DESIRED : 0);
   const own = code === codes.ok ? AUTHORITATIVE_ANSWER : 0;
-  return encode({
+  const head = encode({
     type: 'response',
     id: query.id,
     flags: flags | own | (truncated ? TRUNCATED_RESPONSE : 0) | code,
     questions: [query.question],
-    answers,
   });
+  head.writeUInt16BE(records.length, answerCountOffset);
+  return Buffer.concat([head, ...records]);
 }
 
 export const refuseName = (query: Query): Buffer => encodeResponse(query, [], codes.noSuchName, false);
