@@ -19,6 +19,7 @@ import {
 import { pathsOf, summarizePaths } from './paths.ts';
 import { listedProblemsOf, problemsOf, reducedMtuPathsOf, type Problem } from './problems.ts';
 import { describeBackends, drawHostTable, drawNextSteps, drawProblemSummary, type Overview } from './summary.ts';
+import { describeIdle, pastVerdict } from './verdict.ts';
 import { encryptsNetwork, noWorkloads, type Workloads } from './workloads.ts';
 
 export interface PictureOptions {
@@ -27,6 +28,8 @@ export interface PictureOptions {
   readonly traffic: readonly string[];
   /** The records from which a past topology was built. */
   readonly records?: Workloads | undefined;
+  /** The hosts that have no path measurements for the time of a past topology. */
+  readonly unmeasured?: readonly string[] | undefined;
   /** If present, a summary is drawn instead of a box for each host. */
   readonly overview?: Overview | undefined;
   /** Whether to name the backends of a virtual IP however many there are, as scripts that read the picture expect. */
@@ -71,8 +74,9 @@ export function drawTopology(
     ...traffic,
     ...notes.flatMap((text) => hang(text, columns)),
     ...(overview ? drawNextSteps(topology, overview, problems, columns) : []),
+    ...describeIdle(topology, records, records.services).flatMap((text) => hang(paint('yellow', text), columns)),
     ...(topology.atMs !== undefined && problems.length === 0
-      ? ['no outage was recorded for this time']
+      ? hang(pastVerdict(options.unmeasured), columns)
       : drawProblems(listed, measured, layout)),
   ];
 }

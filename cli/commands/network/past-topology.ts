@@ -9,11 +9,11 @@ import { localTime, parseHistoryTime } from './history-time.ts';
 /** Extends the `--at` time to the end of its second, so that the start time that `network outages` prints falls within that outage. */
 const restOfSecondMs = 999;
 
-/** The topology for `--at`, and the records that it is made from. */
+/** The topology for `--at`, the records that it is made from, and the hosts without path measurements. */
 export async function readPastTopology(
   context: Context,
   time: string,
-): Promise<{ topology: Topology; snapshot: TopologySnapshot }> {
+): Promise<{ topology: Topology; snapshot: TopologySnapshot; unmeasured: string[] }> {
   const atMs = parseHistoryTime('--at', time, Date.now());
   if (atMs > Date.now()) throw new AppError('invalid', `--at: ${localTime(atMs)} is in the future`);
   const control = await context.control();
@@ -25,13 +25,14 @@ export async function readPastTopology(
   ]);
   const measured = new Set(reports.filter(({ paths }) => paths.length > 0).map(({ nodeId }) => nodeId));
   const unmeasured = snapshot.nodes
-    .filter(({ id }) => !measured.has(id))
-    .map(({ description }) => description.hostname);
+    .filter(({ id }) => snapshot.nodes.length > 1 && !measured.has(id))
+    .map(({ description }) => description.hostname)
+    .toSorted(byNumber);
   note(context.io, `recorded state at ${localTime(atMs)}`);
-  if (unmeasured.length > 0 && snapshot.nodes.length > 1) {
-    note(context.io, `warning: no path measurements for that time from ${unmeasured.toSorted(byNumber).join(', ')}`);
+  if (unmeasured.length > 0) {
+    note(context.io, `warning: no path measurements for that time from ${unmeasured.join(', ')}`);
   }
-  return { topology: pastTopology(snapshot, outages), snapshot };
+  return { topology: pastTopology(snapshot, outages), snapshot, unmeasured };
 }
 
 /**

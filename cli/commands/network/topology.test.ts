@@ -157,7 +157,7 @@ test('every format is narrowed, and the JSON of the whole topology has no new ke
 
 test('a name works for a past time, and on a worker', async () => {
   assert.match(await show(small, 'h1 --at 1m'), /shop_web.1 shop_front 10.0.1.16\n\ntraffic [^]*shop_web: 5 requests/);
-  assert.match(await show(small, 'shop --at 1m'), /shop_web: 10 requests\n\nno outage of stack shop/);
+  assert.match(await show(small, 'shop --at 1m'), /shop_web: 10 requests\n\nno outage of a network path .* stack shop/);
   assert.doesNotMatch(await show(small, 'blog --at 1m'), /requests/);
   const worker = { ...piped, env: small.workerEnv };
   assert.match(await show(small, 'shop_web', worker), /^0 service shop_web 1 task on this host[^]*↔ 192.168.91.2 up/);
@@ -191,4 +191,34 @@ test('a stack has the tasks, addresses, tunnels and traffic of its services', as
     /^0 stack shop .*shop_api.1 h1 10.*shop_db.1 h2 10.*shop_web.1 .*\ntunnels\n.* shop_api shop_db /s,
   );
   assert.doesNotMatch(text, /blog/);
+});
+
+test('the verdict names the services that cannot answer, and the hosts that measured nothing', async (t) => {
+  const own = await startFakeNetwork({ hosts: 2 });
+  t.after(() => own.stop());
+  const labels = { 'com.docker.stack.namespace': 'notes' };
+  const web = { id: 'web', spec: { name: 'notes_web', mode: 'REPLICATED', replicas: 1, labels } } as const;
+  const task = { id: 'task', serviceId: 'web', serviceName: 'notes_web', slot: 1, desiredState: 'RUNNING' } as const;
+  own.manager.put('SERVICE', web);
+  own.manager.put('TASK', { ...task, status: { state: 'PENDING' } });
+  assert.match(await show(own, 'notes'), /^0 .*service notes_web has no running task\n/s);
+  own.manager.put('TASK', { ...task, status: { state: 'RUNNING' } });
+  assert.match(await show(own, 'notes'), /service notes_web has no healthy task\n/);
+  own.manager.put('TASK', { ...task, status: { state: 'SHUTDOWN' } });
+  own.manager.put('SERVICE', { ...web, stopped: true });
+  assert.match(await show(own, 'notes'), /^0 .*stack notes is stopped; `tsctl stack start notes` starts it\n/s);
+  own.manager.put('SERVICE', { spec: { ...web.spec, name: 'notes_db', replicas: 0 } });
+  for (const line of [/service notes_web is stopped\n/, /service notes_db is scaled to 0\n/])
+    assert.match(await show(own, 'notes'), line);
+
+  own.manager.put('SERVICE', web);
+  own.manager.put('TASK', { ...task, status: { state: 'PENDING' } });
+  own.manager.put('NODE', { description: { hostname: 'vm2' }, status: { state: 'READY' } });
+  for (const name of ['notes_web', 'notes', '']) {
+    const text = (await show(own, `${name} --at 1m`)).replaceAll(/\s+/g, ' ');
+    assert.match(
+      text,
+      /^0 .*notes_web had no running task .*no outage of a network path .*\(no measurements from [^)]*vm2\)/,
+    );
+  }
 });

@@ -62,12 +62,13 @@ async function showWhole(context: Context, output: string, past: Past | undefine
     const overview = isSummary
       ? overviewOf(topology, past?.snapshot ?? (await collectWorkloads(context)), await listNodes(context, past))
       : undefined;
-    printDrawing(io, { topology, problems, overview }, (shown, paint) =>
+    printDrawing(io, { topology, problems, overview, unmeasured: past?.unmeasured }, (shown, paint) =>
       drawTopology(shown.topology, {
         columns,
         paint,
         traffic: drawTraffic(traffic, past !== undefined, columns),
         records: past?.snapshot,
+        unmeasured: shown.unmeasured,
         overview: shown.overview,
         namesAllBackends: isPiped,
         listed: list && drawListed(shown.problems, paint, columns),
@@ -100,7 +101,7 @@ async function showPart(context: Context, reference: Reference, output: string, 
   else {
     const columns = columnsOf(io.stdout);
     const isWide = output === 'wide' || !isTerminal(io.stdout);
-    printDrawing(io, { topology, part, problems }, (shown, paint) =>
+    printDrawing(io, { topology, part, problems, unmeasured: past?.unmeasured }, (shown, paint) =>
       drawPart(shown.topology, shown.part, {
         columns,
         paint,
@@ -109,6 +110,7 @@ async function showPart(context: Context, reference: Reference, output: string, 
           showsAll: isWide,
           advice: '`-o wide` lists them',
         }),
+        unmeasured: shown.unmeasured,
         subnets: subnetsOf(shown.topology, nodes),
         listed: list && drawListed(shown.problems, paint, columns),
         hasOtherProblems: problemsOf(topology).length > faults.length || (list?.problems.length ?? 0) > problems.length,

@@ -6,11 +6,12 @@ import { byNumber, observationOf, portLabelsOf, tunnelAddressOf, type Topology }
 import { describeRanges, percent, tunnelName } from '../paths.ts';
 import { describeNetwork, drawProblems, type PictureOptions } from '../picture.ts';
 import { commandFor, listHosts } from '../summary.ts';
+import { pastVerdict } from '../verdict.ts';
 import { labelOf, type Member } from './members.ts';
 import { hostsOf, type Part } from './select-part.ts';
 import { isWorking, type MeasuredTunnel } from './tunnels.ts';
 
-export interface PartOptions extends Pick<PictureOptions, 'columns' | 'paint' | 'traffic' | 'listed'> {
+export interface PartOptions extends Pick<PictureOptions, 'columns' | 'paint' | 'traffic' | 'listed' | 'unmeasured'> {
   /** Whether every task, tunnel and fault gets a line of its own. */
   readonly isWide: boolean;
   /** The subnet of each host, by the host's name. */
@@ -26,7 +27,7 @@ const blockGap = ' │ ';
 /** Draws one part in detail: its networks, its tasks, its tunnels, the lines of `traffic` and its problems. */
 export function drawPart(topology: Topology, part: Part, options: PartOptions): string[] {
   const { columns, paint, traffic, isWide, listed, hasOtherProblems } = options;
-  const { subject, networks, faults } = part;
+  const { subject, networks, faults, idle } = part;
   const title = `${subject.kind} ${subject.name}`;
   const isHost = subject.kind === 'host';
   const facts = isHost ? describeHost(topology, part, options) : [describeMembers(part.members)];
@@ -42,13 +43,17 @@ export function drawPart(topology: Topology, part: Part, options: PartOptions): 
   const caveat = untested === 0 ? '' : ` (${counted(untested, 'tunnel')} not tested)`;
   const verdict =
     topology.atMs === undefined
-      ? paint('green', `no network problems found for ${title}${caveat}`)
-      : `no outage of ${title} was recorded for this time`;
+      ? `no network problems found for ${title}${caveat}`
+      : pastVerdict(options.unmeasured, title);
+  const isAllClear = topology.atMs === undefined && idle.length === 0;
   const isHealthy = faults.length + (listed?.entries.length ?? 0) === 0;
   return [
     ...sections.flatMap((lines) => (lines.length === 0 ? [] : [...lines, ''])),
     ...traffic,
-    ...(isHealthy ? [verdict] : drawProblems(listed, faults, { columns, paint, isSummary: !isWide })),
+    ...idle.map((line) => paint('yellow', line)),
+    ...(isHealthy
+      ? [isAllClear ? paint('green', verdict) : verdict]
+      : drawProblems(listed, faults, { columns, paint, isSummary: !isWide })),
     ...(isHealthy && hasOtherProblems
       ? [paint('yellow', `the rest of the cluster has problems; see \`${commandFor(topology)}\``)]
       : []),

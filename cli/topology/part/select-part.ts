@@ -18,6 +18,7 @@ import {
 import { pathsOf } from '../paths.ts';
 import { hostProblemsOf, pathProblemsOf, type Problem } from '../problems.ts';
 import type { TrafficFilter } from '../traffic.ts';
+import { describeIdle } from '../verdict.ts';
 import { encryptsNetwork, type Workloads } from '../workloads.ts';
 import { membersOf, type Member } from './members.ts';
 import type { Subject } from './subject.ts';
@@ -35,6 +36,8 @@ export interface Part {
   readonly tunnels: readonly MeasuredTunnel[];
   /** The measured faults of the hosts and tunnels, and the unreachable hosts to which those tunnels lead. */
   readonly faults: readonly Problem[];
+  /** Lines that say which of the services are stopped or have no healthy task. */
+  readonly idle: readonly string[];
 }
 
 export function selectPart(topology: Topology, workloads: Workloads, subject: Subject): Part {
@@ -56,7 +59,7 @@ export function selectPart(topology: Topology, workloads: Workloads, subject: Su
     ...pathProblemsOf(topology, paths),
     ...hostProblemsOf(topology).filter(({ host }) => judged.has(host)),
   ];
-  return { ...selected, networks, tunnels, faults };
+  return { ...selected, networks, tunnels, faults, idle: describeIdle(topology, workloads, services) };
 }
 
 export function hostsOf(members: readonly Member[]): string[] {
@@ -122,7 +125,7 @@ function selectNetworks(
 function tunnelQueries(
   topology: Topology,
   all: readonly Member[],
-  { subject, hosts, members, services, networks }: Omit<Part, 'tunnels' | 'faults'>,
+  { subject, hosts, members, services, networks }: Omit<Part, 'tunnels' | 'faults' | 'idle'>,
 ): TunnelQuery[] {
   const visible = topology.hosts.map(({ name }) => name);
   // A worker knows its peers only from its paths, and not what they run, so all of its tunnels count.
