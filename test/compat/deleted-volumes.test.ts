@@ -21,7 +21,8 @@ import { stackLabel } from '../../proto/model/stacks/stack.ts';
 /** The first node's agent is too old to keep volumes, and the third node is down. */
 async function openCluster(t: TestContext, copies: VolumeCopyInput[] = []) {
   const old = await FakeEngine.start({});
-  const volumes = await openVolumeStore({ root: join(old.directory, 'volumes'), clock: new VirtualClock(0) });
+  const clock = new VirtualClock(0);
+  const volumes = await openVolumeStore({ root: join(old.directory, 'volumes'), clock });
   const context = { volumes, events: { emit: () => undefined } } as unknown as ApiContext;
   const diskUsage = bindRoutes(context, { 'GET /system/df': (_, exchange) => exchange.send(200, {}) });
   const server = makeServer(new Router([...volumeRoutes(context), ...diskUsage]), { warn: () => undefined }, '1');
@@ -42,6 +43,7 @@ async function openCluster(t: TestContext, copies: VolumeCopyInput[] = []) {
   const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
   writeFileSync(join(path, 'row'), 'kept');
   return {
+    clock,
     volumes,
     manager,
     directory: manager.directory,
@@ -73,7 +75,7 @@ for (const removal of ['service rm shop_search', 'stack rm shop', 'compose -p sh
     const { code, out, err } = await tsctl(undelete);
     assert.deepEqual([code, out], [0, `${kept}\n`], err);
     assert.equal(readFileSync(join(volumes.inspect(kept).path, 'row'), 'utf8'), 'kept');
-    assert.match(err, /is back on h2, but no service uses it.\nTo make this volume the current data/);
+    assert.match(err, /is back on h2, but no service uses it.\nIt holds .*\nTo make this volume the current data/);
     const [mount, volume] = err.match(/volumes: [[{].*/g) ?? [];
     writeFileSync(join(directory, 'compose.yaml'), `services: { search: { image: search, ${mount} } }\n${volume}`);
     const config = await tsctl('stack config -p shop');
@@ -150,6 +152,24 @@ test('undelete names the other volumes that come back for the same path', async 
   );
 });
 
+for (const [serviceId, laterMs, isOrdered] of [
+  ['s0', 600_000, true],
+  ['s0', 1, false],
+  ['s1', 600_000, false],
+] as const)
+  test(`undelete ${isOrdered ? 'names the' : 'claims no'} newest volume if ${serviceId} left one ${laterMs} ms before s1`, async (t) => {
+    const { clock, volumes, kept, tsctl, release } = await openCluster(t);
+    const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
+    writeFileSync(join(path, 'row'), 'older');
+    await volumes.remove(name, { keepFor: { service: 'shop_search', serviceId, slot: 1, target: '/data' } });
+    await clock.advance(laterMs);
+    await release();
+    const { err } = await tsctl('volume undelete shop_search');
+    assert.equal(err.match(/It holds [\d.]+k?B, and was deleted at about 1970-01-01/g)?.length, 2, err);
+    assert.equal(new RegExp(`${kept} is back.*\n.*\n.*has the newest`).test(err), isOrdered, err);
+    assert.equal(err.match(/To make this volume/g)?.length, isOrdered ? 1 : 2, err);
+  });
+
 test('undelete brings back the current copy of a service, and a stale one only by its name', async (t) => {
   const { volumes, kept, tsctl, release } = await openCluster(t);
   const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
@@ -161,7 +181,7 @@ test('undelete brings back the current copy of a service, and a stale one only b
   const { out, err } = await tsctl('volume undelete shop_search');
   assert.equal(out, `${kept}\n`);
   const [, stale] = /^(\S+) on h2 is a stale copy and stays deleted/m.exec(err) ?? assert.fail(err);
-  assert.match((await tsctl(`volume undelete ${stale}`)).err, /is back on h2.*\nIt is a stale copy/);
+  assert.match((await tsctl(`volume undelete ${stale}`)).err, /is back on h2.*\n.*\nIt is a stale copy/);
 });
 
 test('undelete brings back a stale copy if its replica has no other, whatever other replicas have', async (t) => {

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { command } from '../../../proto/base/text/command-line.ts';
-import { deletedVolumesPath, type DeletedVolume } from '../../../proto/model/data/deleted-volume.ts';
+import { deletedVolumeDays, deletedVolumesPath, type DeletedVolume } from '../../../proto/model/data/deleted-volume.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
 import { describeSource, normalizeSource } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -20,6 +20,9 @@ type Row = DeletedVolume & { readonly nodeId: string | undefined; readonly hostn
 
 /** How long a deploy waits for the nodes to list their deleted volumes, so that a node that does not answer cannot hold it up. */
 const lookupTimeoutMs = 3000;
+
+/** Deletion times that are closer than this show no order, because an agent that starts restarts all its countdowns at once. */
+const orderMsMin = 2000;
 
 const listing: Listing<Row> = {
   id: ({ name }) => name,
@@ -135,9 +138,18 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
   const current = mount?.source ? describeSource(mount.source) : 'another anonymous volume';
   const others = rows.filter((other) => other !== row && other.service === service && other.target === target);
   const rivals = others.map((other) => `${other.name} on ${other.hostname}`).join(', ');
-  return [
+  const peers = others.filter(({ slot }) => slot === row.slot).toSorted((a, b) => deletedAtMs(a) - deletedAtMs(b));
+  const newer = peers.findLast((other) => isFromLaterRemoval(other, row));
+  const isNewest = peers.length > 0 && peers.every((other) => isFromLaterRemoval(row, other));
+  const facts = [
     `volume ${name} is back on ${hostname}, but no service uses it.`,
+    `It holds ${decimalSize(row.sizeBytes)}, and was deleted at about ${timestamp(deletedAtMs(row))}, or earlier if the agent on ${hostname} has stopped since.`,
     ...(row.isStale ? ['It is a stale copy: the service went on writing to a copy on another node.'] : []),
+  ];
+  if (newer !== undefined) return [...facts, `By these times, ${newer.name} on ${newer.hostname} has newer data.`];
+  return [
+    ...facts,
+    ...(isNewest ? [`By these times, it has the newest of the data that is back for ${target}.`] : []),
     ...(successor === undefined
       ? []
       : [`The current data of ${service} at ${target} is in ${current}; the two are not merged.`]),
@@ -148,6 +160,16 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
     `  in the service:   volumes: [${JSON.stringify(`${name}:${target}`)}]`,
     `  at the top level: volumes: { ${name}: { external: true } }`,
   ];
+}
+
+/** Estimates when a volume was deleted. The estimate is too late if the agent has stopped since, because that postpones the expiry. */
+function deletedAtMs({ expiresAt }: Row): number {
+  return Date.parse(expiresAt) - deletedVolumeDays * 24 * 3600_000;
+}
+
+/** Among the volumes of one removal, the order of deletion says nothing about the age of the data. */
+function isFromLaterRemoval(row: Row, other: Row): boolean {
+  return row.serviceId !== other.serviceId && deletedAtMs(row) - deletedAtMs(other) >= orderMsMin;
 }
 
 function notFound(name: string): AppError {
