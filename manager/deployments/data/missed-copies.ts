@@ -51,6 +51,15 @@ export function missedCopies(view: View, stack: string, specs: readonly ServiceS
   });
 }
 
+/** Warns of a mount that changes without `--copy-data`. A dry run and a real deploy get the same plan, so the advice covers both. */
+export function describeUncopied({ service, target, next }: ChangedMount): string {
+  return [
+    `service ${service} gets ${describeSource(next.source)} at ${target}, without the data that it has there`,
+    'only a deploy with --copy-data that itself changes the mount copies that data',
+    `once the change is deployed without the flag, deploy with the earlier mount, save any new writes with ${downloadCommand(next.source)}, run ${command('volume', 'rm', '--leftover', next.source)}, and deploy the new mount with --copy-data`,
+  ].join('; ');
+}
+
 function describeMissed(
   view: View,
   { service, target, copy, next }: ChangedMount,

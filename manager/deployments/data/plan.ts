@@ -20,7 +20,7 @@ import { affectedBy, graphOf, runsOnce, stopOrder, usersOf, type StackGraph } fr
 import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedObstacle } from './changed-mounts.ts';
 import { checkpointsOf } from './checkpoints.ts';
 import { contains, describeCopy, hasDataAnywhere, itemFor, localCopiesOf, type LocalCopy } from './local-copies.ts';
-import { missedCopies } from './missed-copies.ts';
+import { describeUncopied, missedCopies } from './missed-copies.ts';
 import { dataOfRevision, mounts, needsCopy, warningsOf } from './revision-data.ts';
 import {
   conversionWarningOf,
@@ -158,10 +158,7 @@ export function planDeployData(
       : outdated.flatMap(
           (one) => warningOf(one) ?? conversionWarningOf(one) ?? rebuildWarningOf(view, stack, one) ?? [],
         )),
-    ...offered.map(
-      ({ service, target, next }) =>
-        `service ${service} gets ${describeSource(next.source)} at ${target}, without the data that it has there; to copy that data, deploy with --copy-data`,
-    ),
+    ...offered.map(describeUncopied),
   ];
   const advice = new Map([
     ...offered.map(({ copy }) => [copy.data.source, 'to copy it, deploy with --copy-data'] as const),

@@ -156,6 +156,23 @@ describe('leftovers', { concurrency: 4 }, () => {
       assert.match(await shop.deploy(app(image, after), '--copy-data'), /nothing is copied/);
     });
 
+  it('can be copied from an anonymous volume by the steps in the warning of a plain deploy', async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    const cluster = new DataCluster(shop.sim);
+    await shop.deploy(app('app:1', '/data'));
+    shop.write(shop.host.containers.list()[0]?.mounts[0]?.name ?? assert.fail(), 'early');
+    const said = await shop.deploy(app('app:1', 'data:/data'));
+    const [, save = '', remove = ''] =
+      /earlier mount, save .* `tsctl (.*)`, run `tsctl (.*)`/.exec(said) ?? assert.fail(said);
+    shop.write('shop_data', 'late');
+    assert.doesNotMatch(await shop.deploy(app('app:1', '/data')), /volume rm/);
+    await cluster.settle();
+    assert.match(await outputOf(cluster, save.replace(/ -o \S+ --keep-existing/, '')), /late/);
+    await follow(cluster, `${remove} --yes`);
+    await shop.deploy(app('app:1', 'data:/data'), '--copy-data');
+    assert.equal(shop.read('shop_data'), '1 early');
+  });
+
   for (const [user, services] of Object.entries({
     'a reader': (mount: string) => ({ ...app('app:1', mount), side: { image: 'app:1', volumes: ['files:/old:ro'] } }),
     'another writer': (mount: string) => ({
