@@ -100,6 +100,8 @@ export async function cameFromRegistry(
 }
 
 export interface NodeCopies {
+  /** Whether every node has answered, and all have the same image under the name. */
+  readonly isEverywhere: boolean;
   /** The image's `RepoDigests` on each node that has the image and answers in time. */
   readonly copies: readonly string[][];
   /** The platform of each of those copies. */
@@ -111,6 +113,7 @@ export interface NodeCopies {
 }
 
 interface ImageInspect {
+  readonly Id: string;
   readonly RepoDigests?: string[] | null;
   readonly Os: string;
   readonly Architecture: string;
@@ -158,6 +161,8 @@ export async function copiesOnNodes(context: Context, image: string): Promise<No
   return {
     copies: found.map(({ RepoDigests }) => RepoDigests ?? []),
     platforms: found.map(({ Os, Architecture }) => ({ os: Os, architecture: Architecture })),
+    isEverywhere:
+      silent.length === 0 && found.length === others.length + 1 && found.every(({ Id }) => Id === found[0]?.Id),
     isComplete: silent.length === 0,
     silentIds: silent.filter((id) => id !== undefined),
   };

@@ -7,6 +7,7 @@ import { dockerHub } from '../../../proto/model/images/registry.ts';
 import { FakeEngine } from '../../testing/fake-engine.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
 import { runTsctl } from '../../testing/run-tsctl.ts';
+import { serveTunnel } from '../../testing/serve-tunnel.ts';
 
 const digest = `sha256:${'a'.repeat(64)}`;
 const [amd64, arm] = ['amd64', 'arm'].map((architecture) => ({ os: 'linux', architecture }));
@@ -91,9 +92,23 @@ test('a missing credential helper does not stop a deployment, but fails a login'
   assert.equal(login.code, 1);
 });
 
-test('services that share a local image cause one warning, which names a fix', async () => {
-  writeFileSync(join(manager.directory, 'local.yaml'), 'services: { a: { image: built }, b: { image: built } }');
-  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: engine.directory };
-  const { err } = await runTsctl('stack deploy --detach -c local.yaml local', { env, cwd: manager.directory });
-  assert.equal(err.match(/warning: image built .* push it to a registry/g)?.length, 1, err);
-});
+for (const [what, id, state, count] of [
+  ['lacks it', '', 'READY', 1],
+  ['has another version', 'old', 'READY', 1],
+  ['is down', 'new', 'DOWN', 1],
+  ['has it too', 'new', 'READY', 0],
+] as const)
+  test(`services that share a local image cause ${count} warning if the other node ${what}`, async (t) => {
+    const route = 'GET /images/built/json';
+    const n1 = await FakeEngine.start({ [route]: { Id: 'new', RepoDigests: [] }, 'GET /info': { Name: 'h1' } });
+    const n2 = await FakeEngine.start(id === '' ? {} : { [route]: { Id: id, RepoDigests: [] } });
+    const own = await FakeManager.start({ onTunnel: (stream) => serveTunnel(stream, { n1, n2 }) });
+    t.after(() => Promise.all([own.stop(), n1.stop(), n2.stop()]));
+    own.put('NODE', { id: 'n1', status: { state: 'READY' } });
+    own.put('NODE', { id: 'n2', status: { state } });
+    writeFileSync(join(own.directory, 'local.yaml'), 'services: { a: { image: built }, b: { image: built } }');
+    const env = { ...own.env, TALLSHIP_AGENT_SOCKET: n1.socket, DOCKER_CONFIG: n1.directory };
+    const { code, err } = await runTsctl('stack deploy --detach -c local.yaml local', { env, cwd: own.directory });
+    const warnings = err.match(/warning: image built .* on h1, .* push it to a registry/g) ?? [];
+    assert.deepEqual([code, warnings.length], [0, count], err);
+  });

@@ -68,7 +68,7 @@ export async function resolveImage(
 ): Promise<ResolvedImage> {
   if (!flags.resolveImage || image === '') return { image, platforms: [] };
   if (!(await isLocalImage(context, image))) return await queryRegistry(context, image, flags, subject);
-  warnOfLocalImage(context, image);
+  await warnOfLocalImage(context, image);
   return resolveOnNodes(context, image, subject);
 }
 
@@ -80,16 +80,18 @@ async function resolveOnNodes(
   return { image, platforms: await platformsOfCopies(context, () => copiesOnNodes(context, image), deployedPlatforms) };
 }
 
-/** The local-only images that each command has already warned about, so that an image that several services share gets one warning. */
+/** The local-only images that each command has already checked, so that an image that several services share gets one warning. */
 const warnedImages = new WeakMap<Context, Set<string>>();
 
-function warnOfLocalImage(context: Context, image: string): void {
+async function warnOfLocalImage(context: Context, image: string): Promise<void> {
   const warned = warnedImages.get(context) ?? new Set<string>();
   if (warned.has(image)) return;
   warnedImages.set(context, warned.add(image));
+  if ((await copiesOnNodes(context, image)).isEverywhere) return;
+  const info = await (await context.engine()).json<{ Name: string }>('GET', '/info').catch(() => undefined);
   note(
     context.io,
-    `warning: image ${image} was built, loaded or tagged on this node, so other nodes cannot pull it; push it to a registry, or run \`tsctl image load\` on each node`,
+    `warning: image ${image} was built, loaded or tagged on ${info?.Name ?? 'the connected node'}, so other nodes cannot pull it; push it to a registry, or run \`tsctl image load\` on each node`,
   );
 }
 
