@@ -1,9 +1,11 @@
 /**
  * Moves replicated volumes by sending snapshots. The target first becomes an up-to-date standby, and then exchanges roles with the source.
  */
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { VolumeMove } from '../../../proto/model/index.ts';
 import { copiesLabel } from '../../../proto/model/data/replication-options.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
+import { failedToPull } from '../../../proto/model/legacy/error-kinds.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
@@ -51,7 +53,7 @@ export async function findPooled(context: JobContext, { replicated, fromId, toId
  */
 export async function fetchImages(
   context: JobContext,
-  { replicated, members, toId, force }: VolumeMove,
+  { replicated, members, fromId, toId, force }: VolumeMove,
 ): Promise<void> {
   const view = context.store.view();
   const target = view.get('NODE', toId);
@@ -61,7 +63,24 @@ export async function fetchImages(
   );
   if (needed.length === 0 || target === undefined || versionOf(target) < 3) return;
   await prefetch(context, { view, members: needed }, toId).catch((error: unknown) => {
-    if (!force) throw error;
+    if (force) return;
+    const images = needed.flatMap(({ serviceId }) => view.get('SERVICE', serviceId)?.spec.task.container.image ?? []);
+    throw withLoadAdvice(error, images, { from: hostnameOf(view, fromId), to: hostnameOf(view, toId) });
+  });
+}
+
+/** Adds to a failed pull how to copy the image by hand, if it has no digest. Nodes fetch an image from each other only by its digest. */
+function withLoadAdvice(
+  error: unknown,
+  images: readonly string[],
+  { from, to }: { readonly from: string; readonly to: string },
+): unknown {
+  if (!(error instanceof AppError)) return error;
+  const image = images.find((one) => !one.includes('@') && failedToPull(error.message, one));
+  if (image === undefined) return error;
+  const copy = `${tsctl('save', '--node', from, image)} | ${tsctl('load', '--node', to)}`;
+  return new AppError(error.code, `${error.message}; before you repeat the move, copy the image with \`${copy}\``, {
+    cause: error,
   });
 }
 

@@ -66,3 +66,8 @@ export function comparesErrors(message: string): boolean {
 export function pausedOnPull(message: string): boolean {
   return /\bpaused: .*\bcannot pull "/.test(message);
 }
+
+/** Whether an agent's step failed because this image could not be pulled. Agents name the image only in the error's text. */
+export function failedToPull(message: string, image: string): boolean {
+  return message.includes(`cannot pull "${image}"`);
+}

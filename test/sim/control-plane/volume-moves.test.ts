@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/data/volumes.ts';
 import { moveFailed } from '../../../manager/health/checks/operations.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
@@ -201,6 +202,23 @@ test('a detached move that fails is a problem until it is repeated, or for a day
     moveFailed.judge(sim.store.view(), id, { nowMs: failedAtMs + hours * 3600_000, isOpen: true }).state;
   assert.deepEqual([stateAfter(23), stateAfter(24)], ['failing', 'removed']);
 });
+
+for (const image of ['loaded:1', `pinned:1@sha256:${'a'.repeat(64)}`])
+  test(`a move that cannot pull ${image.slice(0, 8)} says how to copy the image only if it has no digest`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    const { sim } = cluster;
+    const notified = await Notified.start(t, sim.store, sim.clock, sim);
+    await cluster.deploy('db', ['data'], { container: { image } });
+    const [from = 0] = cluster.nodesOf('db');
+    const to = (from % 3) + 1;
+    const failure = new AppError('unavailable', `cannot pull "${image}": cannot reach the registry`);
+    t.mock.method(sim.replicas.prefetchSteps, 'run', () => Promise.reject(failure));
+    const { err } = await runOn(sim, `volume move -d data node${to}`);
+    await sim.clock.advance(60_000);
+    const { cause } = notified.problems().find(({ kind }) => kind === 'move-failed') ?? assert.fail(err);
+    const copy = `tsctl save --node node${from} ${image} | tsctl load --node node${to}`;
+    assert.equal(cause.includes(copy), !image.includes('@'), cause);
+  });
 
 test('a refused move lists all the data that is in its way', async (t) => {
   const cluster = await start(t);
