@@ -58,7 +58,10 @@ test('hides a kept volume, and brings it back as a named one after a restart', a
   nowMs += 60_000;
   const [{ sizeBytes, ...entry } = assert.fail()] = await store.trash.list();
   const name = `shop_search-${old.slice(0, 12)}`;
-  assert.deepEqual([store.list(), entry], [[], { ...keepFor, name, expiresAt: '2030-01-08T00:00:00.000Z' }]);
+  assert.deepEqual(
+    [store.list(), entry],
+    [[], { ...keepFor, name, deletedAt: '2030-01-01T00:00:00.000Z', expiresAt: '2030-01-08T00:00:00.000Z' }],
+  );
   assert.ok(sizeBytes >= 4);
   await filled({ name });
   await assert.rejects(store.undelete(name), { code: 'conflict' });

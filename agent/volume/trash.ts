@@ -22,7 +22,8 @@ const periodMs = 3600_000;
  */
 const waiversMax = 1000;
 
-type TrashRecord = VolumeOrigin & { readonly volume: string; readonly leftMs: number };
+type TrashRecord = VolumeOrigin &
+  Pick<DeletedVolume, 'deletedAt'> & { readonly volume: string; readonly leftMs: number };
 type TrashOptions = VolumeStoreOptions & { readonly driver: StorageDriver; readonly staging: Staging };
 
 /**
@@ -73,7 +74,8 @@ export class Trash {
   async prepare(volume: string, origin: VolumeOrigin): Promise<void> {
     // Write no record if the user asked to delete the volumes, because a removal that is meant to free a full disk must not need to write.
     if (this.#waivedServiceIds.has(origin.serviceId)) return;
-    const record = { ...origin, volume, leftMs: deletedVolumeDays * 24 * 3600_000 };
+    const deletedAt = new Date(this.#options.clock.now()).toISOString();
+    const record = { ...origin, volume, deletedAt, leftMs: deletedVolumeDays * 24 * 3600_000 };
     await writeRecord(join(this.#options.root, volume), record);
   }
 

@@ -165,7 +165,7 @@ for (const [serviceId, laterMs, isOrdered] of [
     await clock.advance(laterMs);
     await release();
     const { err } = await tsctl('volume undelete shop_search');
-    assert.equal(err.match(/It holds [\d.]+k?B, and was deleted at about 1970-01-01/g)?.length, 2, err);
+    assert.equal(err.match(/It holds [\d.]+k?B, and was deleted at 1970-01-01/g)?.length, 2, err);
     assert.equal(new RegExp(`${kept} is back.*\n.*\n.*has the newest`).test(err), isOrdered, err);
     assert.equal(err.match(/To make this volume/g)?.length, isOrdered ? 1 : 2, err);
   });

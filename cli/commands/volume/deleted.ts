@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { command } from '../../../proto/base/text/command-line.ts';
-import { deletedVolumeDays, deletedVolumesPath, type DeletedVolume } from '../../../proto/model/data/deleted-volume.ts';
+import { deletedVolumesPath, type DeletedVolume } from '../../../proto/model/data/deleted-volume.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
 import { describeSource, normalizeSource } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -21,7 +21,7 @@ type Row = DeletedVolume & { readonly nodeId: string | undefined; readonly hostn
 /** How long a deploy waits for the nodes to list their deleted volumes, so that a node that does not answer cannot hold it up. */
 const lookupTimeoutMs = 3000;
 
-/** Deletion times that are closer than this show no order, because an agent that starts restarts all its countdowns at once. */
+/** Deletion times that are closer than this show no order, because the nodes' clocks differ. */
 const orderMsMin = 2000;
 
 const listing: Listing<Row> = {
@@ -143,7 +143,7 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
   const isNewest = peers.length > 0 && peers.every((other) => isFromLaterRemoval(row, other));
   const facts = [
     `volume ${name} is back on ${hostname}, but no service uses it.`,
-    `It holds ${decimalSize(row.sizeBytes)}, and was deleted at about ${timestamp(deletedAtMs(row))}, or earlier if the agent on ${hostname} has stopped since.`,
+    `It holds ${decimalSize(row.sizeBytes)}${row.deletedAt === undefined ? '' : `, and was deleted at ${timestamp(deletedAtMs(row))}`}.`,
     ...(row.isStale ? ['It is a stale copy: the service went on writing to a copy on another node.'] : []),
   ];
   if (newer !== undefined) return [...facts, `By these times, ${newer.name} on ${newer.hostname} has newer data.`];
@@ -162,9 +162,9 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
   ];
 }
 
-/** Estimates when a volume was deleted. The estimate is too late if the agent has stopped since, because that postpones the expiry. */
-function deletedAtMs({ expiresAt }: Row): number {
-  return Date.parse(expiresAt) - deletedVolumeDays * 24 * 3600_000;
+/** NaN if an earlier version deleted the volume, which then counts as neither older nor newer than another. */
+function deletedAtMs({ deletedAt = '' }: Row): number {
+  return Date.parse(deletedAt);
 }
 
 /** Among the volumes of one removal, the order of deletion says nothing about the age of the data. */

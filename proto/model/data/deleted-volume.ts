@@ -11,6 +11,8 @@ export interface DeletedVolume {
   /** Whether a move or a restore had left this copy behind. */
   readonly isStale?: boolean;
   readonly sizeBytes: number;
+  /** When the volume was deleted, in RFC 3339 format. Agents before format version 5 do not record it. */
+  readonly deletedAt?: string;
   /** When the node deletes the data for good, in RFC 3339 format. The time is postponed while the agent is not running. */
   readonly expiresAt: string;
 }
