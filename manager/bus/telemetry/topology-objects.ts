@@ -25,7 +25,7 @@ const projections: { readonly [K in TopologyKind]: (object: ObjectOfKind[K]) => 
   }),
   SERVICE: (service) => ({
     service: {
-      ...pick(service, ...metadata, 'specVersion', 'update', 'virtualAddresses', 'ports', 'removing'),
+      ...pick(service, ...metadata, 'specVersion', 'update', 'virtualAddresses', 'ports', 'removing', 'stopped'),
       spec: {
         ...pick(service.spec, 'name', 'mode', 'replicas'),
         labels: pick(service.spec.labels, stackLabel),
