@@ -166,8 +166,8 @@ for (const [serviceId, laterMs, isOrdered] of [
     await release();
     const { err } = await tsctl('volume undelete shop_search');
     assert.equal(err.match(/It holds [\d.]+k?B, and was deleted at 1970-01-01/g)?.length, 2, err);
-    assert.equal(new RegExp(`${kept} is back.*\n.*\n.*has the newest`).test(err), isOrdered, err);
-    assert.equal(err.match(/To make this volume/g)?.length, isOrdered ? 1 : 2, err);
+    assert.equal(new RegExp(`${kept} is back.*\n.*\n.*used this one last`).test(err), isOrdered, err);
+    assert.equal(err.match(/To make this volume/g)?.length, 2, err);
   });
 
 test('undelete brings back the current copy of a service, and a stale one only by its name', async (t) => {

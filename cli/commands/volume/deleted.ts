@@ -138,18 +138,13 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
   const current = mount?.source ? describeSource(mount.source) : 'another anonymous volume';
   const others = rows.filter((other) => other !== row && other.service === service && other.target === target);
   const rivals = others.map((other) => `${other.name} on ${other.hostname}`).join(', ');
-  const peers = others.filter(({ slot }) => slot === row.slot).toSorted((a, b) => deletedAtMs(a) - deletedAtMs(b));
-  const newer = peers.findLast((other) => isFromLaterRemoval(other, row));
-  const isNewest = peers.length > 0 && peers.every((other) => isFromLaterRemoval(row, other));
-  const facts = [
+  const peers = others.filter(({ slot }) => slot === row.slot);
+  const isLast = peers.length > 0 && peers.every((other) => isFromLaterRemoval(row, other));
+  return [
     `volume ${name} is back on ${hostname}, but no service uses it.`,
     `It holds ${decimalSize(row.sizeBytes)}${row.deletedAt === undefined ? '' : `, and was deleted at ${timestamp(deletedAtMs(row))}`}.`,
     ...(row.isStale ? ['It is a stale copy: the service went on writing to a copy on another node.'] : []),
-  ];
-  if (newer !== undefined) return [...facts, `By these times, ${newer.name} on ${newer.hostname} has newer data.`];
-  return [
-    ...facts,
-    ...(isNewest ? [`By these times, it has the newest of the data that is back for ${target}.`] : []),
+    ...(isLast ? [`Of the volumes that are back for ${target}, the service used this one last.`] : []),
     ...(successor === undefined
       ? []
       : [`The current data of ${service} at ${target} is in ${current}; the two are not merged.`]),
