@@ -66,9 +66,9 @@ export async function startContainers({ context, host }: Import): Promise<void> 
 
 /** Removes the stack without its data, and waits until its tasks have ended. */
 export async function removeStack({ context, stack }: Import): Promise<void> {
-  note(context.io, `removing stack ${stack}`);
   const status = await ifFound(submit(context, { stack, removal: {} }));
   if (status === undefined) return;
+  note(context.io, `removing stack ${stack}`);
   await reporting(context, stack, {}, (report) => followDeployment(context, status, { quiet: true }, report));
 }
 

@@ -215,7 +215,7 @@ async function undoImport(run: Import, { yes = false }: ImportFlags): Promise<vo
     if (!yes && !isTerminal(io.stdin)) throw new AppError('failedPrecondition', `${loss}; confirm with --yes`);
     if (!yes && !(await askYesNo(io, `${loss}. Return to them?`)))
       throw new AppError('cancelled', 'nothing was changed');
-    if (services.length > 0) await removeStack(run);
+    await removeStack(run);
     if (phase !== 'none') await startContainers(run);
   } else await takeBack(run, { isDeployed: isClosed, mayHaveServed: false, startsDocker: phase !== 'none' });
   if ((await cleanUp(run)) && !hasServed) printMessage(io, 'no node that is up has a partial copy any more');
