@@ -86,7 +86,7 @@ export class FeedReplica {
     for (const id of changedIds) counts.set(this.endpoints.get(id)?.serviceId, { serving: 0, awaited: 0 });
     for (const { id, serviceId, ready } of this.endpoints.values()) {
       const count = counts.get(serviceId);
-      if (count === undefined || this.#withdrawnIds.has(id)) continue;
+      if (count === undefined || (!ready && this.#withdrawnIds.has(id))) continue;
       if (!ready) count.awaited++;
       else if (!changedIds.has(id)) count.serving++;
     }
