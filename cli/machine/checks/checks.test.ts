@@ -57,6 +57,18 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
     { facts: factsWith(member), nodes: [] },
     /^warning addresses not tested.*\nwarning reachability not tested/,
   ],
+  'blocked ports with ufw': [
+    { ...probed('service', 'unreachable'), facts: factsWith('ufw yes'), encryption: 'all' },
+    /^error reachability .*run `sudo ufw allow 2377,2378,4222,6222\/tcp && sudo ufw allow 4790\/udp`$/,
+  ],
+  'blocked ports with firewalld, without encryption': [
+    { ...probed('vxlan', 'unreachable'), facts: factsWith('firewalld yes'), encryption: 'none' },
+    /^warning reachability .*--add-port=6222\/tcp && sudo firewall-cmd --reload`, and allow 4789\/udp from the other nodes only$/,
+  ],
+  'a stopped manager, which is no fault of ufw': [
+    { ...probed('service', 'refused'), facts: factsWith('ufw yes'), encryption: 'all' },
+    /refuses connections$/,
+  ],
   'a full disk': [facts({ freeBytes: 1e6 }), /^error disk/],
   'a taken manager port': [{ facts: factsWith(nats) }, /^error ports 4222\/tcp is in use by nats-server$/],
   'a manager port on a worker': [{ facts: factsWith(nats), isManager: false }, /^$/],

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import type { IngressNodeStatus } from '../../../proto/gen/tallship/v1/IngressNodeStatus.ts';
+import { transferPort } from '../../../proto/model/data/transfer-port.ts';
 import { defaultDataPathPort } from '../../../proto/model/network/address-plan.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/network/cidr.ts';
 import type { Node } from '../../../proto/model/index.ts';
@@ -89,9 +90,10 @@ export async function examine(host: Host, facts: Facts, layout: Layout, intent: 
   const drops =
     toManager !== undefined && link !== undefined && (await dropsLargePackets(host, toManager.address, link.mtu));
   const advertiseAddress = wanted ?? link?.address;
+  const inboundPorts = isManager ? Object.values(ports) : [ports.manager, transferPort];
   const inbound =
-    isManager && nodeIdOf(facts) === undefined && advertiseAddress !== undefined
-      ? await intent.probeInbound?.(advertiseAddress, Object.values(ports))
+    (isManager || facts.firewall !== undefined) && nodeIdOf(facts) === undefined && advertiseAddress !== undefined
+      ? await intent.probeInbound?.(advertiseAddress, inboundPorts)
       : undefined;
   return {
     findings: runChecks({

@@ -69,7 +69,7 @@ export interface Subject {
    */
   readonly ranges: readonly { readonly name: string; readonly cidr: string; readonly allocated: boolean }[];
   readonly probes: readonly (PeerProbe & ProbeResult)[];
-  /** The result of connecting to the host from an existing node. Present only for a host that is to join as a manager. */
+  /** The result of connecting to the host from an existing node. Present only for a new manager, or a new host with a firewall. */
   readonly inbound?: InboundResult | undefined;
   /** Whether the path to a manager drops packets of the link's MTU, or `unknown` if the test could not tell. */
   readonly dropsLargePackets: boolean | 'unknown';
@@ -254,7 +254,8 @@ export function isContainerDevice(device: string): boolean {
   return /^(ts|docker|br-|veth|cni|virbr)/.test(device);
 }
 
-function checkReachability({ facts, nodes, probes, inbound, dataPathPort, encryption }: Subject): Verdict {
+function checkReachability(subject: Subject): Verdict {
+  const { facts, nodes, probes, inbound, dataPathPort, encryption } = subject;
   const [tunnel, tunnelPort] =
     encryption === 'all' ? ['WireGuard', wireguardPortOf(dataPathPort)] : ['VXLAN', dataPathPort];
   const problems = probes.flatMap(({ kind, state, hostname, address, port }) => {
@@ -265,17 +266,40 @@ function checkReachability({ facts, nodes, probes, inbound, dataPathPort, encryp
     if (kind === 'transfer') return warning(`${detail}, ${slowTransfers}`);
     return kind === 'liveness' ? warning(`${detail}, so a slow agent restart counts as a failure`) : error(detail);
   });
-  if (inbound !== undefined) problems.unshift(...inboundProblems(inbound));
+  if (inbound !== undefined) problems.unshift(...inboundProblems(inbound, subject));
+  if (inbound?.blockedPorts.length || probes.some(({ state }) => state === 'unreachable'))
+    problems.push(...firewallAdvice(subject));
   if (problems.length > 0 || probes.length > 0) return combine(problems, 'all probes were answered');
   const isAlone = nodes === undefined || nodes.length === (isMember(facts) ? 1 : 0);
   return isAlone ? ok('no other nodes') : unchecked('no other node is known to be ready');
 }
 
-function inboundProblems({ from, address, blockedPorts, failure }: InboundResult): Verdict[] {
+/** How to open the ports between nodes in the host's firewall. Other hosts of the cluster are likely to run the same firewall. */
+function firewallAdvice({ facts: { firewall }, probes, dataPathPort, encryption }: Subject): Verdict[] {
+  if (firewall === undefined || encryption === undefined) return [];
+  const tcp = new Set([...Object.values(clusterPorts), transferPort, ...probes.map(({ port }) => port)]);
+  const sorted = [...tcp].toSorted((a, b) => a - b);
+  const udp = encryption === 'none' ? [] : [`${wireguardPortOf(dataPathPort)}/udp`];
+  const flags = [...sorted.map((port) => `${port}/tcp`), ...udp].map((port) => `--add-port=${port}`);
+  const commands =
+    firewall === 'ufw'
+      ? [`${sorted.join(',')}/tcp`, ...udp].map((ports) => `sudo ufw allow ${ports}`)
+      : [`sudo firewall-cmd --permanent ${flags.join(' ')}`, 'sudo firewall-cmd --reload'];
+  // The commands leave out the VXLAN port, because they open ports to every address, and VXLAN has no authentication.
+  const vxlan = encryption === 'all' ? '' : `, and allow ${dataPathPort}/udp from the other nodes only`;
+  return [warning(`${firewall} may be the cause: on each host that has it, run \`${commands.join(' && ')}\`${vxlan}`)];
+}
+
+function inboundProblems({ from, address, blockedPorts, failure }: InboundResult, { isManager }: Subject): Verdict[] {
   if (failure !== undefined) return [warning(`cannot test inbound ports from ${from}: ${failure}`)];
   if (blockedPorts.length === 0) return [];
   const ports = `${blockedPorts.join(',')}/tcp`;
-  return [error(`${from} cannot reach this host (${address}): allow inbound ${ports} in its firewall`)];
+  // A worker can do without inbound connections, because it opens its own to the managers.
+  return [
+    (isManager ? error : warning)(
+      `${from} cannot reach this host (${address}): allow inbound ${ports} in its firewall`,
+    ),
+  ];
 }
 
 function combine(problems: readonly Verdict[], otherwise: string): Verdict {

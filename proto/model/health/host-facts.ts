@@ -40,6 +40,8 @@ export interface Facts {
   readonly listeners: ReadonlyMap<string, string>;
   /** Whether Tallship's HAProxy is running, as opposed to an HAProxy that the host runs for itself. */
   readonly runsProxy: boolean;
+  /** The firewall manager that is active on the host. */
+  readonly firewall?: 'ufw' | 'firewalld' | undefined;
   readonly addresses: readonly HostAddress[];
   readonly routes: readonly { readonly cidr: string; readonly device: string }[];
   /** The local address of the SSH connection. */
@@ -70,6 +72,8 @@ ss -Hlntup | sed 's/^/listener /'
 for pid in $(ss -Hlntp sport = :80 | grep -oE 'pid=[0-9]+' | cut -c 5-); do
   grep -qa /ingress/haproxy.cfg "/proc/$pid/cmdline" && echo proxy yes
 done
+[ -x /usr/sbin/ufw ] && grep -qx ENABLED=yes /etc/ufw/ufw.conf && echo ufw yes
+[ -x /usr/bin/firewall-cmd ] && systemctl -q is-active firewalld && echo firewalld yes
 ip -o link | sed 's/^/link /'
 ip -o address show up scope global | sed 's/^/address /'
 { ip -o route; ip -o -6 route; } | sed 's/^/route /'
@@ -113,6 +117,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
       ]),
     ),
     runsProxy: lines.has('proxy'),
+    firewall: (['ufw', 'firewalld'] as const).find((name) => lines.has(name)),
     addresses: rows('address').map(([index, device = '', , cidr = '']) => ({
       device,
       address: cidr.replace(/\/\d+$/, ''),

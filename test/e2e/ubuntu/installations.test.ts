@@ -7,7 +7,7 @@ import { releasePrograms } from '../bundles.ts';
 import { eventually } from '../cluster.ts';
 import { shellBlock } from '../guides/reader.ts';
 import { skipSystemdHosts, SystemdHosts } from '../systemd-hosts.ts';
-import { bootWithMirror, mirrors, openClusterPorts, withMirror } from './hosts.ts';
+import { bootWithMirror, mirrors, withMirror } from './hosts.ts';
 
 describe('installations on Ubuntu-like hosts', { skip: skipSystemdHosts }, () => {
   const hosts = new SystemdHosts('installs', 2, 'ubuntu-like');
@@ -22,7 +22,6 @@ describe('installations on Ubuntu-like hosts', { skip: skipSystemdHosts }, () =>
 
   before(async () => {
     await bootWithMirror(hosts);
-    await openClusterPorts(hosts);
     const bundle = dirname(await releasePrograms(releases.at(-1) ?? assert.fail()));
     await hosts.client(`tar -C ${bundle} --transform 's/^[.]/tallship/S' -c . | gzip -1 >release.tar.gz`);
   });
@@ -39,8 +38,13 @@ describe('installations on Ubuntu-like hosts', { skip: skipSystemdHosts }, () =>
 
   it('set up the latest release, with a worker that gets no nats-server', async () => {
     await shell('tsctl machine init --dispatcher-heartbeat 10s --archive release.tar.gz admin@vm1');
+    const refusal = await shell('! tsctl machine add admin@vm2');
+    assert.match(refusal, /vm1 cannot reach this host .*allow inbound 2377,2378\/tcp/);
+    const [, advice] = /ufw may be the cause: .*`(.*)`/.exec(refusal) ?? assert.fail(refusal);
+    for (const host of hosts.names) await shell(`ssh admin@${host} '${advice}'`);
     const output = await shell('tsctl machine add --archive release.tar.gz admin@vm2', mirrors.down);
     assert.match(output, /vm2: warning: cannot download .*can only be a worker/s);
+    assert.doesNotMatch(output, /reachability/);
     assert.match(await shell('! tsctl node promote vm2'), /without nats-server/);
   });
 
