@@ -157,7 +157,7 @@ for (const [serviceId, laterMs, isOrdered] of [
   ['s0', 1, false],
   ['s1', 600_000, false],
 ] as const)
-  test(`undelete ${isOrdered ? 'names the' : 'claims no'} newest volume if ${serviceId} left one ${laterMs} ms before s1`, async (t) => {
+  test(`undelete ${isOrdered ? 'names the' : 'claims no'} last used volume if ${serviceId} left one ${laterMs} ms before s1`, async (t) => {
     const { clock, volumes, kept, tsctl, release } = await openCluster(t);
     const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
     writeFileSync(join(path, 'row'), 'older');

@@ -26,8 +26,13 @@ const listing: Listing<VolumeCopy> = {
     { title: 'NAME', value: ({ source }) => source },
     { title: 'NODE', value: ({ hostname }) => hostname },
     { title: 'STATUS', value: ({ status }) => status },
-    { title: 'SERVICES', value: ({ services }) => services.join(', ') },
+    {
+      title: 'SERVICES',
+      value: ({ services, replica, anonymousTarget }) =>
+        services.join(', ') || (replica ? `${replica} (at ${anonymousTarget})` : ''),
+    },
   ],
+  fields: { Services: ({ services }) => services.join(', ') },
   filters: {
     name: ({ source }, value) => source.includes(value),
     node: ({ hostname, nodeId }, value) => value === hostname || value === nodeId,

@@ -140,11 +140,12 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
   const rivals = others.map((other) => `${other.name} on ${other.hostname}`).join(', ');
   const peers = others.filter(({ slot }) => slot === row.slot);
   const isLast = peers.length > 0 && peers.every((other) => isFromLaterRemoval(row, other));
+  const user = peers.length < others.length ? 'its replica' : 'the service';
   return [
     `volume ${name} is back on ${hostname}, but no service uses it.`,
     `It holds ${decimalSize(row.sizeBytes)}${row.deletedAt === undefined ? '' : `, and was deleted at ${timestamp(deletedAtMs(row))}`}.`,
     ...(row.isStale ? ['It is a stale copy: the service went on writing to a copy on another node.'] : []),
-    ...(isLast ? [`Of the volumes that are back for ${target}, the service used this one last.`] : []),
+    ...(isLast ? [`Of the volumes that are back for ${target}, ${user} used this one last.`] : []),
     ...(successor === undefined
       ? []
       : [`The current data of ${service} at ${target} is in ${current}; the two are not merged.`]),

@@ -13,7 +13,7 @@ import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { needsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { listCopies } from '../../volumes/inventory/copies.ts';
-import { dataOf } from '../../volumes/inventory/data-inventory.ts';
+import { dataOf, isScaledAway } from '../../volumes/inventory/data-inventory.ts';
 import { Mounters, type Mounter } from '../../volumes/inventory/mounters.ts';
 import { claimsFormerId, currentNodes, entryOn } from '../../volumes/inventory/node-inventory.ts';
 import { involves } from '../../volumes/move/state.ts';
@@ -71,15 +71,24 @@ function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] 
     );
     const leftover = leftoverOf(view, copy, node, all);
     const isIdle = status === 'active' && present.length === 0;
-    return { ...copy, services, ...(isIdle && { status: 'unassigned' }), ...(leftover && { leftover }) };
+    const mount = status === 'unpinned' ? view.get('VOLUME', source)?.anonymous : undefined;
+    return {
+      ...copy,
+      services,
+      ...(mount && { replica: `${mount.service}.${mount.slot}` }),
+      ...(isIdle && { status: 'unassigned' }),
+      ...(leftover && { leftover }),
+    };
   });
 }
 
-/** Where a service uses an anonymous volume that has moved. Its record has only the stale copies, so that it ties no task to a node. */
+/** Where a service keeps an anonymous volume that has moved. Its record has only the stale copies, so that it ties no task to a node. */
 function unpinnedUseOf(view: View, source: string): Node | undefined {
   const service = view.byName('SERVICE', view.get('VOLUME', source)?.anonymous?.service ?? '');
   if (service === undefined || service.removing) return undefined;
-  const entry = dataOf(service, view).find((one) => one.source === source && one.exclusion === '');
+  const entry = dataOf(service, view).find(
+    (one) => one.source === source && (one.exclusion === '' || isScaledAway(service, one.slot, view)),
+  );
   return view.get('NODE', entry?.nodeId ?? '');
 }
 

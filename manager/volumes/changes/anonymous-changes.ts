@@ -4,7 +4,7 @@ import { accessLabel, accessOfMount } from '../../../proto/model/data/data-acces
 import { disposableLabel, isGlobal, isJob, type Service, type VolumeUser } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { anonymousDatabasesOf, mountsAnonymous } from '../inventory/anonymous.ts';
-import { dataOf, disposesOf, type DataEntry } from '../inventory/data-inventory.ts';
+import { dataOf, disposesOf, explainExcluded, isScaledAway, type DataEntry } from '../inventory/data-inventory.ts';
 import { slotsOf } from '../inventory/users.ts';
 import type { Volumes } from '../volumes.ts';
 
@@ -42,10 +42,17 @@ function scalingWarnings(stored: Service, spec: ServiceSpec, view: View): string
   if (replicas === 0 || isJob(mode)) return [];
   const byTarget = Map.groupBy(otherAnonymousOf(stored, spec, view), ({ target }) => target);
   return [...byTarget].flatMap(([target, entries]) => {
-    const slots = new Set(entries.map(({ slot }) => slot)).size;
-    if (slots === replicas || !mountsAnonymous(spec.task, target) || accessOfMount(labels, [target]) === 'shared')
+    const used = entries.filter(({ exclusion }) => exclusion === '');
+    const slots = new Set(used.map(({ slot }) => slot)).size;
+    if (
+      slots === 0 ||
+      slots === replicas ||
+      !mountsAnonymous(spec.task, target) ||
+      accessOfMount(labels, [target]) === 'shared'
+    )
       return [];
-    const effect = slots < replicas ? 'new replica gets an empty one' : 'removed replica leaves its own behind';
+    const reuse = used.length < entries.length ? ', or one that an earlier replica has left' : '';
+    const effect = slots < replicas ? `new replica gets an empty one${reuse}` : 'removed replica leaves its own behind';
     return `service ${name} keeps data in an anonymous volume at ${target}, and each ${effect}; replicas share only a named volume; if the data is a cache, label the service ${disposableLabel}=${target}`;
   });
 }
@@ -62,8 +69,8 @@ export function anonymousLeftBehind(
     return stored?.removing === false ? otherAnonymousOf(stored, next ?? stored.spec, view) : [];
   };
   // Include the volume's generated name in the warning, because the user needs it to mount the volume again.
-  const place = ({ source, nodeId = volumes.get(source).ownerNodeId }: DataEntry): string =>
-    `volume ${source} is on ${volumes.hostnameOf(nodeId, source)}`;
+  const place = ({ source, slot, exclusion, nodeId = volumes.get(source).ownerNodeId }: DataEntry): string =>
+    `volume ${source}${exclusion && ` of the former replica ${slot}`} is on ${volumes.hostnameOf(nodeId, source)}`;
   const replaced = specs.flatMap((spec) =>
     left(spec.name, spec)
       .filter(({ target }) => !mountsAnonymous(spec.task, target))
@@ -81,12 +88,15 @@ export function anonymousLeftBehind(
   return [...replaced, ...removed];
 }
 
-/** The anonymous volumes that the service uses and that hold no database, except those that the new spec `next` marks as disposable. */
+/**
+ * The anonymous volumes without a database that the service uses, or would use again after a scale-up. Leaves out those that the new spec
+ * `next` marks as disposable.
+ */
 function otherAnonymousOf(stored: Service, next: ServiceSpec, view: View): DataEntry[] {
   return dataOf(stored, view).filter(
-    ({ source, target, anonymous, exclusion }) =>
+    ({ source, target, slot, anonymous, exclusion }) =>
       anonymous !== undefined &&
-      exclusion === '' &&
+      (exclusion === '' || (explainExcluded(stored, source, target) === '' && isScaledAway(stored, slot, view))) &&
       view.get('VOLUME', source)?.database === undefined &&
       !disposesOf(next, [source, target]),
   );

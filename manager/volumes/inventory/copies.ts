@@ -58,7 +58,7 @@ export function listCopies(view: View, only?: readonly string[]): VolumeCopy[] {
     .map((node) => storageOf(view, node).entries)
     .flatMap((entries) => only?.flatMap((source) => entriesBySource(entries).get(source) ?? []) ?? entries)
     .filter(({ slotMount, database }) => slotMount === undefined || database !== undefined)
-    .filter(({ source, state }) => !isBindSource(source) || state === 'STORAGE_USED');
+    .filter(({ source, state }) => (isBindSource(source) ? state === 'STORAGE_USED' : state !== 'STORAGE_REMOVED'));
   const sources = new Set([...recorded.map(({ id }) => id), ...reported.map(({ source }) => source)]);
   return [...sources].toSorted().flatMap((source) => copiesOf(source, volumes));
 }

@@ -185,15 +185,21 @@ export function usesSource(task: Task, source: string, view: View): boolean {
   return mountsOfTask(task, view).some((one) => one.source === source);
 }
 
+function tasksOf({ id }: Service, slot: number, view: View): Task[] {
+  return view.tasksOfSlot(id, { slot, nodeId: '' }).filter(({ desiredState }) => desiredState !== 'REMOVE');
+}
+
+/** Whether the slot has no task, although its service runs. */
+export function isScaledAway(service: Service, slot: number, view: View): boolean {
+  return service.spec.replicas > 0 && !service.stopped && tasksOf(service, slot, view).length === 0;
+}
+
 function explainUnused(slot: number, nodeId: string, service: Service, view: View): string {
-  const tasks = view
-    .tasksOfSlot(service.id, { slot, nodeId: '' })
-    .filter(({ desiredState }) => desiredState !== 'REMOVE');
-  if (tasks.length === 0 && service.spec.replicas > 0 && !service.stopped) {
+  if (isScaledAway(service, slot, view)) {
     const scale = command('service', 'scale', `${service.spec.name}=${Math.max(slot, service.spec.replicas + 1)}`);
     return `its replica was scaled away; ${scale} uses it again`;
   }
-  const [latest] = newestFirst(tasks.filter((one) => one.nodeId !== ''));
+  const [latest] = newestFirst(tasksOf(service, slot, view).filter((one) => one.nodeId !== ''));
   // To find the slot's node, prefer the node that the volume records tie the slot to over that of its latest task, because a move updates
   // those records even while the slot has no task.
   const homeId = claimedNodeOf(service, slot, view) ?? latest?.nodeId ?? nodeId;

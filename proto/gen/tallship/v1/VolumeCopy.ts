@@ -53,6 +53,10 @@ export interface VolumeCopyInput {
    * Present if no service needs the copy, and no operation is working on it. Only ListVolumes sets it.
    */
   'leftover'?: (_tallship_v1_LeftoverInput);
+  /**
+   * For an anonymous volume that is `unpinned`: the replica that it belongs to, as `SERVICE.SLOT`. Only ListVolumes sets it.
+   */
+  'replica'?: (string);
 }
 
 /**
@@ -103,4 +107,8 @@ export interface VolumeCopy {
    * Present if no service needs the copy, and no operation is working on it. Only ListVolumes sets it.
    */
   'leftover'?: (_tallship_v1_Leftover);
+  /**
+   * For an anonymous volume that is `unpinned`: the replica that it belongs to, as `SERVICE.SLOT`. Only ListVolumes sets it.
+   */
+  'replica'?: (string);
 }
