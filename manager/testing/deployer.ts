@@ -75,7 +75,8 @@ export function refusalsOf(call: Promise<unknown>): Promise<string[]> {
     (thrown: unknown) => {
       const { code, message } = toAppError(thrown);
       if (code === 'internal') throw thrown;
-      return code === 'forbidden' ? message.split('\n').slice(message.includes('\n') ? 1 : 0) : [];
+      const lines = code === 'forbidden' ? message.split('\n').slice(message.includes('\n') ? 1 : 0) : [];
+      return lines.filter((line) => !line.startsWith("the admin's command"));
     },
   );
 }

@@ -1,3 +1,4 @@
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import { deniedKeys, grantableKeys, type SpecKind } from '../../../proto/model/rights/allowed-fields.ts';
 import { isGranted } from '../../../proto/model/rights/rights.ts';
@@ -20,8 +21,19 @@ export interface Refusal {
 
 export function describeRefusal({ problem, grant }: Refusal): string {
   if (grant === undefined) return problem;
-  const option = grant.startsWith('domain:') ? `--${grant.replace(':', ' ')}` : `--grant ${grant}`;
-  return `${problem}; an admin can allow it with ${option}`;
+  return `${problem}; an admin can allow it with ${optionOf(grant).join(' ')}`;
+}
+
+/** The line with the command that gives a credential what the refusals lack, if any of them can be allowed. */
+export function adviseUpdate(credential: string, refusals: readonly Refusal[]): string[] {
+  const options = [...new Set(refusals.flatMap(({ grant }) => grant ?? []))].flatMap(optionOf);
+  return options.length === 0
+    ? []
+    : [`the admin's command is: ${tsctl('credential', 'update', credential, ...options)}`];
+}
+
+function optionOf(grant: string): string[] {
+  return grant.startsWith('domain:') ? ['--domain', grant.slice('domain:'.length)] : ['--grant', grant];
 }
 
 export function unlessGranted(scope: CredentialScope, kind: string, name: string, problem: string): Refusal[] {

@@ -25,7 +25,7 @@ import { listRevisions } from '../stacks/stack-history.ts';
 import { owns, stackOfName } from './name-refusals.ts';
 import { ownerOfSpec } from './ownership.ts';
 import { requirePreviewRights } from './previews.ts';
-import { describeRefusal, type Refusal } from './refusal.ts';
+import { adviseUpdate, describeRefusal, type Refusal } from './refusal.ts';
 import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
 import { denied, requireStackInScope, type Checks } from './rule.ts';
 import { protectedImages } from './scoped-tunnel.ts';
@@ -103,7 +103,7 @@ function refuseAll(credential: ScopedCredential, refusals: readonly Refusal[]): 
   const relevant = refusals.filter(
     ({ grant = '' }) => credential.role !== 'read-only' || !/^(key|port|domain|image):/.test(grant),
   );
-  const lines = [...new Set(relevant.map(describeRefusal))];
+  const lines = [...new Set(relevant.map(describeRefusal)), ...adviseUpdate(credential.name, relevant)];
   if (lines.length > 0) throw denied(credential, `cannot make this change:\n${lines.join('\n')}`);
 }
 

@@ -108,7 +108,7 @@ test('`credential update` takes effect on a connection that is already open', as
     assert.doesNotMatch(await plan('blog'), /permission denied/);
     assert.match(await plan('shop'), /do not include shop/);
     await update('--grant-rm port:8080');
-    assert.match(await plan('blog'), /--grant port:8080/);
+    assert.match(await plan('blog'), /tsctl credential update ci --grant port:8080$/m);
     assert.match((await holder.tsctl('credential update --grant-add port:8080 ci')).err, /needs an admin credential/);
   } finally {
     await holder.stop();
