@@ -375,6 +375,9 @@ describe('planning project files', () => {
     );
     await deploy('n1', 'conf.d:/conf.d');
     assert.match(warnings.join('\n'), /\.\/conf\.d does not exist; it is created as an empty directory/);
+    flags = { dataFrom: 'live' };
+    await deploy('n1', 'uploads:/uploads');
+    assert.match(warnings.join('\n'), /empty directory for shop_web, unless it is cloned from stack live/);
   });
 
   it('pins oversized content to the deploying node, and refuses it from elsewhere', async () => {

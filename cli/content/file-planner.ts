@@ -24,6 +24,8 @@ export interface FileFlags {
   readonly deleteFiles?: readonly string[];
   readonly relocate?: readonly string[];
   readonly forceRecreate?: boolean;
+  /** The stack whose data a preview starts with. */
+  readonly dataFrom?: string;
   readonly imported?: ImportedFiles | undefined;
 }
 
@@ -286,7 +288,9 @@ export class FilePlanner {
         `bind source ${name} of ${users} does not exist: create ${path} as a file or directory, or remove the mount`,
       );
     }
-    this.#options.warn(`${name} does not exist; it is created as an empty directory for ${users}`);
+    const { dataFrom } = this.#options.flags;
+    const exception = dataFrom === undefined ? '' : `, unless it is cloned from stack ${dataFrom}`;
+    this.#options.warn(`${name} does not exist; it is created as an empty directory for ${users}${exception}`);
     const location = this.#isWritten(source)
       ? this.#dataLocation(source)
       : { ...this.#ownLocation(source), dataRoot: '' };

@@ -72,5 +72,8 @@ function requireComplete({ io }: Context, run: BackupRun): void {
   if (run.retentionError !== '') note(io, `warning: old backups were not removed: ${run.retentionError}`);
   if (run.state === 'BACKUP_PARTIAL')
     throw new AppError('failedPrecondition', `backup ${id} is partial: ${problemOf(run)}`);
-  note(io, `Backup ${id} is complete: ${totalOf(run, 'bytes')}, of which ${totalOf(run, 'addedBytes')} is new.`);
+  note(
+    io,
+    `Backup ${id} is complete: ${totalOf(run, 'bytes')} of data, ${totalOf(run, 'addedBytes')} added to the repository.`,
+  );
 }
