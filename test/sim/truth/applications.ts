@@ -47,12 +47,12 @@ export class Applications {
   readonly #rows = new Map<string, number>();
   readonly #logs = new Map<string, LogRecord[]>();
   /** How long a crashing program runs. The longest time is too long for a crash loop. */
-  readonly #lifetimeMs: number;
+  lifetimeMs: number;
   #hasJobHung = false;
 
   constructor(sim: SimulatedCluster) {
     this.#sim = sim;
-    this.#lifetimeMs = sim.world.pick([1000, 1000, 6000, 40_000]) ?? 0;
+    this.lifetimeMs = sim.world.pick([1000, 1000, 6000, 40_000]) ?? 0;
     sim.fate = (task) => {
       if (task.status.state === 'STARTING') this.#add(task);
       return 'RUNNING';
@@ -175,7 +175,7 @@ export class Applications {
     host.containers.unhealthy[this.faults.has('unhealthy') ? 'add' : 'delete'](container.id);
     if (this.faults.has('unhealthy')) this.#log(instance, logLines.unhealthy);
     if (task.spec.container.image === images.crashing) return this.#exit(instance, 1, logLines.crash);
-    if (ageMs < this.#lifetimeMs) return;
+    if (ageMs < this.lifetimeMs) return;
     if (this.faults.has('crash-loop')) return this.#exit(instance, 1, logLines.crash);
     if (!this.faults.has('out-of-memory') || task.spec.limits.memoryBytes >= 1.5 * memoryLimitBytes) return;
     host.containers.change(container.id, 'oom', { oomKilled: true });

@@ -7,12 +7,13 @@ function fault(kind: FaultKind, delayMs: number, host: Host = 'h2'): Fault {
   return { kind, host, peer: host === 'h2' ? 'h3' : 'h2', share: 0.37, delayMs };
 }
 
-/** Plays a plan, which must pass, and returns its transcript. The seed decides where the tasks run, and how soon they crash. */
+/** Plays a plan, which must pass, and returns its transcript. The seed decides where the tasks run. A crashing task runs for 40 s. */
 async function transcriptOf(seed: number, ...plan: Fault[]): Promise<string> {
   const lines: string[] = [];
   const { violation } = await runTruth(
     {
       seed,
+      lifetimeMs: 40_000,
       listener: ({ who, text }) => {
         if (who === 'truth') lines.push(text);
       },

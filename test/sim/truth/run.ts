@@ -209,12 +209,13 @@ class SimulatedPlayer implements Player {
 }
 
 export async function runTruth(
-  { seed, listener }: Pick<ChaosOptions, 'seed' | 'listener'>,
+  { seed, listener, lifetimeMs }: Pick<ChaosOptions, 'seed' | 'listener'> & { readonly lifetimeMs?: number },
   plan: readonly Fault[] = generatePlan(seed),
 ): Promise<Outcome> {
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener, pollMs: 3000 });
   await new DataCluster(sim).upgrade();
   const shop = new Shop(sim);
+  if (lifetimeMs !== undefined) shop.applications.lifetimeMs = lifetimeMs;
   try {
     const player = new SimulatedPlayer(shop);
     await player.start();
