@@ -59,7 +59,8 @@ export class FeedReplica {
     for (const { id } of [...(page.endpoints ?? []), ...(page.services ?? [])]) this.#changedIds?.add(id);
     for (const id of page.removedIds ?? []) this.#changedIds?.add(id);
     for (const { id, ready } of page.endpoints ?? [])
-      if (!ready && this.endpoints.get(id)?.ready === true) this.#withdrawnIds.add(id);
+      if (ready) this.#withdrawnIds.delete(id);
+      else if (this.endpoints.get(id)?.ready === true) this.#withdrawnIds.add(id);
     for (const items of [this.endpoints, this.services, this.nodes, this.published, this.#withdrawnIds]) {
       if (reset) items.clear();
       for (const id of page.removedIds ?? []) items.delete(id);
@@ -86,7 +87,7 @@ export class FeedReplica {
     for (const id of changedIds) counts.set(this.endpoints.get(id)?.serviceId, { serving: 0, awaited: 0 });
     for (const { id, serviceId, ready } of this.endpoints.values()) {
       const count = counts.get(serviceId);
-      if (count === undefined || (!ready && this.#withdrawnIds.has(id))) continue;
+      if (count === undefined || this.#withdrawnIds.has(id)) continue;
       if (!ready) count.awaited++;
       else if (!changedIds.has(id)) count.serving++;
     }

@@ -164,3 +164,11 @@ it('does not take stopping or unhealthy tasks for a scale-up', async (t) => {
   await send({ endpoints: [endpoint(0)] });
   assert.deepEqual(applied, [2, 3, 4]);
 });
+
+it('counts a task that has become healthy again as serving', async (t) => {
+  const { applied, send } = await beginScaleUp(t, 8);
+  await send({ endpoints: [endpoint(0, false)] });
+  await send({ endpoints: [endpoint(0)] });
+  await send({ endpoints: [endpoint(8)] });
+  assert.deepEqual(applied, [2, 3]);
+});

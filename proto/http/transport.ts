@@ -186,7 +186,7 @@ const secureContexts = new Map<string, SecureContext>();
 
 /**
  * Trusts Node's built-in CAs, the host's trust store and the registry's own CA. A transport that does not verify needs them too,
- * because its caller may read `socket.authorized`. `skipsTrustStore` leaves them out.
+ * because its caller may read `socket.authorized`. `skipsTrustStore` leaves them out, unless there is a client certificate.
  */
 function secureContextOf({
   caCertificates,

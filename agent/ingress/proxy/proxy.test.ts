@@ -82,6 +82,15 @@ if (inOwnMounts(import.meta.filename)) {
     },
   );
 
+  test("keeps glibc's setting for freed buffers after a reload", { skip }, async () => {
+    await using node = await TestNode.create();
+    for (const revision of [0, 1]) {
+      await node.proxy.apply(shop([], { revision }));
+      const environment = readFileSync(`/proc/${(await node.workers()).current}/environ`, 'utf8');
+      assert.ok(environment.split('\0').includes('MALLOC_TRIM_THRESHOLD_=16777216'));
+    }
+  });
+
   test('runs the new program after a package update, and keeps open connections', { skip }, async (t) => {
     await using node = await TestNode.create();
     const [packaged = '', program, { PATH }] = [findProgram('haproxy'), join(node.directory, 'haproxy'), process.env];

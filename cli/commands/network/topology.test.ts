@@ -207,6 +207,7 @@ test('the verdict names the services that cannot answer, and the hosts that meas
   own.manager.put('TASK', { ...task, status: { state: 'SHUTDOWN' } });
   own.manager.put('SERVICE', { ...web, stopped: true });
   assert.match(await show(own, 'notes'), /^0 .*stack notes is stopped; `tsctl stack start notes` starts it\n/s);
+  assert.match(await show(own, 'notes --at 1m'), /^0 .*stack notes was stopped\n/s);
   own.manager.put('SERVICE', { spec: { ...web.spec, name: 'notes_db', replicas: 0 } });
   for (const line of [/service notes_web is stopped\n/, /service notes_db is scaled to 0\n/])
     assert.match(await show(own, 'notes'), line);
