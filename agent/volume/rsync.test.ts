@@ -264,3 +264,16 @@ test('a local pass writes only the changed blocks of a large file, and copies it
   }
   assert.ok(Number(sh('stat -c%b to/sparse')) < 1000);
 });
+
+test('holes are kept, but the first pass looks for them only if a file is sparse', { skip }, async (t) => {
+  const zeros = 'head -c 1M /dev/zero >zeros';
+  const sparse = 'truncate -s 100M sparse; echo end >>sparse';
+  const kibOf = ({ sh }: Copy, name: string): number =>
+    Number.parseInt(sh(`cmp from/${name} to/${name}; du -k to/${name}`), 10);
+  assert.ok(kibOf(await openCopy(t, `${zeros}; ${sparse}`), 'sparse') < 100);
+  const dense = await openCopy(t, zeros);
+  assert.ok(kibOf(dense, 'zeros') >= 1024);
+  dense.sh(`cd from; ${sparse}`);
+  await dense.copy('final');
+  assert.ok(kibOf(dense, 'sparse') < 100);
+});

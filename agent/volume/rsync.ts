@@ -12,6 +12,7 @@ import type { DiskUsage } from '../../proto/base/free-space.ts';
 import {
   endOfScan,
   listScript,
+  noSparseFiles,
   scanScript,
   sendScript,
   singlyLinked,
@@ -154,7 +155,9 @@ async function runPass(
   for (const marker of [current, listed]) await rm(marker, { force: true });
   const paths = isListed ? await changedPaths(tree) : wholeTree;
   await writeFile(join(tree.work, 'paths'), `${paths.join('\0')}\0`, 'latin1');
-  const rsync = `rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --inplace --delete ${flagsOf(pass, isListed, paths)}`;
+  // With `--sparse`, rsync writes 1 KiB at a time, which takes about a third of its CPU time.
+  const sparse = pass === 'first' ? `$(grep -zqx ${noSparseFiles} "$WORK/changed" || echo --sparse)` : '--sparse';
+  const rsync = `rsync --archive --hard-links --acls --xattrs ${sparse} --numeric-ids --inplace --delete ${flagsOf(pass, isListed, paths)}`;
   const code = paths.length === 0 ? 0 : await copy(rsync, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
   const isComplete = completeTransfer.includes(code ?? -1);
   if (isComplete && pass !== 'verify') await writeFile(current, '');

@@ -12,6 +12,11 @@ export const singleFileName = 'file';
  */
 export const endOfScan = '/';
 /**
+ * An entry of the first scan, which says that no file is sparse. Older targets ignore it, because the first pass copies the whole tree
+ * and no file has this name.
+ */
+export const noSparseFiles = '//';
+/**
  * Files changed this recently before the first scan may still be changing, because a write sets the ctime before it changes the data, and
  * some file systems keep only whole seconds.
  */
@@ -28,7 +33,9 @@ export function scanScript(pass: CopyPass): string {
   // Start from an empty list, so that every file counts as changed, on the first pass and on tmpfs, where a write through a memory mapping
   // changes no timestamp.
   const reset = pass === 'first' ? ': >list' : `[ "$(stat -f -c %t "$ROOT")" != ${tmpfsMagic} ] || : >list`;
-  const noteRecent = `touch -d '${recentSeconds} seconds ago' since; ${listScript} -type f -cnewer since -fprintf recent ${entry}`;
+  const noteRecent = `touch -d '${recentSeconds} seconds ago' since; ${listScript} -type f -fprintf sizes '%b %s\\n' -cnewer since -fprintf recent ${entry}`;
+  // A file of up to 4 KiB does not count as sparse, because a file system may keep it in its inode.
+  const noteDense = String.raw`if awk '$2 > 4096 && $2 > $1 * 512 { exit 1 }' sizes; then printf '${noSparseFiles}\0'; fi`;
   // Sync after a scan during which containers run, because a write through a memory mapping changes the timestamp only on a clean page. A
   // file that such a scan misses counts as changed later.
   const live = `{ ${pass === 'first' ? noteRecent : listScript} || true; sync -f "$ROOT"; }`;
@@ -49,6 +56,7 @@ export function scanScript(pass: CopyPass): string {
     ${pass === 'final' ? listScript : live} | sort -z >next
     ${known} | comm -z -13 - next >new
     if [ -f "$ROOT" ]; then ${ofFile}; else ${ofDirectory}; fi
+    ${pass === 'first' ? noteDense : ''}
     mv next list
     printf '${endOfScan}\0'`;
 }
