@@ -197,3 +197,11 @@ export function durationText(durationMs: number): string {
   const minutes = Math.floor(seconds / 60);
   return minutes < 60 ? `${minutes}m ${seconds % 60}s` : `${Math.floor(minutes / 60)}h ${minutes % 60}m`;
 }
+
+/** The command for as many of the names as fit into an entry. The entry names the others once the command has dealt with these. */
+export function commandForSome(names: readonly string[], commandFor: (some: readonly string[]) => string): string {
+  const last = names.findLastIndex(
+    (_, at) => at === 0 || commandFor(names.slice(0, at + 1)).length <= commandLengthMax,
+  );
+  return commandFor(names.slice(0, last + 1));
+}

@@ -1,9 +1,10 @@
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import type { DockerCopy } from '../../../proto/gen/tallship/v1/DockerCopy.ts';
 import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
 import { undoImportCommand } from '../../../proto/model/data/import-steps.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
-import { flapMs, tsctl, type Check, type Description } from '../check.ts';
+import { commandForSome, flapMs, tsctl, type Check, type Description } from '../check.ts';
 import { nodeCheck } from '../network/audit-checks.ts';
 
 /** An import whose client has gone away after the deploy. Its subject is a stack's name. */
@@ -56,11 +57,16 @@ function copiesOfStacks({ dockerCopies }: NodeAudit, view: View): DockerCopy[] {
 
 function describeCopies(copies: readonly DockerCopy[], node: string): Description {
   const [first, second] = copies;
+  const names = copies.flatMap(({ containers }) => containers.map(quoteForShell));
+  // A container that Compose has recreated has its restart policy back, and would start again after a reboot. `docker update` prints the
+  // names that it was given.
+  const stop = (some: readonly string[]): string =>
+    tsctl('machine', 'ssh', node, `sudo docker stop $(sudo docker update --restart no ${some.join(' ')})`);
   return {
     object: node,
     ...(first !== undefined && second === undefined && { stack: first.stack }),
     title: `Docker on ${node} runs a second copy of ${copies.map(({ stack }) => `stack ${stack}`).join(' and ')}`,
     cause: `its containers were started after the import; what they write to Docker's volumes never reaches the cluster, and they can corrupt a directory that the stack uses too; stop them, and whatever starts them`,
-    command: tsctl('machine', 'ssh', node, 'sudo', 'docker', 'stop', ...copies.flatMap(({ containers }) => containers)),
+    command: commandForSome(names, stop),
   };
 }

@@ -2,7 +2,7 @@ import { isEqual, isGlobal, isJob, isWanted, type Node, type Service } from '../
 import { fitsElsewhere } from '../../scheduler/index.ts';
 import { clusterVersion, type ChangeEvent, type View } from '../../store/index.ts';
 import { reasonsToStay } from '../../volumes/index.ts';
-import { commandLengthMax, nameOf, tsctl, type Check } from '../check.ts';
+import { commandForSome, nameOf, tsctl, type Check } from '../check.ts';
 import { allGroups, changedGroups, groupOf, judgeGroup, scopeOf } from './groups.ts';
 import { minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
@@ -68,14 +68,11 @@ export function singleHost(): Check {
         const services = found.map(({ service }) => service);
         const names = services.map(({ spec }) => spec.name).toSorted();
         const hosts = namesText(found.map(({ node }) => nameOf(node)));
-        const rebalance = (count: number): string => tsctl('service', 'rebalance', ...names.slice(0, count));
-        // Name only as many services as fit into a message. The entry names the others once these are spread.
-        const count = 1 + names.findLastIndex((_, at) => at === 0 || rebalance(at + 1).length <= commandLengthMax);
         const description = {
           ...scopeOf(group, services),
           title: `all replicas of ${namesText(names)} run on one node`,
           cause: `they would stop together if ${hosts} failed, and another node has room for some of them${settingAdvice(view)}`,
-          command: rebalance(count),
+          command: commandForSome(names, (some) => tsctl('service', 'rebalance', ...some)),
           grade: Math.min(999, names.length),
         };
         return risk(description, timing);

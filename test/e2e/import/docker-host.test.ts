@@ -21,9 +21,12 @@ volumes: { state: {} }\n`;
   const inDocker = (): Promise<string> => hosts.onOld('compose exec -T web cat /state/log');
   const inCluster = (): Promise<string> => hosts.shell('tsctl stack exec web cat /state/log');
 
-  /** Runs `action` while an import that has stopped the project hangs, and then kills that import. */
-  async function whileClientHangs(action: () => Promise<unknown>): Promise<void> {
-    const importing = hosts.interruptAt('copying the last changes', 'STOP');
+  /** Runs `action` while an import that has stopped the project hangs, and then signals that import. Returns its output. */
+  async function whileClientHangs(
+    action: () => Promise<unknown>,
+    { line = 'copying the last changes', signal = 'KILL' } = {},
+  ): Promise<string> {
+    const importing = hosts.interruptAt(line, 'STOP');
     try {
       await eventually('the client hangs', async () =>
         (await hosts.shell('ps -o stat= -p $(cat ../import.pid)')).startsWith('T'),
@@ -31,8 +34,9 @@ volumes: { state: {} }\n`;
       assert.doesNotMatch(await hosts.containers(), /true/);
       await action();
     } finally {
-      await Promise.all([hosts.shell('kill -KILL -$(cat ../import.pid)'), importing]);
+      await Promise.all([hosts.shell(`kill -${signal} -$(cat ../import.pid)`), importing]);
     }
+    return importing;
   }
 
   before(async () => {
@@ -53,11 +57,12 @@ volumes: { state: {} }\n`;
     assert.match(await hosts.shell(`${importCommand} --dry-run`), /\/etc\/cron\.notes on old names the project's/);
   });
 
-  it('starts the project again when the client is silent', () =>
-    whileClientHangs(async () => {
+  it('starts the project again when the client is silent', async () => {
+    await whileClientHangs(async () => {
       await writer.expectAll(inDocker);
       await eventually('all containers run', async () => (await hosts.containers()) === running);
-    }));
+    });
+  });
 
   it('leaves the project to Docker when the host reboots', async () => {
     await whileClientHangs(async () => {
@@ -69,6 +74,32 @@ volumes: { state: {} }\n`;
     assert.equal(await hosts.containers(), running.replace('unless-stopped', 'always'));
     await hosts.shell(`${importCommand} --undo`);
     assert.equal(await hosts.containers(), running);
+  });
+
+  for (const [event, script, cause] of [
+    [
+      'a program writes to a volume',
+      `for data in ${dockerRoot}/volumes/*/_data; do echo late >$data/late; done`,
+      /another program wrote to/,
+    ],
+    ['a container starts', 'compose start web', /these containers run although .*: notes-web-1/],
+  ] as const)
+    it(`returns to Docker if ${event} after the last copy`, async () => {
+      const output = await whileClientHangs(() => hosts.onOld(script), { line: 'deploying stack', signal: 'CONT' });
+      assert.match(output, cause);
+      assert.match(output, /exit code [1-9]/);
+      assert.equal(await hosts.containers(), running);
+      await writer.expectAll(inDocker);
+    });
+
+  it('returns to Docker if a service runs, but fails its healthcheck', async (t) => {
+    t.after(() => hosts.writeLocal('compose.yaml', composeFile()));
+    await hosts.writeLocal('compose.yaml', composeFile("healthcheck: { test: 'exit 1', interval: 1s, retries: 1 }"));
+    const listUnwritten = (): Promise<string> => hosts.listFiles('.', `${dockerRoot}/volumes/*/_data/late`);
+    const files = await listUnwritten();
+    assert.match(await hosts.fails(`${importCommand} --timeout 20s`), /health[^]*the project runs under Docker/);
+    assert.equal(await listUnwritten(), files);
+    await writer.expectAll(inDocker);
   });
 
   it('copies to the node that --node names, with the images that were running', async () => {
@@ -92,12 +123,13 @@ volumes: { state: {} }\n`;
   });
 
   it('reports a container that Docker starts afterwards, until the suggested command has stopped it', async () => {
-    await hosts.onOld('compose up -d --no-build worker');
+    await hosts.onOld('compose up -d --no-build --force-recreate worker');
     await eventually('the status has the copy', async () =>
       (await hosts.fails('tsctl status')).includes('Docker on h2 runs a second copy of stack notes'),
     );
     const [advice] = /tsctl machine ssh .*/.exec(await hosts.shell('tsctl stack status')) ?? assert.fail('no advice');
     await hosts.shell(advice);
+    await hosts.restartDocker();
     assert.doesNotMatch(await hosts.containers(), /true/);
   });
 
@@ -111,5 +143,18 @@ volumes: { state: {} }\n`;
       tsctl stack rm`);
     await eventually('Docker gets the port', () => hosts.onOld('compose up -d --no-build').then(() => true));
     await writer.expectAll(inDocker);
+  });
+
+  it("undoes an import although another service uses the stack's config", async () => {
+    const compose = `services: { web: { image: ${image}, configs: [text] } }\nconfigs: { text: { file: text } }\n`;
+    await hosts.writeProject('shared', { 'compose.yaml': compose, text: 'hello\n' });
+    await hosts.onOld('compose up -d');
+    await hosts.shell(`${importCommand}
+      tsctl service create --name other --replicas 0 --config $(tsctl config ls -q) ${image}`);
+    const undo = `${importCommand} --undo --yes`;
+    assert.match(await hosts.shell(undo), /only a part of stack shared was removed[^]*the project runs under Docker/);
+    assert.match(await hosts.containers(), /true/);
+    await hosts.shell('tsctl service rm other; tsctl stack rm');
+    assert.equal(await hosts.shell('tsctl config ls -q'), '');
   });
 });

@@ -533,7 +533,10 @@ test("Docker's copy of an imported project is a problem while it runs and the cl
   await audit(copies);
   await notified.elect();
   await audit(copies);
-  assert.match(entry('docker-copy-running').command, /^tsctl machine ssh \S+ sudo docker stop s-web-1$/);
+  assert.match(
+    entry('docker-copy-running').command,
+    /^tsctl machine ssh \S+ 'sudo docker stop \$\(sudo docker update --restart no s-web-1\)'$/,
+  );
   await audit([]);
   assert.equal(find('docker-copy-running'), undefined);
 });

@@ -65,11 +65,18 @@ export async function startContainers({ context, host }: Import): Promise<void> 
 }
 
 /** Removes the stack without its data, and waits until its tasks have ended. */
-export async function removeStack({ context, stack }: Import): Promise<void> {
+export async function removeStack(run: Import): Promise<void> {
+  const { context, stack } = run;
   const status = await ifFound(submit(context, { stack, removal: {} }));
   if (status === undefined) return;
   note(context.io, `removing stack ${stack}`);
-  await reporting(context, stack, {}, (report) => followDeployment(context, status, { quiet: true }, report));
+  try {
+    await reporting(context, stack, {}, (report) => followDeployment(context, status, { quiet: true }, report));
+  } catch (error) {
+    // A secret or config that another service uses cannot be removed, which must not keep the project from returning to Docker.
+    if (context.io.signal.aborted || (await readStack(run)).services.length > 0) throw error;
+    note(context.io, `warning: only a part of stack ${stack} was removed: ${toAppError(error).message}`);
+  }
 }
 
 /**

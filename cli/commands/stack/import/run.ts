@@ -111,10 +111,11 @@ async function settleEarlier(run: Import, { dryRun }: ImportFlags): Promise<Outc
         `project ${stack} was imported and runs on ${host.name} again, so each side may have writes that the other lacks; ${advice}`,
       );
     }
+    const compose = `docker compose -p ${words([stack])}`;
     if (runsAgain)
       note(
         run.context.io,
-        `warning: Docker on ${host.name} runs the project again, on its old data; to stop that copy, run \`docker compose -p ${words([stack])} stop\` there`,
+        `warning: Docker on ${host.name} runs the project again, on its old data; to stop that copy, run \`docker update --restart no $(${compose} ps -q) && ${compose} stop\` there`,
       );
     const deploy = `to deploy it with the cluster's data, run ${command('stack', 'deploy')}`;
     throw new AppError(
@@ -162,7 +163,7 @@ async function recover(failed: Import): Promise<Settled & { isInterrupted: boole
 async function settleFailure(run: Import): Promise<Settled> {
   const { context, host, stack } = run;
   try {
-    note(context.io, 'the import has not finished; cleaning up');
+    note(context.io, 'the import has stopped; checking how far it got');
     await host.lock(lockSeconds.afterFailure);
     const outcome = await settle(run, { isRepeated: false });
     if (outcome !== 'returned') return { next: describeOutcome(run, outcome), isFinished: outcome === 'finished' };
@@ -218,7 +219,8 @@ async function undoImport(run: Import, { yes = false }: ImportFlags): Promise<vo
     await removeStack(run);
     if (phase !== 'none') await startContainers(run);
   } else await takeBack(run, { isDeployed: isClosed, mayHaveServed: false, startsDocker: phase !== 'none' });
-  if ((await cleanUp(run)) && !hasServed) printMessage(io, 'no node that is up has a partial copy any more');
+  if ((await cleanUp(run)) && !hasServed)
+    printMessage(io, 'the nodes that are up now have no partial copy of the project');
   printMessage(io, await describeDocker(run));
   if (hasServed)
     printMessage(
