@@ -21,13 +21,12 @@ const project = resolve(import.meta.dirname, '..');
 const target = resolve(portable ?? join(project, 'dist/tallship'));
 const programs = join(target, 'bin');
 
-/** Output name -> source. The agent finds the image thread and the shipped hooks by name, beside its own file. */
+/** Output name -> source. The agent finds the shipped hooks by name, beside its own file. */
 const entryPoints = {
   lab: 'deploy/lab/main.ts',
   quickstart: 'deploy/quickstart.ts',
   tsagent: 'agent/main.ts',
   tsmanager: 'manager/main.ts',
-  'image-thread': 'agent/image/work/thread.ts',
   hook: 'deploy/hooks/main.ts',
   'supply-nats-server': 'cli/distribution/supply-nats-server.ts',
 };
@@ -56,6 +55,10 @@ const shared: BuildOptions = {
   plugins: [lazyBuiltins, dynamicPackages, parsedProtos],
   logLevel: 'warning',
 };
+/** Bundled CommonJS packages call `require` at run time, and ES modules do not define it. */
+const banner = {
+  js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+};
 const { metafile } = await build({
   ...shared,
   entryPoints,
@@ -65,10 +68,15 @@ const { metafile } = await build({
   splitting: true,
   // Chunks go into the same directory as the programs, because some code looks for files beside its own file.
   chunkNames: '[name]-[hash]',
-  // Bundled CommonJS packages call `require` at run time, and ES modules do not define it.
-  banner: {
-    js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
-  },
+  banner,
+});
+// A pull starts this thread anew, so it is a single file with only its own code. The agent finds it by name, beside its own file.
+const thread = await build({
+  ...shared,
+  entryPoints: { 'image-thread': 'agent/image/work/thread.ts' },
+  outdir: programs,
+  metafile: true,
+  banner,
 });
 const clientMetafile = await bundleClient(shared, programs);
 
@@ -112,7 +120,7 @@ if (portable === undefined) {
  */
 async function programNotices(): Promise<string[]> {
   const modules = join(project, 'node_modules');
-  const inputs = { ...metafile.inputs, ...clientMetafile.inputs };
+  const inputs = { ...metafile.inputs, ...thread.metafile.inputs, ...clientMetafile.inputs };
   const packages = [...bundledPackages({ inputs, outputs: {} }, project), join(modules, 'koffi'), join(modules, 'ajv')];
   const vendor = join(modules, 'koffi/vendor');
   return [
