@@ -139,9 +139,7 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
   console.log(
     `busy: ${mebibytes} files of 1 MiB, of which 1% change as the service stops. It is only moved, over one link.`,
   );
-  console.log(
-    'A move also stops the service, starts it and watches it for 2 s. The default sizes keep that in proportion.',
-  );
+  console.log('A move also stops the service, starts it and watches it for 5 s.');
   console.log(
     `Target: 1.5 times rsync's time until the data is on disk ("+ sync"), and 0.2 times for the downtime of busy.`,
   );
