@@ -70,7 +70,7 @@ const { metafile } = await build({
   chunkNames: '[name]-[hash]',
   banner,
 });
-// A pull starts this thread anew, so it is a single file with only its own code. The agent finds it by name, beside its own file.
+// Most pulls have to start this thread, and a single file loads faster than chunks. The agent finds it by name, beside its own file.
 const thread = await build({
   ...shared,
   entryPoints: { 'image-thread': 'agent/image/work/thread.ts' },

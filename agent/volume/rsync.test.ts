@@ -277,3 +277,13 @@ test('holes are kept, but the first pass looks for them only if a file is sparse
   await dense.copy('final');
   assert.ok(kibOf(dense, 'sparse') < 100);
 });
+
+test('a file that becomes sparse after the first scan gets its holes from the next pass', { skip }, async (t) => {
+  const { cwd, sh, copy } = await openCopy(t);
+  await copy('first', async (streams) => {
+    await scan({ root: join(cwd, 'from'), work: join(cwd, 'from-work') }, 'first', streams);
+    sh('truncate -s 20M from/row from/new; echo end >>from/row');
+  });
+  await copy('checksum');
+  assert.ok(Number.parseInt(sh('diff -r from to; du -sk to'), 10) < 100, sh('du -ak to'));
+});

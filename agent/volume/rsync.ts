@@ -155,8 +155,9 @@ async function runPass(
   for (const marker of [current, listed]) await rm(marker, { force: true });
   const paths = isListed ? await changedPaths(tree) : wholeTree;
   await writeFile(join(tree.work, 'paths'), `${paths.join('\0')}\0`, 'latin1');
-  // With `--sparse`, rsync writes 1 KiB at a time, which takes about a third of its CPU time.
-  const sparse = pass === 'first' ? `$(grep -zqx ${noSparseFiles} "$WORK/changed" || echo --sparse)` : '--sparse';
+  // With `--sparse`, rsync writes 1 KiB at a time, which takes about a third of its CPU time. The later passes copy little, and always use
+  // the option, which also restores the holes of a file that became sparse after the first scan.
+  const sparse = pass === 'first' ? `$(grep -szqx ${noSparseFiles} "$WORK/changed" || echo --sparse)` : '--sparse';
   const rsync = `rsync --archive --hard-links --acls --xattrs ${sparse} --numeric-ids --inplace --delete ${flagsOf(pass, isListed, paths)}`;
   const code = paths.length === 0 ? 0 : await copy(rsync, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
   const isComplete = completeTransfer.includes(code ?? -1);

@@ -198,7 +198,7 @@ export function durationText(durationMs: number): string {
   return minutes < 60 ? `${minutes}m ${seconds % 60}s` : `${Math.floor(minutes / 60)}h ${minutes % 60}m`;
 }
 
-/** The command for as many of the names as fit into an entry. The entry names the others once the command has dealt with these. */
+/** The command for as many of the names as fit into an entry. The remaining names appear after the user has run it. */
 export function commandForSome(names: readonly string[], commandFor: (some: readonly string[]) => string): string {
   const last = names.findLastIndex(
     (_, at) => at === 0 || commandFor(names.slice(0, at + 1)).length <= commandLengthMax,

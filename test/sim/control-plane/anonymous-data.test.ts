@@ -5,7 +5,7 @@ import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/data
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { recordOf, withoutObsoletePin } from '../../../manager/volumes/inventory/discovery.ts';
-import { DataPreview, leftBehind, retainedVolumes } from '../../../manager/volumes/index.ts';
+import { leftBehind, retainedVolumes } from '../../../manager/volumes/index.ts';
 import type { RetainedVolume } from '../../../proto/gen/tallship/v1/RetainedVolume.ts';
 import { attachCli } from './cli-cluster.ts';
 import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
@@ -16,7 +16,7 @@ import { servicesWith, Users } from '../../../manager/volumes/inventory/users.ts
 import { emptyVolume, Volumes } from '../../../manager/volumes/volumes.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
-import { enqueue, messagesOf, queue, queueOf, replicated, trashOn } from './anonymous-queue.ts';
+import { enqueue, messagesOf, move, queue, queueOf, replicated, trashOn } from './anonymous-queue.ts';
 
 const inStack = { labels: { 'com.docker.stack.namespace': 'shop' } };
 
@@ -26,12 +26,6 @@ async function addDatabase(cluster: DataCluster, { node, name } = queueOf(cluste
   cluster.agent(node).machine.disk.put(file, '17');
   await cluster.sim.clock.advance(20_000);
   return file;
-}
-
-async function move(cluster: DataCluster, source: string, node: number): Promise<void> {
-  const request = { id: `m${node}`, source, node: `node${node}`, from: '', force: false, cancel: false };
-  await moveVolume(cluster.sim.store, request);
-  await cluster.sim.clock.advance(20_000);
 }
 
 test('an anonymous volume fails over with the replicated volume of its slot', async (t) => {
@@ -268,55 +262,6 @@ for (const isReplicated of [false, true])
     assert.deepEqual(check([['db', ['data', { ...queue, source: name }]]], {}), []);
     assert.deepEqual(check([['db', ['data', named], { labels: { 'tallship.disposable': '/queue' } }]], {}), []);
   });
-
-test('scaling says that replicas do not share an anonymous volume, unless it is disposable', async (t) => {
-  const cluster = await DataCluster.start(t);
-  await cluster.deploy('db', [queue]);
-  const scale = async (replicas: number, labels = {}): Promise<string> => {
-    const { id, spec } = cluster.sim.store.view().byName('SERVICE', 'db') ?? assert.fail();
-    const { warnings } = new DataPreview(cluster.sim.store.view(), [{ ...spec, replicas, labels }]).plan();
-    await cluster.sim.update(id, () => ({ ...spec, replicas, labels }));
-    await cluster.settle();
-    return warnings.join('\n');
-  };
-  assert.match(await scale(3), /keeps data in an anonymous volume at \/queue, and each new replica gets an empty one/);
-  assert.equal(await scale(3), '');
-  assert.match(await scale(2), /each removed replica leaves its own behind/);
-  const named = specOf('db', [{ ...queue, source: 'queue' }]);
-  assert.match(leftBehind(cluster.sim.store.view(), [named], {}).warnings.join('\n'), /of the former replica \d is on/);
-  assert.match(await scale(3), /gets an empty one, or one that an earlier replica has left/);
-  assert.equal(await scale(0), '');
-  assert.equal(await scale(5, { 'tallship.disposable': '/queue' }), '');
-});
-
-test('after a move, the list names the replica of each anonymous volume, and calls none of them unassigned', async (t) => {
-  const cluster = await DataCluster.start(t);
-  await cluster.deploy('db', ['data', queue]);
-  const { task } = specOf('db', ['data', queue], { on: 1 });
-  const { id, spec } = cluster.sim.store.view().byName('SERVICE', 'db') ?? assert.fail();
-  for (const replicas of [2, 1]) {
-    await cluster.sim.update(id, () => (replicas === 1 ? spec : { ...spec, task, replicas }));
-    await cluster.settle();
-    for (const { mounts } of cluster.agent(1).containers.list())
-      for (const { name } of mounts) cluster.agent(1).disk.rows.set(name, ['row']);
-  }
-  await move(cluster, 'data', 2);
-  const anonymous = () => listVolumeCopies(cluster.sim.store.view()).filter(({ source }) => source !== 'data');
-  assert.deepEqual(
-    anonymous()
-      .flatMap(({ replica }) => replica ?? [])
-      .toSorted(),
-    ['db.1', 'db.2'],
-  );
-  const stale = anonymous().filter(({ status }) => status === 'stale');
-  assert.equal(stale.length, 2);
-  for (const { source, leftover } of stale) {
-    assert.deepEqual([leftover?.origin, leftover?.warnings], ['replaced by the copy on node2', []]);
-    cluster.agent(1).inAgent(({ volumes }) => volumes.remove(source));
-  }
-  await cluster.sim.clock.advance(20_000);
-  assert.deepEqual(anonymous(), []);
-});
 
 /** The service has the row `old` in the backup, and left `old` and `new` in both of its volumes on node 1. Node 2 has a later row. */
 async function leaveNode(

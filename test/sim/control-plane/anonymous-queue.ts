@@ -1,6 +1,7 @@
 /** A service `db` with an anonymous volume at /queue. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { moveVolume } from '../../../manager/api/data/volumes.ts';
 import type { DataCluster } from './data-cluster.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 
@@ -48,4 +49,10 @@ export async function trashOn(
   cluster.agent(node).inAgent(async ({ volumes }) => (kept = (await volumes.trash.list()).map((one) => one[field])));
   await cluster.settle();
   return kept;
+}
+
+export async function move(cluster: DataCluster, source: string, node: number): Promise<void> {
+  const request = { id: `m${node}`, source, node: `node${node}`, from: '', force: false, cancel: false };
+  await moveVolume(cluster.sim.store, request);
+  await cluster.sim.clock.advance(20_000);
 }

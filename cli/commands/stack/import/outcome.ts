@@ -73,7 +73,7 @@ export async function removeStack(run: Import): Promise<void> {
   try {
     await reporting(context, stack, {}, (report) => followDeployment(context, status, { quiet: true }, report));
   } catch (error) {
-    // A secret or config that another service uses cannot be removed, which must not keep the project from returning to Docker.
+    // The project can return to Docker once the services are gone, even if a secret or config stays because another service uses it.
     if (context.io.signal.aborted || (await readStack(run)).services.length > 0) throw error;
     note(context.io, `warning: only a part of stack ${stack} was removed: ${toAppError(error).message}`);
   }
