@@ -48,7 +48,13 @@ describe("renewal information, with Debian 13's Pebble", { skip }, () => {
   async function start(t: TestContext): Promise<[Leader, Certificate]> {
     const leader = await Leader.start(t, internet);
     await route(leader.store, 'web', host);
-    return [leader, await checked(leader)];
+    for (;;) {
+      const certificate = await checked(leader);
+      const [, serial = ''] = (await renewalIdOf(certificate.chain)).split('.');
+      // Pebble refuses to replace a certificate whose serial number has DER's leading zero, as one in 256 has.
+      if (Buffer.from(serial, 'base64url')[0] !== 0) return [leader, certificate];
+      await leader.store.update((tx) => tx.remove('CERTIFICATE', certificate.id));
+    }
   }
 
   it("renews in Pebble's window, and at once after a revocation, with an order that names the old certificate", async (t) => {
