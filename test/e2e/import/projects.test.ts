@@ -289,7 +289,12 @@ describe('stack import', { skip }, () => {
     await there('tsctl stack import localhost; tsctl stack exec app rm /spool/last; tsctl stack diff --exit-code');
     await there('tsctl stack rm; tsctl stack deploy');
     assert.equal(await there(`tsctl stack exec app sh -c 'echo $BY'`), 'hand\n');
-    await hosts.onOld('compose start');
-    assert.match(await there('! tsctl stack import localhost 2>&1'), /runs the project again, on its old data/);
+    await hosts.onOld('compose up -d --pull never --force-recreate');
+    assert.match(await hosts.containers(), /true.*unless-stopped/);
+    const refusal = await there('! tsctl stack import localhost 2>&1');
+    const [, advice = ''] = /runs the project again, on its old data.*`(.*)`/.exec(refusal) ?? assert.fail(refusal);
+    // The lab has Compose as a program of its own, not as a plugin of Docker.
+    await hosts.onOld(advice.replaceAll('docker compose', 'compose'));
+    assert.match(await hosts.containers(), /false.*\bno\b/);
   });
 });

@@ -81,6 +81,14 @@ describe('installations on Ubuntu-like hosts', { skip: skipSystemdHosts }, () =>
     await eventually('vm2 is a manager', async () => /Reachable/.test(await shell('tsctl node ls')));
   });
 
+  it('reopen a closed port with the command that the doctor gives', async () => {
+    await hosts.on('vm2', 'ufw delete allow 2377,2378,4222,6222/tcp');
+    const report = await shell('tsctl doctor || true');
+    const [, advice] = /ufw may be the cause: .*`(.*)`/.exec(report) ?? assert.fail(report);
+    for (const host of hosts.names) await shell(`ssh admin@${host} '${advice}'`);
+    assert.doesNotMatch(await shell('tsctl doctor'), /unreachable|ufw may be/);
+  });
+
   it("move a volume with a file name that Rust's coreutils refuse", async () => {
     const file = String.raw`/var/lib/tallship/volumes/names/_data/caf$'\xe9'`;
     await shell(`ssh admin@vm1 tsctl image save ${image} | ssh admin@vm2 tsctl image load`);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { DataPreview, leftBehind } from '../../../manager/volumes/index.ts';
 import { move, queue } from './anonymous-queue.ts';
+import { runOn } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 
 test('scaling says that replicas do not share an anonymous volume, unless it is disposable', async (t) => {
@@ -45,6 +46,9 @@ test('after a move, the list names the replica of each anonymous volume, and cal
       .toSorted(),
     ['db.1', 'db.2'],
   );
+  const { out } = await runOn(cluster.sim, 'volume ls --cluster');
+  assert.match(out, /node2 +unpinned +db\.\d \(at \/queue\)/);
+  assert.doesNotMatch(out, /unassigned/);
   const stale = anonymous().filter(({ status }) => status === 'stale');
   assert.equal(stale.length, 2);
   for (const { source, leftover } of stale) {
