@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rename, rm } from 'node:fs/promises';
+import { readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
@@ -38,6 +38,18 @@ async function readyAt(id: string | undefined, host: string): Promise<void> {
   });
 }
 
+async function generationOf(disk: string): Promise<number> {
+  const claim = JSON.parse(await readFile(join(disk, 'agent/host-claim.json'), 'utf8')) as { generation: number };
+  return claim.generation;
+}
+
+function writeThroughH3(label: string): Promise<void> {
+  return eventually(
+    `h3 sets the label ${label}`,
+    async () => (await tryTsctl(cluster, ['node', 'update', '--label-add', label, 'h1'], { on: 'h3' })).code === 0,
+  );
+}
+
 test('a manager that is restored from a snapshot rejoins under a new Raft ID, and its volume waits for the user', async () => {
   const voterId = async (host: string): Promise<unknown> => {
     const node = (await listNodes(cluster)).find(({ description }) => description.hostname === host);
@@ -57,10 +69,15 @@ test('a manager that is restored from a snapshot rejoins under a new Raft ID, an
     await lab.powerOff(cluster.lab, 'h3');
     await onHost(cluster, 'h1', ['cp', '-a', disk, `${disk}.snapshot`]);
     await lab.powerOn(cluster.lab, 'h3', 'agent');
-    await eventually('h3 has newer entries', async () => {
-      const label = `step=${keepsGeneration}`;
-      return (await tryTsctl(cluster, ['node', 'update', '--label-add', label, 'h1'], { on: 'h3' })).code === 0;
-    });
+    await eventually(
+      'h3 has a newer generation',
+      async () => (await generationOf(disk)) > (await generationOf(`${disk}.snapshot`)),
+    );
+    await writeThroughH3(`answers=${keepsGeneration}`);
+    // h3 forwards a write even before it has received any entry. While h2 is frozen, a write also needs h3's acknowledgement.
+    await lab.pause(cluster.lab, 'h2', true);
+    await writeThroughH3(`acknowledges=${keepsGeneration}`);
+    await lab.pause(cluster.lab, 'h2', false);
     await converged(cluster, 'db', 1);
     await lab.powerOff(cluster.lab, 'h3');
     if (keepsGeneration) await rename(`${disk}/agent/host-claim.json`, `${disk}.snapshot/agent/host-claim.json`);

@@ -227,7 +227,11 @@ describe('the guides about data', { skip }, () => {
   before(async () => {
     share = await mkdtemp(join(tmpdir(), 'tallship-share-'));
     cluster = await openReaderHosts('data', 3);
-    await onHost(cluster, 'h2', ['sh', '-ec', `mkdir -p ${volumes}; mount -t tmpfs -o size=16m small ${volumes}`]);
+    // An agent exits once it notices a new mount in its state directory. Restart it now, so that it does not exit during a later step.
+    const mountSmallDisk = `agent=$(cat /run/lab/agent.pid); kill -STOP $agent
+      mkdir -p ${volumes}; mount -t tmpfs -o size=16m small ${volumes}; kill -KILL $agent`;
+    await lab.waitForAgent(cluster.lab, 'h2');
+    await onHost(cluster, 'h2', ['sh', '-ec', mountSmallDisk]);
     await Promise.all([
       ...dataImages().map((image) => pushImage(cluster.lab, image)),
       ...cluster.hosts.map((host) => prepareHost(cluster, host, share)),
