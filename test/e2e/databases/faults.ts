@@ -79,7 +79,10 @@ async function interrupt(
   const client = project.tryStack(command).catch(() => undefined);
   const deadlineMs = Date.now() + 120_000;
   while (!signs[step](root, project)) {
-    assert.ok(Date.now() < deadlineMs, `stack ${command} has not reached the step "${step}"`);
+    if (Date.now() >= deadlineMs) {
+      const outcome = await Promise.race([client, setTimeout(0, 'it is still running')]);
+      assert.fail(`stack ${command} has not reached the step "${step}": ${JSON.stringify(outcome)}`);
+    }
     await setTimeout(5);
   }
   await strike();
