@@ -1,6 +1,6 @@
 /** Checks what the agent passes to C against Debian's headers for amd64 and arm64. */
 import assert from 'node:assert/strict';
-import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, readFileSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -161,8 +161,14 @@ test('numbers.txt has every number above 1 in the files that declare C functions
 
 // The tests in agent/host/netlink and agent/network send the messages to this machine's kernel, and so hold for both architectures.
 test("netlink's message types, attributes and flags are the same on both architectures", { skip }, () => {
+  // Debian's cross headers can be from an older kernel than the machine's. All architectures share the kernel's linux/ directory, so
+  // both compilers get the same version of it, and keep their own asm/ directory and macros.
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'tallship-abi-'));
+  const include = join(directory.path, 'include');
+  mkdirSync(include);
+  symlinkSync('/usr/include/linux', join(include, 'linux'));
   const [amd64 = [], arm64 = []] = architectures.map((architecture) => {
-    const text = compile(architecture, netlinkHeaders, ['-E', '-dD']);
+    const text = compile(architecture, netlinkHeaders, ['-E', '-dD', '-I', include]);
     // swab.h has only inline functions, which use each processor's own instructions.
     const parts = text.split(/^(?=# \d+ ")/m).filter((part) => /^# \d+ ".*\/include\/linux\/(?!swab)/.test(part));
     return parts.flatMap((part) => part.split('\n').slice(1)).filter((line) => line.trim() !== '');
