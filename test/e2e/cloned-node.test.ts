@@ -76,8 +76,11 @@ test('a manager that is restored from a snapshot rejoins under a new Raft ID, an
     await writeThroughH3(`answers=${keepsGeneration}`);
     // h3 forwards a write even before it has received any entry. While h2 is frozen, a write also needs h3's acknowledgement.
     await lab.pause(cluster.lab, 'h2', true);
-    await writeThroughH3(`acknowledges=${keepsGeneration}`);
-    await lab.pause(cluster.lab, 'h2', false);
+    try {
+      await writeThroughH3(`acknowledges=${keepsGeneration}`);
+    } finally {
+      await lab.pause(cluster.lab, 'h2', false);
+    }
     await converged(cluster, 'db', 1);
     await lab.powerOff(cluster.lab, 'h3');
     if (keepsGeneration) await rename(`${disk}/agent/host-claim.json`, `${disk}.snapshot/agent/host-claim.json`);
