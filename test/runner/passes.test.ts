@@ -125,6 +125,29 @@ describe('a second run', () => {
   });
 });
 
+describe('test/run', () => {
+  it('runs each simulation once when it splits them among processes', async () => {
+    using root = mkdtempDisposableSync(join(tmpdir(), 'tallship-split-'));
+    const write = makeProject(root.path);
+    const names = 'a b c d e f g h i j k l m n o p q';
+    write('test/sim/agent/product.ts', '');
+    for (const name of names.split(' ')) write(`test/sim/${name}.test.ts`, testFile(name));
+    assert.equal(await runIn(root.path, 'test/run sim'), `0 ${names}`);
+  });
+
+  it('removes the lab of a killed file before it starts the next file', async () => {
+    using root = mkdtempDisposableSync(join(tmpdir(), 'tallship-killed-'));
+    const write = makeProject(root.path);
+    const lab = "'/var/tmp/tallship-lab/' + process.env.TALLSHIP_TEST_LAB + '-own'";
+    const leaveLab = `fs.mkdirSync(${lab}, { recursive: true }); process.kill(process.pid, 'SIGKILL');`;
+    const findLab = `fs.appendFileSync('dist/ran', fs.existsSync(${lab}) ? 'left' : 'removed');`;
+    write('deploy/lab/lab', '#!/bin/sh\nrmdir "/var/tmp/tallship-lab/$2"\n');
+    write('test/guest/a.test.ts', testFile('a', leaveLab));
+    write('test/guest/b.test.ts', testFile('b', findLab));
+    assert.equal(await runIn(root.path, 'test/run guest'), '1 a b removed');
+  });
+});
+
 describe('.ci/run', () => {
   it('starts afresh, runs each file once, and stops at the first stage that fails or skips a test', async () => {
     using root = mkdtempDisposableSync(join(tmpdir(), 'tallship-gate-'));
