@@ -9,9 +9,9 @@ test('unmarked state gets a marker; a newer or damaged marker is refused and kep
   await using state = await mkdtempDisposable(join(tmpdir(), 'ts-format-'));
   const marker = join(state.path, 'format-version');
   await claimStateDirectory(state.path);
-  assert.equal(await readFile(marker, 'utf8'), '5\n');
+  assert.equal(await readFile(marker, 'utf8'), '6\n');
   for (const [text, error] of [
-    ['6\n', /has format version 6/],
+    ['7\n', /has format version 7/],
     ['', /no version number/],
   ] as const) {
     await writeFile(marker, text);

@@ -1,8 +1,9 @@
 import { assert } from '../../proto/base/assert.ts';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
-import { markOf } from '../../proto/gate/marks.ts';
+import { versionRefusal } from '../../proto/gate/feature-gate.ts';
+import { markOf, withoutNewerFields } from '../../proto/gate/marks.ts';
 import { isEqual } from '../../proto/model/equal.ts';
-import { formatVersion } from '../../proto/model/cluster/format-version.ts';
+import { formatVersion, lastHandGatedVersion } from '../../proto/model/cluster/format-version.ts';
 import {
   fieldOfStoredKind,
   type ObjectOfKind,
@@ -12,6 +13,7 @@ import {
   type Task,
 } from '../../proto/model/objects.ts';
 import { parseOptions } from '../../proto/model/services/service-options.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { fromRecord, toRecord } from '../legacy/records.ts';
 import { kinds, type View } from './view.ts';
 
@@ -37,7 +39,16 @@ export function toStored(kind: StoredKind, object: AnyObject, version: number, i
     record !== undefined || version >= formatVersion || markOf('Object', field) <= version,
     'the cluster version is too old for this kind',
   );
-  return record ?? { [field]: isReference ? { id: object.id, version: object.version } : object };
+  const stored = record ?? { [field]: isReference ? { id: object.id, version: object.version } : object };
+  return version >= formatVersion ? stored : readableBy(version, stored);
+}
+
+/** Leaves out the fields that a release of this format version lacks, so that the cluster can return to that release. */
+function readableBy(version: number, object: ObjectInput): ObjectInput {
+  const stripped = withoutNewerFields('Object', object, Math.max(version, lastHandGatedVersion));
+  const refusal = versionRefusal('Object', stripped, version, []);
+  if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
+  return stripped;
 }
 
 /** Converts a stored object of any format version to its in-memory form. Returns undefined for an unknown kind. */

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import protobuf from 'protobufjs';
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
-import { versionOf } from '../model/cluster/format-version.ts';
+import { trialCapability, versionOf } from '../model/cluster/format-version.ts';
 import type { Node } from '../model/objects.ts';
 import { outagePolicyLabel } from '../model/cluster/outage.ts';
 import { decode, encode } from '../rpc/index.ts';
 import { loadDefinition } from '../rpc/schema.ts';
-import { featuresOfChange, methodRefusal, missingFeature, upgradeRefusal } from './feature-gate.ts';
+import { featuresOfChange, methodRefusal, missingFeature, upgradeRefusal, versionRefusal } from './feature-gate.ts';
+import { withoutNewerFields } from './marks.ts';
 
 /** What a later version might add to a mount. */
 const future = protobuf
@@ -19,6 +20,7 @@ const future = protobuf
     Tuning tuning = 902 [(since) = 3];
     Tier tier = 903 [(since) = 1];
     string summary = 904 [(since) = 4, (derived) = true];
+    optional bool pinned = 905 [(since) = 6];
     message Tuning { uint32 depth = 1 [(since) = 3]; map<string, string> hints = 2 [(since) = 5]; }
     enum Tier { ANY = 0 [(value_since) = 1]; FAST = 1 [(value_since) = 1]; COLD = 2 [(value_since) = 4]; }
   }`)
@@ -27,12 +29,12 @@ const mountType = loadDefinition('Mount');
 assert.ok(mountType instanceof protobuf.Type);
 for (const member of [...future.nestedArray, ...future.fieldsArray]) mountType.add(member);
 
-function nodeAt(version: number): Node {
+function nodeAt(version: number, ...others: string[]): Node {
   const formats = Array.from({ length: version }, (_, index) => (index === 0 ? 'vxlan' : `format-${index + 1}`));
-  const description = { hostname: `v${version}`, capabilities: formats };
+  const description = { hostname: `v${version}`, capabilities: [...formats, ...others] };
   return decode('Node', encode('Node', { spec: { role: 'MANAGER' }, description }));
 }
-const nodes = [1, 2, 3, 4, 5].map(nodeAt);
+const nodes = [1, 2, 3, 4, 5].map((version) => nodeAt(version));
 const taskOf = (container: object, labels = {}) => decode('Task', encode('Task', { spec: { container }, labels }));
 const changeOf = (container: object): ChangeInput => ({
   object: { service: { spec: { name: 'web', task: { container } } } },
@@ -52,7 +54,7 @@ function versionNeeded(container: object): number {
 }
 
 test('a node has the highest version that it reports', () => {
-  assert.deepEqual([0, 1, 2, 3, 11].map(nodeAt).map(versionOf), [0, 1, 2, 3, 11]);
+  assert.deepEqual([0, 1, 2, 3, 11].map((version) => nodeAt(version)).map(versionOf), [0, 1, 2, 3, 11]);
 });
 
 test('a spec needs the highest mark among the fields that it sets', () => {
@@ -116,4 +118,26 @@ test("a method needs the managers to have its mark's version", () => {
 test('a secret in the environment needs version 4, since an older node would mount it instead', () => {
   assert.equal(versionNeeded({ secrets: [{ source: 'db', target: 'secret://db', inEnv: true }] }), 4);
   assert.equal(versionNeeded({ secrets: [{ source: 'db' }] }), 1);
+});
+
+test('a message loses exactly the fields that are newer than a version, and is kept if it has none', () => {
+  const tuned = { target: '/a', quota: '1G', tuning: { depth: 2, hints: { a: 'b' } } };
+  const container = { image: 'box', mounts: [{ target: '/plain' }, tuned] };
+  const mountsAt = (version: number) => withoutNewerFields('ContainerSpec', container, version).mounts;
+  assert.equal(withoutNewerFields('ContainerSpec', container, 5), container);
+  assert.deepEqual(mountsAt(4), [{ target: '/plain' }, { target: '/a', quota: '1G', tuning: { depth: 2 } }]);
+  assert.deepEqual(mountsAt(2), [{ target: '/plain' }, { target: '/a' }]);
+  assert.deepEqual(tuned.tuning.hints, { a: 'b' });
+});
+
+test('a request with a newer field is refused until the upgrade is finished, with the step that is missing', () => {
+  const request = { mounts: [{ pinned: true }] };
+  const onTrial = nodeAt(5, trialCapability);
+  assert.match(
+    versionRefusal('ContainerSpec', request, 5, [onTrial]) ?? '',
+    /\(pinned\); finish the upgrade first, with `tsctl machine upgrade --finish`$/,
+  );
+  assert.match(versionRefusal('ContainerSpec', request, 4, [onTrial, nodeAt(4)]) ?? '', /; upgrade v4 first/);
+  assert.equal(versionRefusal('ContainerSpec', request, 6, []), undefined);
+  assert.equal(versionRefusal('ContainerSpec', { mounts: [{ target: '/a' }] }, 5, [onTrial]), undefined);
 });

@@ -1,7 +1,7 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
 import { parseEncryptedOption } from '../model/network/encryption.ts';
-import { isOlderThan, versionOf } from '../model/cluster/format-version.ts';
+import { isOlderThan, isOnTrial, lastHandGatedVersion, versionOf } from '../model/cluster/format-version.ts';
 import { findLabel, label, type Holder } from '../model/labels/table.ts';
 import type { Labels } from '../model/labels/types.ts';
 import type { Node, Task } from '../model/objects.ts';
@@ -97,8 +97,24 @@ export function upgradeRefusal(
   );
   if (outdated.length === 0) return undefined;
   const missing = features.filter(({ version }) => outdated.some((node) => isOlderThan(node, version)));
+  return describeRefusal(change.object?.service?.spec?.name ?? 'this change', missing, outdated);
+}
+
+/** Returns the error message if a request or a stored object, of the type `typeName`, uses what the cluster's format version lacks. */
+export function versionRefusal(
+  typeName: string,
+  message: object,
+  clusterVersion: number,
+  nodes: readonly Node[],
+): string | undefined {
+  const allowed = Math.max(clusterVersion, lastHandGatedVersion);
+  const missing = featuresOf(typeName, message).filter(({ version }) => version > allowed);
+  if (missing.length === 0) return undefined;
+  return describeRefusal('this request', missing, managersOlderThan(nodes, allowed + 1));
+}
+
+function describeRefusal(subject: string, missing: readonly Feature[], outdated: readonly Node[]): string {
   const names = new Set(missing.map(({ name }) => featureNames[name] ?? name));
-  const subject = change.object?.service?.spec?.name ?? 'this change';
   return `${subject} uses settings that an earlier Tallship would ignore (${[...names].join(', ')}); ${upgradeAdvice(outdated)}`;
 }
 
@@ -113,7 +129,8 @@ export function managersOlderThan(nodes: readonly Node[], version: number): Node
 }
 
 function upgradeAdvice(outdated: readonly Node[]): string {
-  const hosts = outdated.map(({ description }) => description.hostname).sort();
+  const hosts = outdated.flatMap((node) => (isOnTrial(node) ? [] : node.description.hostname)).sort();
+  if (hosts.length === 0) return 'finish the upgrade first, with `tsctl machine upgrade --finish`';
   return `upgrade ${hosts.join(', ')} first, or remove nodes that are gone`;
 }
 

@@ -18,9 +18,15 @@ const gatedFields = new Map<protobuf.Type, readonly protobuf.Field[]>();
  * newer than the field that contains it.
  */
 export function featuresOf(typeName: string, message: object): Feature[] {
-  const type = loadDefinition(typeName);
-  if (!(type instanceof protobuf.Type)) throw new Error(`unknown message type ${typeName}`);
-  return featuresOfMessage(type, message as Message).filter(({ version }) => version > 1);
+  return featuresOfMessage(messageType(typeName), message as Message).filter(({ version }) => version > 1);
+}
+
+/**
+ * Returns the message without the fields, at any depth, that are newer than `version`. Returns the message itself if it has none. Newer
+ * enum values stay, because no other value could stand for them.
+ */
+export function withoutNewerFields<T extends object>(typeName: string, message: T, version: number): T {
+  return stripMessage(messageType(typeName), message as Message, version) as T;
 }
 
 /** The format version that introduced a field of a message, or a method of a service. */
@@ -31,10 +37,42 @@ export function markOf(definitionName: string, memberName: string): number {
   return options?.['(since)'] ?? options?.['(rpc_since)'] ?? Infinity;
 }
 
-function featuresOfMessage(type: protobuf.Type, message: Message): Feature[] {
+function messageType(name: string): protobuf.Type {
+  const type = loadDefinition(name);
+  if (!(type instanceof protobuf.Type)) throw new Error(`unknown message type ${name}`);
+  return type;
+}
+
+function gatedFieldsOf(type: protobuf.Type): readonly protobuf.Field[] {
   const fields = gatedFields.get(type) ?? fieldsOf(type).filter((field) => field.getOption('(derived)') !== true);
   gatedFields.set(type, fields);
-  return fields.flatMap((field) => {
+  return fields;
+}
+
+function stripMessage(type: protobuf.Type, message: Message, version: number): Message {
+  let result = message;
+  for (const field of gatedFieldsOf(type)) {
+    const value = message[field.name];
+    if (value === undefined || value === null) continue;
+    const kept = field.getOption('(since)') > version ? undefined : stripValue(field, value, version);
+    if (kept === value) continue;
+    const { [field.name]: _replaced, ...rest } = result;
+    result = kept === undefined ? rest : { ...rest, [field.name]: kept };
+  }
+  return result;
+}
+
+function stripValue({ resolvedType: type, repeated, map }: protobuf.Field, value: object, version: number): object {
+  if (!(type instanceof protobuf.Type)) return value;
+  if (!repeated && !map) return stripMessage(type, value as Message, version);
+  const before = Object.entries(value);
+  const after = before.map(([key, one]) => [key, stripMessage(type, one, version)] as const);
+  if (after.every(([, one], index) => one === before[index]?.[1])) return value;
+  return map ? Object.fromEntries(after) : after.map(([, one]) => one);
+}
+
+function featuresOfMessage(type: protobuf.Type, message: Message): Feature[] {
+  return gatedFieldsOf(type).flatMap((field) => {
     const value = message[field.name];
     if (value === undefined || value === null) return [];
     const version: number = field.getOption('(since)');

@@ -70,6 +70,7 @@ export interface Method extends MethodDefinition<object, object> {
   /** The method's `role` and `forwarded` options; see access.proto. */
   readonly role: MethodRole;
   readonly isForwarded: boolean;
+  readonly requestType: string;
 }
 
 /** The size limit of any gRPC message, in both directions. */
@@ -90,6 +91,7 @@ function methodOf(service: ServiceName, method: protobuf.Method): Method {
     direct: hotPath?.direct,
     role,
     isForwarded,
+    requestType,
     requestStream,
     responseStream,
     requestSerialize: (value) => codecOf(requestType).serialize(value),

@@ -1,10 +1,10 @@
-import { featuresOfChange, upgradeRefusal } from '../../../proto/gate/feature-gate.ts';
+import { featuresOfChange, upgradeRefusal, versionRefusal } from '../../../proto/gate/feature-gate.ts';
 import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import { type Node } from '../../../proto/model/index.ts';
 import { isOnNode } from '../../../proto/model/services/task-status.ts';
 import { formatVersion, isOlderThan } from '../../../proto/model/cluster/format-version.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { View } from '../../store/index.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 
 /**
  * Refuses changes that need nodes to be upgraded first. Followers run this check too, because their leader may be one of the outdated
@@ -25,4 +25,12 @@ export function requireUpgraded(view: View, changes: readonly Change[]): void {
     const refusal = upgradeRefusal(change, nodes, isAffected, present);
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
+}
+
+/** Refuses a request that sets a field which the cluster cannot store until its upgrade is finished. */
+export function requireSupported(view: View, typeName: string, request: object): void {
+  const version = clusterVersion(view);
+  if (version >= formatVersion) return;
+  const refusal = versionRefusal(typeName, request, version, view.list('NODE'));
+  if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
 }

@@ -15,7 +15,7 @@ import type { Store, View } from '../../store/index.ts';
 import { requireOperator } from './require-operator.ts';
 import { auditCall } from '../audit/audit-call.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
-import { requireUpgraded } from '../cluster/feature-gate.ts';
+import { requireSupported, requireUpgraded } from '../cluster/feature-gate.ts';
 import { credentialKey, type LeaderClient } from '../leader-client.ts';
 import { describeLeaderless } from '../cluster/leaderless.ts';
 import type { ListWithoutQuorum } from '../health/quorum.ts';
@@ -74,6 +74,7 @@ async function guard(call: Call, own: AnyMethod, options: GuardOptions): Promise
   const credential = claimed.credential && currentCredential(store.view(), claimed.credential);
   const context = credential ? { ...claimed, credential } : claimed;
   if (name === 'Change') requireUpgraded(store.view(), (input as ChangeRequest).changes);
+  if (!method.requestStream) requireSupported(store.view(), method.requestType, input as object);
 
   const answer = (request: unknown): unknown => {
     const onward = { ...call, input: request, context };

@@ -1,7 +1,13 @@
 import type { Node } from '../objects.ts';
 
 /** The version of everything that is stored. Data without a marker is version 1. See deploy/docs/upgrading.md#format-versions. */
-export const formatVersion = 5;
+export const formatVersion = 6;
+
+/**
+ * The last format version whose fields the code tests the cluster version for. Later fields are written unconditionally, and the store
+ * leaves them out until the cluster has their version.
+ */
+export const lastHandGatedVersion = 5;
 
 /** The version of gRPC calls and Raft streams. It changes only when an older peer would misread them; added fields do not count. */
 export const protocolVersion = 1;
@@ -30,6 +36,16 @@ export function versionOf({ description: { capabilities } }: Node): number {
 export function isOlderThan(node: Node, version: number): boolean {
   const own = versionOf(node);
   return own > 0 && own < version;
+}
+
+/**
+ * The capability of a node that still keeps its previous release, because its upgrade is not finished. Such a node reports the format
+ * version of that release.
+ */
+export const trialCapability = 'upgrade-trial';
+
+export function isOnTrial({ description }: Node): boolean {
+  return description.capabilities.includes(trialCapability);
 }
 
 export function newerFormatMessage(subject: string, found: number): string {

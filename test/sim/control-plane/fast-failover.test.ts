@@ -89,7 +89,7 @@ test('older managers refuse fast, and an older owner keeps the long lease', asyn
   await cluster.upgrade();
   await store.update((tx) => {
     const { description } = tx.get('NODE', 'node1') ?? assert.fail();
-    const capabilities = description.capabilities.filter((name) => name !== 'format-4' && name !== 'format-5');
+    const capabilities = description.capabilities.filter((name) => !/^format-[4-9]/.test(name));
     tx.patch('NODE', 'node1', { description: { ...description, capabilities } });
   });
   let warnings: string[] = [];
