@@ -104,7 +104,8 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     logs: openLogs({ defaults: config.log, ...context }),
     ...context,
     runtimePath: config.runtime,
-    bindSource: (source, isTask) => resolveBindSource(config, source, isTask),
+    bindSource: (source, isTask) =>
+      volumes.data.isUntrusted(source) ? source : resolveBindSource(config, source, isTask),
     defaults: {
       ...config.containers,
       ulimits: Object.entries(config.containers.ulimits).map(([name, limit]) => ({ name, ...limit })),

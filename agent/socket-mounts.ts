@@ -8,6 +8,7 @@ import { replaceMount } from './host/mounts/replace-mount.ts';
 import type { ImageStore } from './image/index.ts';
 import { replaceSocketDirectory } from './legacy/socket-directory.ts';
 import type { Container, Runtime } from './runtime/index.ts';
+import type { VolumeStore } from './volume/index.ts';
 
 /*
  * Bind mounts of the agent's API sockets. A bind mount refers to an inode, and every agent process creates new sockets, so a starting
@@ -48,14 +49,22 @@ export function resolveBindSource(config: SocketConfig, source: string, isTask: 
 interface Parts {
   readonly runtime: Pick<Runtime, 'list' | 'subscribe'>;
   readonly images: Pick<ImageStore, 'visitRoot'>;
+  readonly volumes: Pick<VolumeStore, 'data'>;
 }
 
 /** Replaces stale socket mounts. Call it once the API listens. A container that cannot be repaired is logged and left running. */
-export async function repairSocketMounts(config: SocketConfig, { runtime, images }: Parts, log: Log): Promise<void> {
+export async function repairSocketMounts(
+  config: SocketConfig,
+  { runtime, images, volumes }: Parts,
+  log: Log,
+): Promise<void> {
   const repair = async (container: Container, isAdopted: boolean): Promise<void> => {
     for (const { type, source, destination: target, readOnly } of container.mounts) {
       try {
-        const socket = type === 'bind' ? socketOf(config, source, Boolean(container.config.taskId)) : undefined;
+        const socket =
+          type === 'bind' && !volumes.data.isUntrusted(source)
+            ? socketOf(config, source, Boolean(container.config.taskId))
+            : undefined;
         if (socket === undefined) continue;
         if (isAdopted) {
           const { path, leave } = await images.visitRoot(container.id);

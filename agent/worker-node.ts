@@ -7,6 +7,7 @@ import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/data/delete-volume.ts';
 import { probeTunnelAddress } from '../proto/model/cluster/host-probe.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/stacks/one-off.ts';
+import type { Task } from '../proto/model/index.ts';
 import { prefetchProtocol } from '../proto/model/images/prefetch.ts';
 import { replicationProtocol } from '../proto/model/data/replication-steps.ts';
 import { moveProtocol } from '../proto/model/data/volume-move.ts';
@@ -118,6 +119,7 @@ export class WorkerNode {
 
   async start(): Promise<void> {
     await this.worker.start();
+    this.#distrust([], this.worker.tasks());
     this.storage.start();
     this.session.start();
   }
@@ -180,6 +182,7 @@ export class WorkerNode {
 
   #receive(message: ManagerMessage, client: DispatcherClient): void {
     const { assignments, heartbeat, node, tunnel } = message;
+    this.#distrust(message.delegatedStacks, assignments?.tasks ?? []);
     // Apply the assignments to the networks before the worker, because tasks wait for their networks.
     if (assignments !== undefined) for (const part of [this.#networks, this.worker]) part.apply(assignments);
     if (heartbeat !== undefined) this.#networks.observe(heartbeat.networks);
@@ -187,6 +190,15 @@ export class WorkerNode {
     this.#options.onMessage(message, client);
     if (tunnel === undefined) return;
     this.#serveTunnel(client, tunnel).catch((err: unknown) => this.#options.log.debug({ err }, 'tunnel failed'));
+  }
+
+  /** Records the stacks that have had a deployer. A leader of format version 5 names them only by marking their tasks. */
+  #distrust(stacks: readonly string[], tasks: readonly Task[]): void {
+    const { volumes, log } = this.#options;
+    const mounts = tasks.flatMap(({ hasUntrustedFiles, spec }) => (hasUntrustedFiles ? spec.container.mounts : []));
+    volumes.data
+      .distrust([...stacks, ...mounts.flatMap(({ project }) => project?.key.split('/', 1) ?? [])])
+      .catch((err: unknown) => log.warn({ err }, 'cannot record which stacks have had a deployer'));
   }
 
   /**

@@ -158,12 +158,14 @@ class Capture {
       path = await volumes.mount(source, user);
       if (volumes.isPooled(source) && !volumes.pool?.inspect(volumes.directoryOf(source))?.hasChildren) return;
     }
-    if (!volumes.driver.exists(path)) throw new AppError('notFound', `${describeSource(source)} does not exist`);
+    if (!volumes.driver.exists(volumes.data.locate(path)))
+      throw new AppError('notFound', `${describeSource(source)} does not exist`);
     const work = join(this.#staging, String(this.#copies.size));
-    const root = volumes.driver.resolve(path);
-    if (isWithin(volumes.driver.resolve(work), root) || root === '/')
+    const data = volumes.data.open(path, 'content');
+    this.#releases.push(async () => data[Symbol.dispose]());
+    if (isWithin(volumes.data.locate(work), data.hostPath) || data.hostPath === '/')
       throw new AppError('failedPrecondition', `${describeSource(source)} contains the agent's own state`);
-    this.#copies.set(source, new TreeCopy(root, work, volumes.driver, clock));
+    this.#copies.set(source, new TreeCopy(data.path, work, volumes.driver, clock));
   }
 
   /** Returns the reason why the sources cannot be copied, or undefined if there is enough space. */

@@ -11,6 +11,7 @@ import {
 } from '../../proto/model/data/checkpoint-steps.ts';
 import { isBindSource } from '../../proto/model/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
+import { withData } from '../volume/index.ts';
 import { margins, minimumOf } from '../worker/disk/space.ts';
 import { capture, groupByWriters, type CaptureParts } from './capture.ts';
 import { originOf, stageVolume } from './stage-copy.ts';
@@ -106,9 +107,10 @@ export class CheckpointSteps {
           if (volumes.pool?.isFull === true) return { obstacle: 'the pool of replicated volumes is almost full' };
           continue;
         }
-        await using _mounted = await volumes.hold(isBindSource(source) ? [] : [source]);
-        const path = volumes.driver.resolve(isBindSource(source) ? source : volumes.inspect(source).path);
-        const { bytes, inodes } = await volumes.driver.measure(path, { signal });
+        if (!isBindSource(source)) volumes.inspect(source);
+        const { bytes, inodes } = await withData(volumes, source, 'content', ({ path }) =>
+          volumes.driver.measure(path, { signal }),
+        );
         cost.bytes += bytes;
         cost.inodes += inodes;
       }

@@ -109,8 +109,9 @@ describe('a clone', { skip }, () => {
     await node.create('pr_own', { 'com.docker.stack.namespace': 'pr' });
     await assert.rejects(clone({ [original]: 'pr_own' }), /volume pr_own already exists/);
     symlinkSync('../shop', `${projectsDirectory}/pr/link`);
-    for (const path of [original, `${projectsDirectory}/pr/link/data`, `${projectsDirectory}/pr/../shop/data`])
+    for (const path of [original, `${projectsDirectory}/pr/../shop/data`])
       await assert.rejects(discard(path), /not among the project files of stack pr/);
+    await assert.rejects(discard(`${projectsDirectory}/pr/link/data`), /leads out of .*projects\/pr$/);
     await discard(own, 'pr_own');
     assert.deepEqual([existsSync(own), existsSync(original), node.volumes.list().length], [false, true, 1]);
   });

@@ -9,6 +9,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Content } from '../content/index.ts';
 import { fsyncPath } from '../host/index.ts';
 import type { ImageStore } from '../image/index.ts';
+import type { OpenData } from '../volume/index.ts';
 import { anonymousLabel, writeVolume } from '../volume/volume-file.ts';
 import type { NodeStorage } from '../worker/index.ts';
 import { capture, groupByWriters, type CaptureParts } from './capture.ts';
@@ -21,6 +22,9 @@ export interface CloneStepsOptions extends CaptureParts {
   readonly storage: Pick<NodeStorage, 'receive' | 'forget'>;
   readonly images: Pick<ImageStore, 'resolve' | 'remove'>;
 }
+
+/** The open path of each of the clone's directories, by source. */
+type OpenPaths = ReadonlyMap<string, string>;
 
 const advice = 'set the label tallship.copies or tallship.backup.freeze-timeout on the original';
 
@@ -44,14 +48,17 @@ export class CloneSteps {
   async run(step: CloneStep, signal: AbortSignal): Promise<void> {
     const { stack } = step;
     const sources = step.type === 'clone' ? step.items.map(({ source }) => source) : step.sources;
-    for (const path of sources.filter(isBindSource)) this.#requireOwn(stack, path);
     const superseded = new AbortController();
     this.#running.get(stack)?.abort();
     this.#running.set(stack, superseded);
     try {
       await this.#lock.run(stack, async () => {
-        for (const source of sources) await this.#discard(stack, source);
-        if (step.type === 'clone') await this.#clone(step, AbortSignal.any([signal, superseded.signal]));
+        using opened = new DisposableStack();
+        const paths = new Map(
+          sources.filter(isBindSource).map((path) => [path, opened.use(this.#openOwn(stack, path)).path]),
+        );
+        for (const source of sources) await this.#discard(stack, source, paths);
+        if (step.type === 'clone') await this.#clone(step, paths, AbortSignal.any([signal, superseded.signal]));
         else await this.#discardRemains(step);
       });
     } finally {
@@ -59,21 +66,19 @@ export class CloneSteps {
     }
   }
 
-  /**
-   * Throws unless `path` is among the stack's own project files. Symbolic links are resolved, because one could lead to another stack's
-   * files.
-   */
-  #requireOwn(stack: string, path: string): void {
+  /** Opens a path among the stack's own project files, and throws for any other. */
+  #openOwn(stack: string, path: string): OpenData {
     const { content, volumes } = this.#options;
-    const root = join(volumes.driver.resolve(content.files.projectsDirectory), stack);
-    const real = join(volumes.driver.resolve(dirname(path)), basename(path));
-    if (basename(root) !== stack || normalizeSource(path) !== path || !isWithin(real, root))
+    const root = join(content.files.projectsDirectory, stack);
+    if (basename(root) !== stack || normalizeSource(path) !== path || !isWithin(path, root))
       throw new AppError('failedPrecondition', `${path} is not among the project files of stack ${stack}, in ${root}`);
+    return volumes.data.open(path, 'entry', root);
   }
 
-  async #discard(stack: string, source: string): Promise<void> {
+  async #discard(stack: string, source: string, paths: OpenPaths): Promise<void> {
     const { volumes, runtime, storage } = this.#options;
-    if (!isBindSource(source)) {
+    const path = paths.get(source);
+    if (path === undefined) {
       const { labels = {} } = { ...volumes.find(source) };
       if (clonedLabel in labels && labels[stackLabel] === stack) await volumes.remove(source);
       return;
@@ -83,7 +88,7 @@ export class CloneSteps {
     );
     if (user !== undefined)
       throw new AppError('failedPrecondition', `${describeSource(source)} is in use by container ${user.name}`);
-    await volumes.driver.remove(source, this.#stagingOf(source));
+    await volumes.driver.remove(path, this.#stagingOf(source, paths));
     await storage.forget(source);
   }
 
@@ -101,6 +106,7 @@ export class CloneSteps {
   /** Stages every item before it gives any of them its final name, so that most failures leave nothing to discard. */
   async #clone(
     { stack, items, freezeTimeoutMs }: Extract<CloneStep, { type: 'clone' }>,
+    paths: OpenPaths,
     signal: AbortSignal,
   ): Promise<void> {
     const { volumes, storage } = this.#options;
@@ -117,6 +123,7 @@ export class CloneSteps {
             await this.#stage(
               stack,
               item,
+              paths,
               originOf(this.#options, captured, at, sources.length === group.length),
               signal,
             );
@@ -124,22 +131,22 @@ export class CloneSteps {
         });
       }
       signal.throwIfAborted();
-      for (const item of items) await this.#install(item);
+      for (const item of items) await this.#install(item, paths);
     } finally {
-      for (const { source } of items) await this.#clearStaging(source);
+      for (const { source } of items) await this.#clearStaging(source, paths);
     }
     await storage.receive({ id: '', sources: items.map(({ source }) => source), anonymous: {}, replaceable: [] });
   }
 
-  async #stage(stack: string, item: CloneItem, from: Origin, signal: AbortSignal): Promise<void> {
+  async #stage(stack: string, item: CloneItem, paths: OpenPaths, from: Origin, signal: AbortSignal): Promise<void> {
     const { path } = from;
     const { volumes, clock } = this.#options;
     const { driver } = volumes;
     const { original, source } = item;
-    const staging = this.#stagingOf(source);
-    await this.#clearStaging(source);
+    const staging = this.#stagingOf(source, paths);
+    await this.#clearStaging(source, paths);
     if (isBindSource(source)) {
-      driver.create(dirname(source), 0o755);
+      driver.create(dirname(staging), 0o755);
       return stageCopy(this.#options, from, staging, signal);
     }
     if (driver.contentOf(path) === 'file')
@@ -152,10 +159,10 @@ export class CloneSteps {
     if (from.isSnapshot) await volumes.pool?.sync();
   }
 
-  async #install({ original, source, projectPaths }: CloneItem): Promise<void> {
+  async #install({ original, source, projectPaths }: CloneItem, paths: OpenPaths): Promise<void> {
     const { volumes, content } = this.#options;
-    const staging = this.#stagingOf(source);
-    if (!isBindSource(source)) {
+    const [staging, place] = [this.#stagingOf(source, paths), paths.get(source)];
+    if (place === undefined) {
       return volumes.replace(source, staging, async () => {
         if (volumes.find(source) === undefined) return undefined;
         throw new AppError('failedPrecondition', `volume ${source} already exists`);
@@ -167,18 +174,19 @@ export class CloneSteps {
     await content.files.importRecords(
       Object.fromEntries(records.map(([path, record]) => [source + path.slice(original.length), record])),
     );
-    volumes.driver.rename(staging, source);
-    await fsyncPath(dirname(source));
+    volumes.driver.rename(staging, place);
+    await fsyncPath(dirname(place));
   }
 
-  #stagingOf(source: string): string {
-    if (!isBindSource(source)) return this.#options.volumes.stagingOf(`clone ${source}`);
-    return join(dirname(source), `.tallship-clone-${basename(source)}`);
+  #stagingOf(source: string, paths: OpenPaths): string {
+    const path = paths.get(source);
+    if (path === undefined) return this.#options.volumes.stagingOf(`clone ${source}`);
+    return join(dirname(path), `.tallship-clone-${basename(source)}`);
   }
 
-  async #clearStaging(source: string): Promise<void> {
+  async #clearStaging(source: string, paths: OpenPaths): Promise<void> {
     const { volumes } = this.#options;
-    const staging = this.#stagingOf(source);
+    const staging = this.#stagingOf(source, paths);
     await (isBindSource(source) ? volumes.driver.remove(staging) : volumes.discard(staging));
   }
 }

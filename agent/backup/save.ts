@@ -80,7 +80,7 @@ function inspectSource({ volumes, node }: SaveParts, job: SaveJob, copy: BackupS
     const { labels, options, createdAt, anonymous } = volumes.inspect(source);
     return { ...copy, labels, options, createdAt, isAnonymous: anonymous };
   }
-  const content = volumes.driver.contentOf(source);
+  const content = volumes.driver.contentOf(volumes.data.locate(source));
   if (content === 'missing') throw new AppError('notFound', `${describeSource(source)} does not exist`);
   return { ...copy, isFile: content === 'file' };
 }

@@ -64,7 +64,7 @@ async function copy({ volumes, clock, disk }: Parts, from: string, to: string, s
   const guard = new SpaceGuard(driver, dirname(to), space && minimumOf(space, disk?.minFree));
   guard.require(await driver.measure(from, { signal }));
   await guard.watch({ signal }, clock, (guarded) =>
-    runOrThrow('cp', ['-aT', '--preserve=xattr', '--reflink=auto', from, to], {
+    runOrThrow('cp', ['-aT', '--preserve=xattr', '--reflink=auto', '--remove-destination', from, to], {
       signal: guarded.signal,
       background: true,
     }),

@@ -124,8 +124,7 @@ export class Content {
   async localize(task: Task, signal: AbortSignal): Promise<Task> {
     const { container } = task.spec;
     const digest = imageContentOf(container);
-    const { nodeId, hasUntrustedFiles = false } = task;
-    const context = { nodeId, hasUntrustedFiles, fetch: (one: string) => this.#fetcher.fetch(one) };
+    const context = { nodeId: task.nodeId, fetch: (one: string) => this.#fetcher.fetch(one) };
     const resolving = container.mounts.map(async (mount) => ({
       ...mount,
       source: await naming(

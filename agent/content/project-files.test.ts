@@ -31,7 +31,6 @@ describe('project files on a node (needs root)', () => {
   let source: string;
   let store: ContentStore;
   let files: ProjectFiles;
-  let hasUntrustedFiles: boolean;
 
   async function resolve(tree: Tree, project: ProjectSourceInput = {}, readOnly = false): Promise<string> {
     const digest = await storeTree(store, tree);
@@ -39,7 +38,7 @@ describe('project files on a node (needs root)', () => {
     const [mount] = decode('ServiceSpec', encode('ServiceSpec', { task: { container: { mounts } } })).task.container
       .mounts;
     assert.ok(mount);
-    return files.resolve(mount, { nodeId: 'here', hasUntrustedFiles, fetch: async () => undefined });
+    return files.resolve(mount, { nodeId: 'here', fetch: async () => undefined });
   }
   const sync = async (tree: Tree, deletions?: string[]): Promise<string> =>
     resolve(tree, { dataRoot: source, digest: await storeTree(store, tree, deletions) });
@@ -48,7 +47,6 @@ describe('project files on a node (needs root)', () => {
   beforeEach(async () => {
     root = mkdtempSync(join(tmpdir(), 'project-files-'));
     source = join(root, 'checkout/site');
-    hasUntrustedFiles = false;
     store = await ContentStore.open(join(root, 'content'));
     files = await ProjectFiles.open({
       stateDirectory: root,
@@ -64,20 +62,6 @@ describe('project files on a node (needs root)', () => {
     writeFileSync(join(root, 'disk/rows'), 'kept');
     symlinkSync(join(root, 'disk'), source);
     assert.equal(read(await resolve({}, { dataRoot: source, seedOnly: true }), 'rows'), 'kept');
-  });
-
-  it("mounts no path that a symlink leads out of the writable copies of a deployer's stack", async () => {
-    hasUntrustedFiles = true;
-    const data = join(files.projectsDirectory, 'shop/site');
-    source = data;
-    await sync({ v1: '/', current: '->v1', host: `->${root}`, other: '->../..', new: `->${root}/new` });
-    for (const name of ['host', 'host/content', 'other']) {
-      source = join(data, name);
-      await assert.rejects(resolve({}, { dataRoot: data, digest: '' }), /leads out of the project's files/, name);
-    }
-    assert.throws(() => files.requireConfined(join(data, 'new/directory')), /leads out of the project's files/);
-    source = join(data, 'current');
-    assert.equal(await resolve({}, { dataRoot: data, digest: '' }), source);
   });
 
   it('unpacks read-only content with modes, owners and symlinks, hidden from other users', async () => {

@@ -39,8 +39,6 @@ export interface ProjectFilesOptions {
 
 export interface ResolveContext {
   readonly nodeId: string;
-  /** See `Task.hasUntrustedFiles`. If false, a mount source may follow symlinks out of the project, for example to another disk. */
-  readonly hasUntrustedFiles: boolean;
   /** Fetches the content with this digest into the local store. */
   readonly fetch: (digest: string) => Promise<void>;
 }
@@ -150,30 +148,6 @@ export class ProjectFiles {
 
   /** Delivers a mount's project files to this node, and returns the host path to bind-mount. */
   async resolve(mount: Mount, context: ResolveContext): Promise<string> {
-    const path = await this.#deliver(mount, context);
-    if (context.hasUntrustedFiles && mount.project !== undefined) this.requireConfined(path);
-    return path;
-  }
-
-  /** Throws if a symlink leads a path out of its stack's writable copies. Uploads and containers can both create one. */
-  requireConfined(path: string): void {
-    if (!isWithin(path, this.projectsDirectory)) return;
-    const [stack = '', ...names] = relative(this.projectsDirectory, path).split('/');
-    const root = join(this.projectsDirectory, stack);
-    let current = root;
-    for (const name of names) {
-      current = join(current, name);
-      const stats = lstatSync(current, { throwIfNoEntry: false });
-      if (stats === undefined) return;
-      if (
-        stats.isSymbolicLink() &&
-        !(existsSync(current) && isWithin(realpathSync.native(current), realpathSync(root)))
-      )
-        throw new AppError('forbidden', `${current} is a symbolic link that leads out of the project's files`);
-    }
-  }
-
-  async #deliver(mount: Mount, context: ResolveContext): Promise<string> {
     const { project, source } = mount;
     if (project === undefined || project.key === '') return source;
     if (project.digest === '') {

@@ -8,6 +8,7 @@ export type { RunOptions, RunResult } from './processes/run.ts';
 export { hooksIn, runDnsHook, type Hooks } from './hooks.ts';
 export { followLinks, requestMountFor } from './mounts/late-mounts.ts';
 export { mount, mountFlags, mountInfo, unmount, unmountDisk } from './mounts/mount.ts';
+export { mountOpenFile, mountWithoutLinks, removeMountPoints } from './mounts/open-file.ts';
 export type { MountEntry, UnmountOptions } from './mounts/mount.ts';
 export {
   fsyncPath,
@@ -45,7 +46,7 @@ export { createOwnedNamespace, mountIdMapped, openUserNamespace } from './mounts
 export { cgroupControllers, hasIpv6, hostFacts } from './facts.ts';
 export type { CgroupController, CgroupMode, HostFacts } from './facts.ts';
 export { connectDatagrams, connectPackets } from './network/packet-socket.ts';
-export { findInside, openFlags, openInside, readInside, realPathInside } from './inside-root.ts';
+export { findInside, openFlags, openInside, openWithoutLinks, readInside, realPathInside } from './inside-root.ts';
 export { endHolder, holdDescriptors, stopListening, takeHeld } from './processes/descriptor-holder.ts';
 export { ArpSocket } from './network/arp.ts';
 export { NeighbourDiscoverySocket } from './network/neighbour-discovery.ts';

@@ -13,6 +13,7 @@ const openat2: (number: number, directory: number, path: FilePath, how: BigUint6
 const openat2Number = 437;
 const insideRoot = 0x10;
 const noMagicLinks = 0x02;
+const noSymlinks = 0x04;
 
 /** Flags of open(2). `path` is O_PATH. */
 export const openFlags = {
@@ -26,8 +27,17 @@ export const openFlags = {
  * closes the descriptor. Throws a `KernelError`.
  */
 export function openInside(root: FilePath, path: FilePath, flags = 0): number {
+  return openResolving(root, path, flags, insideRoot | noMagicLinks);
+}
+
+/** Opens an absolute path with O_PATH. Throws a `KernelError`, with ELOOP if any part of the path is a symlink. */
+export function openWithoutLinks(path: string): Descriptor {
+  return new Descriptor(openResolving('/', path, openFlags.path, noSymlinks));
+}
+
+function openResolving(root: FilePath, path: FilePath, flags: number, resolve: number): number {
   using directory = new Descriptor(openSync(root, 'r'));
-  const how = BigUint64Array.from([BigInt(flags | closeOnExec), 0n, BigInt(insideRoot | noMagicLinks)]);
+  const how = BigUint64Array.from([BigInt(flags | closeOnExec), 0n, BigInt(resolve)]);
   for (;;) {
     const descriptor = openat2(openat2Number, directory.fd, toCString(path), how, how.byteLength);
     if (descriptor >= 0) return descriptor;

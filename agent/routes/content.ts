@@ -15,11 +15,10 @@ import { parseManifest, requireTree, type Content } from '../content/index.ts';
 import { anyScope, requireImage, type Exchange, type OwnApi } from '../engine-api/index.ts';
 import { readBootId } from '../host/index.ts';
 import type { Membership } from '../membership/index.ts';
-import { isGrantedPath, noLeavingNode, ownDigest, ownKey, requirePaths } from './content-rules.ts';
+import { isGrantedPath, noLeavingNode, ownDigest, ownKey, requirePaths, type PathParts } from './content-rules.ts';
 import { route, scoped, type AgentRoute, type ScopeRule } from './route.ts';
 
-export interface ContentParts {
-  readonly content: Content;
+export interface ContentParts extends PathParts {
   readonly membership: Membership;
   readonly hasDefaultRegistry: boolean;
 }
@@ -31,7 +30,7 @@ export interface ContentParts {
 export function contentRoutes(parts: ContentParts, context: OwnApi['context']): AgentRoute[] {
   const { content } = parts;
   const ownImage: ScopeRule = (exchange, scope) => requireImage(context, exchange.text('image'), scope);
-  const ownPaths: ScopeRule = (exchange, scope) => requirePaths(content.files, exchange, scope);
+  const ownPaths: ScopeRule = (exchange, scope) => requirePaths(parts, exchange, scope);
   return [
     scoped(
       anyScope,

@@ -6,7 +6,7 @@ import { isWithin } from '../../proto/model/images/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Runtime } from '../runtime/index.ts';
-import { withPath, type VolumeStore } from '../volume/index.ts';
+import { withData, type VolumeStore } from '../volume/index.ts';
 import type { NodeStorage } from '../worker/index.ts';
 import { route, type AgentRoute } from './route.ts';
 
@@ -36,7 +36,7 @@ export async function describeLeftover(parts: LeftoverParts, source: string): Pr
   const { volumes } = parts;
   const { storage, keptFrom } = reportOf(parts, source);
   const sizeBytes = isBindSource(source)
-    ? await withPath(volumes, source, (path) => volumes.driver.sizeBytes(path))
+    ? await withData(volumes, source, 'place', ({ path }) => volumes.driver.sizeBytes(path))
     : await volumes.size(source);
   const usedAtMs = storage.usedAtMsOf(source);
   return {
@@ -51,10 +51,10 @@ export async function removeDirectory(parts: LeftoverParts, source: string): Pro
   const { driver } = volumes;
   if (!isBindSource(source)) throw new AppError('invalid', `${source} is not an absolute path`);
   const { storage, keptFrom } = reportOf(parts, source);
-  await withPath(volumes, source, async (path) => {
+  await withData(volumes, source, 'place', async ({ path, hostPath, beside }) => {
     // Rename the directory first, so that a half-deleted one is never mistaken for the data. The node reports the new name, so that what a
     // crash leaves can be removed in the same way.
-    const doomed = join(dirname(path), `.tallship-restore-removed-${randomUUID()}`);
+    const doomed = join(dirname(hostPath), `.tallship-restore-removed-${randomUUID()}`);
     const requireRemovable = (): void => {
       const obstacle = obstacleTo(parts, source, keptFrom !== undefined);
       if (obstacle !== undefined) throw new AppError('conflict', `cannot remove ${source}: ${obstacle}`);
@@ -63,11 +63,11 @@ export async function removeDirectory(parts: LeftoverParts, source: string): Pro
     await storage.addSetAside(doomed, keptFrom ?? source);
     try {
       requireRemovable();
-      if (driver.exists(path)) driver.rename(path, doomed);
+      if (driver.exists(path)) driver.rename(path, beside(doomed));
       await storage.markRemoved(source);
-      await driver.remove(doomed);
+      await driver.remove(beside(doomed));
     } finally {
-      if (!driver.exists(doomed)) await storage.markRemoved(doomed);
+      if (!driver.exists(beside(doomed))) await storage.markRemoved(doomed);
     }
   });
 }

@@ -28,7 +28,8 @@ const parts = {
   },
   images: { resolve: (id: string) => ({ repoTags: [id.replace('sha256:', '')] }) },
   builder: { hasBuilt: (owner: string, id: string) => owner === 'shop' && id === 'sha256:context' },
-  content: { files: { projectsDirectory: '/projects', requireConfined: () => undefined } },
+  content: { files: { projectsDirectory: '/projects' } },
+  volumes: { data: { locate: (path: string) => path } },
 } as never;
 const routes = [
   ...membershipRoutes(parts),

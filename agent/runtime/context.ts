@@ -25,7 +25,7 @@ export type RuntimeImages = Pick<
 
 export type RuntimeVolumes = Pick<
   VolumeStore,
-  'ensure' | 'reserve' | 'mount' | 'hold' | 'release' | 'remove' | 'find' | 'driver' | 'databaseIn'
+  'ensure' | 'reserve' | 'mount' | 'hold' | 'release' | 'remove' | 'find' | 'data' | 'driver' | 'databaseIn'
 >;
 
 /** Parses a tar archive. Injected, because the tar codec belongs to the image store. */

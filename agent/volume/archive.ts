@@ -8,6 +8,7 @@ import type { MergedFiles } from '../../proto/model/data/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath, type ByteStreams } from '../host/index.ts';
 import { addMissingFiles } from './add-missing-files.ts';
+import type { DataUse, OpenData } from './data-paths.ts';
 import { isMounted } from './device.ts';
 import type { Measurement, StorageDriver } from './driver.ts';
 import { deviceOf } from './options.ts';
@@ -39,7 +40,7 @@ const stagingPrefix = `${temporaryPrefix}restore-`;
 
 export async function backUp(volumes: VolumeStore, source: string, request: BackupRequest): Promise<void> {
   if (!isBindSource(source)) volumes.inspect(source);
-  await withPath(volumes, source, async (path) => {
+  await withData(volumes, source, 'content', async ({ path }) => {
     if (!volumes.driver.exists(path)) throw new AppError('notFound', `${describeSource(source)} does not exist`);
     const measurement = await measureData(volumes.driver, path, request);
     request.onMeasured?.(measurement);
@@ -50,7 +51,7 @@ export async function backUp(volumes: VolumeStore, source: string, request: Back
 /** Restores a volume, directory or file from a tar stream. Nothing changes until the whole archive is on disk. */
 export async function restore(volumes: VolumeStore, source: string, request: RestoreRequest): Promise<void> {
   const { driver } = volumes;
-  await withPath(volumes, source, async (path) => {
+  await withData(volumes, source, 'place', async ({ path }) => {
     await requireRestorable(driver, source, path, request);
     await withUnpacked(volumes, { source, path }, request, async (content, kind) => {
       const existing = driver.contentOf(path);
@@ -82,7 +83,7 @@ export function merge(
   isDryRun: boolean,
 ): Promise<MergedFiles> {
   const refuse = (reason: string): AppError => new AppError('failedPrecondition', `cannot merge ${source}: ${reason}`);
-  return withPath(volumes, source, async (path) => {
+  return withData(volumes, source, 'place', async ({ path }) => {
     request.requireUnused();
     if (['missing', 'file'].includes(volumes.driver.contentOf(path))) throw refuse('it is not a directory');
     return withUnpacked(volumes, { source, path }, request, async (content, kind) => {
@@ -161,21 +162,19 @@ async function requireRestorable(
   throw new AppError('conflict', `${isFile ? `file ${source}` : describeSource(source)} is not empty; ${advice}`);
 }
 
-/** Calls `work` with the host path of a volume or directory, and keeps the volume that has the data mounted meanwhile. */
-export async function withPath<Result>(
+/** Opens a volume or directory for `work`, and keeps the volume that has the data mounted meanwhile. */
+export async function withData<Result>(
   volumes: VolumeStore,
   source: string,
-  work: (path: string) => Promise<Result>,
+  use: DataUse,
+  work: (data: OpenData) => Promise<Result>,
 ): Promise<Result> {
-  const { driver } = volumes;
-  if (isBindSource(source)) {
-    // A restore of a volume on a device sets the previous data aside inside that volume.
-    const around = volumes.list().filter((one) => deviceOf(one) && driver.resolve(one.path) === dirname(source));
-    await using _held = await volumes.hold(around.map(({ name }) => name));
-    return await work(driver.resolve(source));
-  }
-  const volume = volumes.find(source);
-  if (volume === undefined) return work(join(volumes.directoryOf(source), '_data'));
-  await using _held = await volumes.hold([source]);
-  return await work(driver.resolve(volume.path));
+  const { data } = volumes;
+  // A restore of a volume on a device sets the previous data aside inside that volume.
+  const holders = isBindSource(source)
+    ? volumes.list().filter((one) => deviceOf(one) && data.locate(one.path) === dirname(source))
+    : [volumes.find(source) ?? []].flat();
+  await using _held = await volumes.hold(holders.map(({ name }) => name));
+  using opened = data.open(isBindSource(source) ? source : join(volumes.directoryOf(source), '_data'), use);
+  return await work(opened);
 }

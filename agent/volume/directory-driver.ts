@@ -5,13 +5,16 @@ import { AppError } from '../../proto/rpc/error.ts';
 import {
   exchangePaths,
   mountInfo,
+  mountWithoutLinks,
+  openWithoutLinks,
+  removeMountPoints,
   requestMountFor,
   run,
   runOrThrow,
   runStreaming,
   type ByteStreams,
 } from '../host/index.ts';
-import type { Measurement, StorageDriver } from './driver.ts';
+import type { HeldPath, Measurement, StorageDriver } from './driver.ts';
 import * as rsync from './rsync.ts';
 import * as tar from './tar.ts';
 
@@ -25,6 +28,11 @@ export const directoryDriver: StorageDriver = {
   sample,
   readStart,
   resolve,
+  pin: openWithoutLinks,
+  confine,
+  releaseAll(directory) {
+    if (fs.existsSync(directory)) for (const name of fs.readdirSync(directory)) release(join(directory, name));
+  },
   mounts: mountInfo,
   requestMountFor,
   async sizeBytes(path) {
@@ -41,6 +49,26 @@ export const directoryDriver: StorageDriver = {
   rename: fs.renameSync,
   exchange: exchangePaths,
 };
+
+function confine(path: string, directory: string): HeldPath {
+  using file = openWithoutLinks(path);
+  fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+  // The mount table has paths without links.
+  const own = fs.mkdtempSync(`${resolve(directory)}/`);
+  const held = { path: join(own, basename(path)), [Symbol.dispose]: (): void => release(own) };
+  try {
+    mountWithoutLinks(file, held.path);
+  } catch (error) {
+    release(own);
+    throw error;
+  }
+  return held;
+}
+
+function release(directory: string): void {
+  removeMountPoints(directory);
+  fs.rmdirSync(directory);
+}
 
 async function remove(...paths: string[]): Promise<void> {
   const args = ['-rf', '--one-file-system', ...paths];

@@ -18,6 +18,11 @@ export interface Measurement extends DiskUsage {
   readonly isSpecial: boolean;
 }
 
+/** A path that refers to one directory or file until it is disposed, whatever happens to the original path. */
+export interface HeldPath extends Disposable {
+  readonly path: string;
+}
+
 export { singleFileName } from '../../proto/model/data/copy-scripts.ts';
 
 /** The agent's access to the data of volumes and bind mounts, by host path. */
@@ -32,6 +37,12 @@ export interface StorageDriver {
   readStart(path: string, bytes: number): Buffer;
   /** Follows symbolic links in the part of the path that exists. */
   resolve(path: string): string;
+  /** Holds a path by a descriptor. Throws a `KernelError` if any part of the path is a symbolic link. */
+  pin(path: string): HeldPath;
+  /** Like `pin`, with a mount in `directory` on which no symbolic link is followed. The held path ends with the same name. */
+  confine(path: string, directory: string): HeldPath;
+  /** Removes the mounts that `confine` has left in a directory when an agent died. */
+  releaseAll(directory: string): void;
   mounts(): readonly Pick<MountEntry, 'mountPoint' | 'type'>[];
   /** Why the path's file system is missing, if the host declares one that is not mounted. */
   requestMountFor?(path: string): string | undefined;

@@ -1,7 +1,8 @@
 export { databaseIn } from './databases.ts';
 /** Volumes: directories and devices of this host that outlive the containers that use them. */
-export { backUp, merge, restore, withPath } from './archive.ts';
+export { backUp, merge, restore, withData } from './archive.ts';
 export { checkpointPrefix } from './checkpoints.ts';
+export { LeadsOutError, type DataPaths, type OpenData } from './data-paths.ts';
 export { singleFileName, type Measurement, type StorageDriver, type Tree } from './driver.ts';
 export { backupUserPrefix } from './mounts.ts';
 export { BtrfsPool } from './pool/btrfs-pool.ts';

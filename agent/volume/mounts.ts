@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { readJsonIfValid, unmountDisk, writeFileAtomic } from '../host/index.ts';
+import type { DataPaths } from './data-paths.ts';
 import { isMounted, mountDevice } from './device.ts';
 import { deviceOf } from './options.ts';
 import type { Volume } from './types.ts';
@@ -19,6 +20,11 @@ export const archiveUserPrefix = 'archive-';
 export class VolumeMounts {
   readonly #users = new Map<string, ReadonlySet<string>>();
   readonly #lock = new KeyedLock();
+  readonly #data: DataPaths;
+
+  constructor(data: DataPaths) {
+    this.#data = data;
+  }
 
   usersOf(name: string): string[] {
     return [...(this.#users.get(name) ?? [])];
@@ -43,7 +49,7 @@ export class VolumeMounts {
       if (device !== undefined) {
         // Save the users before mounting, because a mount without users would leak after a crash.
         await writeUsers(directory, users);
-        if (!isMounted(volume.path)) await mountDevice(volume.name, device, volume.path);
+        if (!isMounted(volume.path)) await mountDevice(volume.name, device, volume.path, this.#data);
       }
       this.#users.set(volume.name, users);
     });

@@ -212,9 +212,9 @@ export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams):
 
 /**
  * The command for the first local copy. cp copies within the kernel, or shares the blocks. It drops extended attributes silently unless
- * `--preserve` names them.
+ * `--preserve` names them. Without `--remove-destination`, a name that a changing directory lists twice could be written through a link.
  */
-const cp = 'cp -a --preserve=xattr --reflink=auto';
+const cp = 'cp -a --preserve=xattr --reflink=auto --remove-destination';
 /** When and how a tree is split among several cp processes. A single cp creates small files far more slowly than a disk can write them. */
 const sharing = { entriesMin: 1000, subtreesMin: 32, depthMax: 4, processesMax: 4 };
 

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../proto/base/index.ts';
 import { fsyncPath, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
+import type { DataPaths } from './data-paths.ts';
 import type { StorageDriver } from './driver.ts';
 import { Swap, type SwapPaths, type SwapState } from './swap.ts';
 import type { VolumeSnapshot, VolumeStoreOptions } from './types.ts';
@@ -13,7 +14,14 @@ export const temporaryPrefix = '.new-';
 const journalSuffix = '.swap';
 
 type SwapRecord = SwapPaths & SwapState;
-type StagingOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'log'> & { readonly driver: StorageDriver };
+type StagingOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'log'> & {
+  readonly driver: StorageDriver;
+  readonly data: DataPaths;
+};
+
+function mapPaths({ incoming, live, kept }: SwapPaths, map: (path: string) => string): SwapPaths {
+  return { incoming: map(incoming), live: map(live), kept: map(kept) };
+}
 
 /**
  * Manages the entries of the store's directory that are being built or deleted. A restart deletes them, except those of a swap that cannot
@@ -43,7 +51,7 @@ export class Staging {
     for (const file of inside(root).filter((path) => path.endsWith(journalSuffix))) {
       const record = readJsonIfValid<SwapRecord>(file);
       if (record === undefined) continue;
-      await this.#endSwap(file, record).catch((err: unknown) => {
+      await this.#resumeSwap(file, record).catch((err: unknown) => {
         this.#options.log?.warn({ err, path: record.live, kept: record.kept }, 'cannot take back an interrupted swap');
         // Keep the swap's journal and the old data, so that the agent's next start tries the revert again. Do not retry a swap inside a
         // mount point, where containers may have written by then.
@@ -115,11 +123,17 @@ export class Staging {
   }
 
   #swapOf(file: string, record: SwapRecord): Swap {
+    const onHost = mapPaths(record, (path) => this.#options.data.hostPathOf(path));
     const write = async (state: SwapState): Promise<void> => {
-      await writeFileAtomic(file, JSON.stringify({ ...record, ...state }));
+      await writeFileAtomic(file, JSON.stringify({ ...record, ...state, ...onHost }));
       Object.assign(record, state);
     };
     return new Swap(record, this.#options.driver, { read: () => record, write });
+  }
+
+  async #resumeSwap(file: string, record: SwapRecord): Promise<void> {
+    using place = this.#options.data.open(record.live, 'entry');
+    await this.#endSwap(file, { ...record, ...mapPaths(record, (path) => place.beside(path)) });
   }
 
   async #endSwap(file: string, record: SwapRecord): Promise<void> {

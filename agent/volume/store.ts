@@ -8,6 +8,7 @@ import { obstacleToCopies, volumeOptionsOf } from '../../proto/model/data/replic
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath, makeDiskFile, unmount } from '../host/index.ts';
 import { Checkpoints } from './checkpoints.ts';
+import { DataPaths } from './data-paths.ts';
 import { databaseIn } from './databases.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
@@ -39,13 +40,14 @@ export async function openVolumeStore(options: VolumeStoreOptions): Promise<Volu
 /** A directory per volume: `volume.json` and the content in `_data`, as Docker lays it out. It may be a subvolume of the pool. */
 class LocalVolumes implements VolumeStore {
   readonly driver: StorageDriver;
+  readonly data: DataPaths;
   readonly pool: Pool | undefined;
   readonly trash: Trash;
   readonly checkpoints: Checkpoints;
   readonly #options: VolumeStoreOptions;
   readonly #staging: Staging;
   readonly #volumes = new Map<string, Volume>();
-  readonly #mounts = new VolumeMounts();
+  readonly #mounts: VolumeMounts;
   readonly #reserved = new Map<string, readonly string[]>();
   readonly #lock = new KeyedLock();
   readonly #listeners = new Set<VolumeListener>();
@@ -54,7 +56,9 @@ class LocalVolumes implements VolumeStore {
     this.#options = options;
     this.driver = options.driver ?? directoryDriver;
     this.pool = options.pool;
-    this.#staging = new Staging({ ...options, driver: this.driver });
+    this.data = new DataPaths(options.root, this.driver);
+    this.#mounts = new VolumeMounts(this.data);
+    this.#staging = new Staging({ ...options, driver: this.driver, data: this.data });
     this.trash = new Trash({ ...options, driver: this.driver, staging: this.#staging });
     this.checkpoints = new Checkpoints({ root: options.root, driver: this.driver, staging: this.#staging });
   }
@@ -62,6 +66,7 @@ class LocalVolumes implements VolumeStore {
   async open(): Promise<void> {
     const { root, log } = this.#options;
     this.driver.create(root, 0o701);
+    this.data.load();
     await this.pool?.open();
     await this.#staging.clear();
     this.trash.open();

@@ -1,6 +1,7 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
 import type { DeletedVolume } from '../../proto/model/data/deleted-volume.ts';
+import type { DataPaths } from './data-paths.ts';
 import type { StorageDriver } from './driver.ts';
 import type { Pool } from './pool/port.ts';
 import type { SwapPaths } from './swap.ts';
@@ -74,7 +75,7 @@ export interface RemoveOptions {
 export type VolumeListener = (action: 'create' | 'remove', volume: Volume) => void;
 
 export interface VolumeStoreOptions {
-  /** The store's directory, such as `/var/lib/tallship/volumes`. It is created if it is missing. */
+  /** The store's directory in the agent's state directory, such as `/var/lib/tallship/volumes`. It is created if it is missing. */
   readonly root: string;
   readonly clock: Clock;
   readonly driver?: StorageDriver;
@@ -95,6 +96,8 @@ export interface VolumeSnapshot {
 /** The volumes of one host. Errors are `AppError`s with Docker's texts. */
 export interface VolumeStore {
   readonly driver: StorageDriver;
+  /** Opens the data of volumes and of bind mounts. */
+  readonly data: DataPaths;
   readonly pool: Pool | undefined;
   readonly trash: DeletedVolumes;
   readonly checkpoints: CheckpointStore;
@@ -142,7 +145,10 @@ export interface VolumeStore {
   stagingOf(key: string): string;
   /** Deletes what is at a path from `stagingOf`. */
   discard(staging: string): Promise<void>;
-  /** Carries out a swap whole or not at all, even if the agent dies. `requireUnused` runs right before the first rename. */
+  /**
+   * Carries out a swap whole or not at all, even if the agent dies. The paths belong to an open place (`DataPaths.open`). `requireUnused`
+   * runs right before the first rename.
+   */
   swap(paths: SwapPaths, requireUnused: () => void): Promise<void>;
   /**
    * Replaces a volume with a staged one, or removes it if `staged` is undefined. No container can mount it meanwhile. `decide` checks that

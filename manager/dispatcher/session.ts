@@ -53,6 +53,7 @@ export class AgentSession {
   readonly #acknowledged = new Map<string, number>();
   #assignments: AssignmentSet = emptyAssignmentSet;
   #managers: readonly string[] = [];
+  #delegatedStacks: readonly string[] = [];
   #nodeVersion = 0;
   #sequence = 0;
   #spreadMs = 0;
@@ -190,6 +191,11 @@ export class AgentSession {
     if (!isEqual(managers, this.#managers)) {
       message.managers = managers;
       this.#managers = managers;
+    }
+    const delegatedStacks = view.cluster()?.delegated?.stacks ?? [];
+    if (!isEqual(delegatedStacks, this.#delegatedStacks)) {
+      message.delegatedStacks = delegatedStacks;
+      this.#delegatedStacks = delegatedStacks;
     }
     return message;
   }

@@ -4,6 +4,7 @@ import { defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labe
 import type { ItemReference } from '../../../proto/model/backups/restore.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
+import { LeadsOutError, type OpenData } from '../../volume/index.ts';
 import { capture, type CaptureParts } from '../capture.ts';
 import { originOf, stageCopy, stageVolume, type Origin } from '../stage-copy.ts';
 import { keyOf, refusal, type Place } from './place.ts';
@@ -49,13 +50,21 @@ export async function copyOrigin(
   const options = { sources: [from], freezeTimeoutMs: defaultFreezeTimeoutMs, advice, mayRepeat: true, signal };
   // A mount point has its staging directory inside it.
   const writesToSource = from === data.source && isWithin(to, place.path);
-  return capture(parts, { ...options, writesToSource }, (captured) => {
+  return capture(parts, { ...options, writesToSource }, async (captured) => {
     const whole = originOf(parts, captured, 0);
     if (fromSubpath === '') return stage(whole);
-    // Resolve symbolic links, because a container may have replaced the subdirectory with a link to a path of the host.
-    const path = driver.resolve(join(whole.path, fromSubpath));
-    if (!isWithin(path, driver.resolve(whole.path)))
-      throw refusal(reference, `cannot get the data of ${fromSubpath}, which leads out of ${describeSource(from)}`);
-    return stage({ ...whole, path, isSnapshot: false });
+    using part = openSubpath(parts, reference, whole.path);
+    return await stage({ ...whole, path: part.path, isSnapshot: false, isSpare: whole.isSpare && !part.isHeld });
   });
+}
+
+/** Opens the item's subpath in the captured data. A container may have replaced it with a link. */
+function openSubpath({ volumes }: CaptureParts, reference: ItemReference, root: string): OpenData {
+  const { from, fromSubpath = '' } = reference.item;
+  try {
+    return volumes.data.open(join(root, fromSubpath), 'content', root);
+  } catch (error) {
+    if (!(error instanceof LeadsOutError)) throw error;
+    throw refusal(reference, `cannot get the data of ${fromSubpath}, which leads out of ${describeSource(from)}`);
+  }
 }

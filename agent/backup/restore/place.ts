@@ -15,6 +15,7 @@ import {
   inodeOf,
   Swap,
   type Journal,
+  type OpenData,
   type StorageDriver,
   type SwapState,
   type VolumeStore,
@@ -29,9 +30,11 @@ export interface RestoreState extends SwapState {
 
 export type JournalFile = Journal<RestoreState>;
 
+/** The paths of a place are open paths (`OpenData.path`), except `hostPath` and the name of the kept data. */
 export interface Place {
-  /** The path that containers mount. */
   readonly path: string;
+  /** The path that containers mount. */
+  readonly hostPath: string;
   /** The staging directory, which is hidden and on the same file system as `path`. */
   readonly staging: string;
   /** The path of the restored data that is to replace the data at `path`. */
@@ -58,24 +61,31 @@ export function isFromKept({ item }: ItemReference): boolean {
   return item.origin === 'ORIGIN_KEPT' && parseEmptyKept(item.from) === undefined;
 }
 
-function stagingIn(directory: string, reference: ItemReference): Pick<Place, 'staging' | 'incoming'> {
-  const staging = join(directory, `.tallship-restore-${keyOf(reference)}`);
-  return { staging, incoming: isFromKept(reference) ? reference.item.from : join(staging, 'data') };
+function stagingIn(directory: string, reference: ItemReference): string {
+  return join(directory, `.tallship-restore-${keyOf(reference)}`);
 }
 
 /** The `Place` of a host directory or file. If the path is a mount point, its previous data is kept inside it, on the same file system. */
-function pathPlace(reference: ItemReference, path: string, driver: StorageDriver, isMountPoint: boolean): Place {
-  const { staging, incoming } = stagingIn(isMountPoint ? path : dirname(path), reference);
-  const kept = `${path}${isMountPoint ? '/' : ''}.${reference.suffix}`;
+function pathPlace(reference: ItemReference, data: OpenData, driver: StorageDriver): Place {
+  const { path, hostPath } = data;
+  const mountPoints = driver.mounts().map(({ mountPoint }) => mountPoint);
+  const inner = mountPoints.find((one) => one !== hostPath && isWithin(one, hostPath));
+  if (inner !== undefined) throw refusal(reference, `has a file system mounted at ${inner}; restore it with --as`);
+  const isMountPoint = mountPoints.includes(hostPath);
+  const staging = stagingIn(isMountPoint ? path : dirname(path), reference);
+  const incoming = isFromKept(reference) ? data.beside(reference.item.from) : join(staging, 'data');
+  const keptName = `${hostPath}${isMountPoint ? '/' : ''}.${reference.suffix}`;
+  const kept = data.beside(keptName);
   const paths = { incoming, kept, live: path };
   return {
     path,
+    hostPath,
     staging,
     incoming,
-    kept: { name: kept, path: kept },
+    kept: { name: keptName, path: kept },
     async swap(journal) {
       await new Swap(paths, driver, journal).apply();
-      return inodeOf(kept) === undefined ? '' : kept;
+      return inodeOf(kept) === undefined ? '' : keptName;
     },
     revert: (journal) => new Swap(paths, driver, journal).revert(),
   };
@@ -90,7 +100,7 @@ function volumePlace(reference: ItemReference, volumes: VolumeStore): Place {
   const { data, origin, from } = reference.item;
   const [name, keptName] = [data.source, `${data.source}-${reference.suffix}`];
   const live = volumes.directoryOf(name);
-  const { staging } = stagingIn(dirname(live), reference);
+  const staging = stagingIn(dirname(live), reference);
   const isUndo = isFromKept(reference);
   const entry = isCloned({ origin }) ? `${staging}-volume` : undefined;
   const paths = {
@@ -113,6 +123,7 @@ function volumePlace(reference: ItemReference, volumes: VolumeStore): Place {
   });
   return {
     path: join(live, '_data'),
+    hostPath: join(live, '_data'),
     staging,
     incoming: join(paths.incoming, '_data'),
     kept: { name: keptName, path: join(paths.kept, '_data') },
@@ -148,23 +159,20 @@ export async function withPlace<T>(
   volumes: VolumeStore,
   work: (place: Place) => Promise<T>,
 ): Promise<T> {
-  const { driver } = volumes;
   const { source, labels } = reference.item.data;
-  const placeAt = (path: string): Place => {
-    const mountPoints = driver.mounts().map(({ mountPoint }) => mountPoint);
-    const inner = mountPoints.find((one) => one !== path && isWithin(one, path));
-    if (inner !== undefined) throw refusal(reference, `has a file system mounted at ${inner}; restore it with --as`);
-    return pathPlace(reference, path, driver, mountPoints.includes(path));
+  const workAt = async (path: string): Promise<T> => {
+    using data = volumes.data.open(path, 'place');
+    return await work(pathPlace(reference, data, volumes.driver));
   };
-  if (isBindSource(source)) return work(placeAt(driver.resolve(source)));
+  if (isBindSource(source)) return workAt(source);
   const options = volumes.find(source)?.options ?? reference.item.data.options;
   if (Object.keys(options).length === 0) return work(volumePlace(reference, volumes));
   await volumes.ensure({ name: source, driver: 'local', driverOptions: options, labels });
   const { device = '', o = '' } = options;
-  if (/\br?bind\b/.test(o)) return work(placeAt(driver.resolve(device)));
+  if (/\br?bind\b/.test(o)) return workAt(device);
   const user = `restore-${keyOf(reference)}`;
   try {
-    return await work(placeAt(driver.resolve(await volumes.mount(source, user))));
+    return await workAt(await volumes.mount(source, user));
   } finally {
     await volumes.release(user);
   }

@@ -18,7 +18,7 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncPath, runOrThrow, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
-import { SpaceGuard, type StorageDriver } from '../../volume/index.ts';
+import { LeadsOutError, SpaceGuard, type StorageDriver } from '../../volume/index.ts';
 import type { NodeStorage } from '../../worker/index.ts';
 import type { CaptureParts } from '../capture.ts';
 import { serveDirectory } from '../directory-server.ts';
@@ -151,7 +151,7 @@ export class RestoreSteps {
     // Refuse to restore below a mount point whose file system is not mounted, because the later mount would hide the files.
     if (storage.inventory().entries.some((one) => one.state === 'STORAGE_UNMOUNTED' && isWithin(source, one.source)))
       throw refusal(step, 'is on a file system that is not mounted; mount it first');
-    if (isWithin(stateDirectory, place.path)) throw refusal(step, "contains the agent's own state");
+    if (isWithin(stateDirectory, place.hostPath)) throw refusal(step, "contains the agent's own state");
     await this.#removeLoaderVolumes(step);
     await this.#driver.remove(this.#journalPath(step), place.staging);
     if (place.entry !== undefined) await this.#options.volumes.discard(place.entry);
@@ -214,7 +214,7 @@ export class RestoreSteps {
     // The leader knows only the directories that tasks have mounted.
     if (isNew && !existsSync(this.#journalPath(step)) && this.#hasContent(place.path, step))
       throw refusal(step, 'already has data');
-    if (origin === 'ORIGIN_UPGRADE') return { path: await copyOrigin(this.#options, step, place, signal) };
+    if (origin === 'ORIGIN_UPGRADE') return this.#reported(await copyOrigin(this.#options, step, place, signal));
     if (existsSync(this.#journalPath(step))) return {};
     await this.#clear(step, place);
     await copyOrigin(this.#options, step, place, signal);
@@ -241,14 +241,25 @@ export class RestoreSteps {
         if (step.item.data.isFile) writeFileSync(place.incoming, '');
         else this.#driver.create(place.incoming, 0o755);
       } else await this.#cleanUp(step, place);
-      return { path: place.incoming };
+      return this.#reported(place.incoming);
     };
-    return withPlace(step, this.#options.volumes, work).catch((error: unknown) => {
+    return withPlace(step, this.#options.volumes, work).catch(async (error: unknown) => {
+      // A container has replaced the way to the place with a link. What the restore has left there is out of reach, and belongs to the
+      // stack. Only a swap that must be reverted keeps the restore from ending.
+      const isEnd = step.type === 'finish' || (step.type === 'revert' && !this.#hasSwapped(step));
+      if (isEnd && !isPlaced && error instanceof LeadsOutError) {
+        await this.#driver.remove(this.#journalPath(step));
+        return this.#removeLoaderVolumes(step).then(() => ({}));
+      }
       // If the volume or directory could not be opened and no journal exists, the download never started, so the revert succeeds with
       // nothing to do.
       if (step.type === 'revert' && !isPlaced && !existsSync(this.#journalPath(step))) return {};
       throw error;
     });
+  }
+
+  #reported(path: string): RestoreReply {
+    return { path: this.#options.volumes.data.hostPathOf(path) };
   }
 
   async #swap(step: ItemReference, place: Place): Promise<string> {
@@ -282,7 +293,7 @@ export class RestoreSteps {
 
   async #cleanUp(step: ItemReference & { readonly type: ItemAction }, place: Place): Promise<void> {
     const journal = this.#journalPath(step);
-    if (step.type === 'revert' && existsSync(journal) && Object.keys(this.#journal(step).read()).length > 0) {
+    if (step.type === 'revert' && this.#hasSwapped(step)) {
       this.#requireUnused(step, place);
       await place.revert(this.#journal(step));
     }
@@ -299,6 +310,11 @@ export class RestoreSteps {
     await this.#driver.remove(place.staging, this.#oldDataOf(step, place));
     // Sync the removal, because nothing would delete a download that reappears after a power failure.
     if (existsSync(dirname(place.staging))) await fsyncPath(dirname(place.staging));
+  }
+
+  /** Whether the swap has begun. */
+  #hasSwapped(step: ItemReference): boolean {
+    return existsSync(this.#journalPath(step)) && Object.keys(this.#journal(step).read()).length > 0;
   }
 
   #isEmpty(path: string): boolean {
@@ -322,7 +338,7 @@ export class RestoreSteps {
   }
 
   /** Throws if a container still uses the data. The leader has stopped the tasks, but other containers may mount the data too. */
-  #requireUnused(step: ItemReference, { path }: Place): void {
+  #requireUnused(step: ItemReference, { hostPath }: Place): void {
     const { data, origin, from } = step.item;
     const names = [data.source, ...(origin === 'ORIGIN_KEPT' ? [from] : [])];
     const user = this.#options.runtime
@@ -330,7 +346,7 @@ export class RestoreSteps {
       .filter(({ status }) => ['running', 'paused', 'restarting'].includes(status))
       .find(({ mounts }) =>
         mounts.some(({ type, name, source }) =>
-          type === 'volume' ? names.includes(name) : [path, ...names].some((one) => isWithin(source, one)),
+          type === 'volume' ? names.includes(name) : [hostPath, ...names].some((one) => isWithin(source, one)),
         ),
       );
     if (user !== undefined) throw refusal(step, `is in use by container ${user.name}; stop it first`);

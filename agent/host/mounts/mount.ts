@@ -8,7 +8,16 @@ const mountCall: (source: string, target: string, type: string | null, flags: nu
 const umount2: Asynchronous<[string, number]> = libc.func('int umount2(const char *target, int flags)');
 
 /** The kernel's mount flags (mount(2)), to be combined with `|`. */
-export const mountFlags = { noSuid: 2, noDevices: 4, noExec: 8, bind: 4096, recursive: 16384 } as const;
+export const mountFlags = {
+  noSuid: 2,
+  noDevices: 4,
+  noExec: 8,
+  remount: 32,
+  noSymlinks: 256,
+  bind: 4096,
+  recursive: 16384,
+  private: 262144,
+} as const;
 
 /** Calls mount(2). On failure, it throws a `KernelError` that names the target. */
 export function mount(source: string, target: string, type: string, flags = 0, data = ''): void {
@@ -22,19 +31,26 @@ const mountApi: (number: number, a: number, b: string, c: number, d: BigUint64Ar
 /** The system call numbers of the new mount API, which are the same on every architecture that Node runs on. */
 const calls = { openTree: 428, moveMount: 429, mountSetAttr: 442 } as const;
 const atCwd = -100;
+const atRecursive = 0x8000;
 
 /** A detached bind mount of `source` (open_tree(2)). */
-export function cloneMount(source: string): Descriptor {
-  const clone = 1;
+export function cloneMount(source: string, { isRecursive = false } = {}): Descriptor {
+  const clone = 1 | (isRecursive ? atRecursive : 0);
   return new Descriptor(
     checked(mountApi(calls.openTree, atCwd, source, clone | closeOnExec, '', 0), `clone the mount of ${source}`),
   );
 }
 
 /** `attributes` are the fields of struct mount_attr: flags to set, flags to clear, propagation, user namespace. */
-export function setMountAttributes(tree: Descriptor, attributes: readonly bigint[], action: string): void {
+export function setMountAttributes(
+  tree: Descriptor,
+  attributes: readonly bigint[],
+  action: string,
+  { isRecursive = false } = {},
+): void {
   const [emptyPath, struct] = [0x1000, BigUint64Array.from(attributes)];
-  checked(mountApi(calls.mountSetAttr, tree.fd, '', emptyPath, struct, struct.byteLength), action);
+  const flags = emptyPath | (isRecursive ? atRecursive : 0);
+  checked(mountApi(calls.mountSetAttr, tree.fd, '', flags, struct, struct.byteLength), action);
 }
 
 export function moveMount(tree: Descriptor, target: string, action: string): void {

@@ -23,7 +23,7 @@ export async function resolveMounts(
   const names = [...anonymous];
   for (const [index, mount] of (config.mounts ?? []).entries()) {
     checkTarget(mount);
-    if (mount.type === 'bind') points.push(bindPoint(mount, hostPathOf(context, config, mount)));
+    if (mount.type === 'bind') points.push(bindPoint(context, config, mount));
     else if (mount.type === 'tmpfs') points.push({ ...blankPoint(mount), source: '' });
     else if (mount.type === 'image') points.push(await imagePoint(context, mountedRoot(id, index), mount, config));
     else {
@@ -58,21 +58,22 @@ function hostPathOf({ bindSource }: Context, { taskId }: ContainerConfig, { sour
   return bindSource?.(source, Boolean(taskId)) ?? source;
 }
 
-function bindPoint(mount: BindMount, hostPath: string): MountPoint {
+function bindPoint(context: Context, config: ContainerConfig, mount: BindMount): MountPoint {
   if (!mount.source.startsWith('/')) {
     throw new AppError(
       'invalid',
       `invalid mount config for type "bind": invalid mount path: '${mount.source}' mount path must be absolute`,
     );
   }
-  if (!existsSync(hostPath)) {
+  using place = context.volumes.data.open(hostPathOf(context, config, mount), 'place');
+  if (!existsSync(place.path)) {
     if (mount.createSource !== true) {
       throw new AppError(
         'invalid',
         `invalid mount config for type "bind": bind source path does not exist: ${mount.source}`,
       );
     }
-    mkdirSync(mount.source, { recursive: true });
+    mkdirSync(place.path, { recursive: true });
   }
   return { ...blankPoint(mount), source: mount.source, propagation: mount.propagation ?? 'rprivate' };
 }
@@ -152,7 +153,10 @@ export async function openMounts(context: Context, entry: ContainerEntry): Promi
       const point = mounts[index];
       if (point === undefined) throw new AppError('internal', `no mount point for ${mount.target}`);
       if (mount.type === 'tmpfs') return tmpfsMount(mount, point.destination);
-      if (mount.type === 'bind') return bindMount(mount, point, hostPathOf(context, config, mount));
+      if (mount.type === 'bind') {
+        using data = context.volumes.data.open(hostPathOf(context, config, mount), 'mount');
+        return bindMount(mount, point, data.isHeld ? holdMount(context, entry.id, String(index), data) : data.path);
+      }
       const path = await sourceOf(context, entry.id, index, point);
       const source = mount.subpath === undefined ? path : holdSubpath(context, entry.id, index, path, mount.subpath);
       return bindMount(mount, point, source);
@@ -177,7 +181,7 @@ function holdSubpath(context: Context, id: string, index: number, volume: string
     throw new AppError('invalid', `cannot access path ${subpath} in the mount source`, error);
   }
   using source = new Descriptor(descriptor);
-  return holdMount(context, id, String(index), source.fd);
+  return holdMount(context, id, String(index), source);
 }
 
 function bindMount(mount: BindMount | VolumeMount | ImageMount, point: MountPoint, source: string): OciMount {

@@ -75,7 +75,7 @@ test('a copy that was moved away is released only if the node knows that, and it
   assert.deepEqual(await host.kept(options), ['named']);
   const marker = new Marker('named', host);
   mkdirSync(join(host.stateDirectory, 'moves'));
-  await marker.write(marker.root, 'm1', { signal });
+  await marker.write(host.volumes.directoryOf('named'), 'm1', { signal });
   assert.deepEqual(await host.kept(options), []);
   writeFileSync(join(host.volumes.inspect('named').path, 'row'), 'new');
   assert.deepEqual(await host.kept(options), ['named']);

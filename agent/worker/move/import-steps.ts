@@ -74,11 +74,12 @@ export class ImportSteps {
     const { driver } = volumes;
     const taken: string[] = [];
     const own: string[] = [];
-    for (const item of this.#items(id, sources).filter(({ hasData }) => hasData))
+    using opened = new DisposableStack();
+    for (const item of this.#items(opened, id, sources).filter(({ hasData }) => hasData))
       ((await item.marker.unchangedSince(streams)) === id ? own : taken).push(item.source);
-    const incoming = this.#items(id, Object.keys(sizes ?? {})).filter(({ hasData }) => !hasData);
+    const incoming = this.#items(opened, id, Object.keys(sizes ?? {})).filter(({ hasData }) => !hasData);
     for (const item of incoming)
-      if (driver.mounts().some(({ mountPoint }) => isWithin(mountPoint, item.tree.root)))
+      if (driver.mounts().some(({ mountPoint }) => isWithin(mountPoint, item.hostPath)))
         throw item.refusal('is a mount point; name a directory inside that file system in the Compose file');
     if (incoming.length > 0) await driver.requireCopy();
     await moves.requireSpace(sizes, incoming, streams);
@@ -90,17 +91,23 @@ export class ImportSteps {
     const sources = Object.keys(sizes);
     await this.#write(id, { staged: [...new Set([...this.#read(id).staged, ...sources])], installed: [] });
     await this.#move(id, sources, { type: 'prepare', sizes }, streams);
-    for (const item of this.#items(id, sources)) this.#options.volumes.driver.create(contentOf(item).root, 0o700);
+    using opened = new DisposableStack();
+    for (const item of this.#items(opened, id, sources))
+      this.#options.volumes.driver.create(contentOf(item).root, 0o700);
   }
 
   async #copy(step: StepOf<'invalidate' | 'receive'>, streams: ByteStreams): Promise<ImportReply> {
     const { volumes, moves, clock } = this.#options;
     const { driver } = volumes;
-    const item = new Item(step.id, step.item, this.#options);
-    if (step.type === 'invalidate') return driver.invalidate(contentOf(item), streams).then(() => ({}));
+    using item = new Item(step.id, step.item, this.#options);
+    if (step.type === 'invalidate') return await driver.invalidate(contentOf(item), streams).then(() => ({}));
     const receive = (own: ByteStreams): Promise<void> =>
-      moves.guardOf(item).watch(own, clock, (guarded) => driver.receive(contentOf(item), step.pass, guarded));
-    if (step.original === undefined) return receive(streams).then(() => ({}));
+      moves
+        .guardOf(item)
+        .watch(own, clock, (guarded) =>
+          item.holding(contentOf(item), (tree) => driver.receive(tree, step.pass, guarded)),
+        );
+    if (step.original === undefined) return await receive(streams).then(() => ({}));
     const [data, requests] = [new PassThrough(), new PassThrough()];
     const ended = new AbortController();
     const signal = AbortSignal.any([streams.signal, ended.signal]);
@@ -121,7 +128,7 @@ export class ImportSteps {
     const { storage, clock } = this.#options;
     const sources = items.map(({ source }) => source);
     for (const { source, labels, anonymous } of items) {
-      const item = new Item(id, source, this.#options);
+      using item = new Item(id, source, this.#options);
       if (item.hasData) throw item.refusal('has received other data since the import began');
       storage.expectImport(source, anonymous);
       if (isBindSource(source)) continue;
@@ -148,12 +155,14 @@ export class ImportSteps {
     const { driver } = volumes;
     const { staged, installed } = this.#read(id);
     const copied: string[] = [];
-    for (const item of this.#items(id, installed).filter(({ exists }) => exists)) {
+    using opened = new DisposableStack();
+    for (const item of this.#items(opened, id, installed).filter(({ exists }) => exists)) {
       const { source, staging, tree } = item;
       if (isUnserved) await this.#awaitUnused(item, streams);
       const isOwn = isUnserved || (await item.marker.unchangedSince(streams)) === id;
       if (!isOwn || item.users().length > 0 || (!isBindSource(source) && volumes.isPooled(source))) continue;
-      await driver.remove(staging.work);
+      await driver.remove(item.stagingDirectory, staging.work);
+      driver.create(staging.work, 0o700);
       driver.create(staging.root, 0o700);
       const target = item.isFile ? join(staging.root, singleFileName) : contentOf(item).root;
       driver.rename(volumes.find(source)?.path ?? tree.root, target);
@@ -182,8 +191,8 @@ export class ImportSteps {
     return this.#options.moves.run({ id, sources, anonymous: {}, replaceable: [], ...action }, streams);
   }
 
-  #items(id: string, sources: readonly string[]): Item[] {
-    return sources.map((source) => new Item(id, source, this.#options));
+  #items(opened: DisposableStack, id: string, sources: readonly string[]): Item[] {
+    return sources.map((source) => opened.use(new Item(id, source, this.#options)));
   }
 
   #read(id: string): Progress {

@@ -1,9 +1,9 @@
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Container, Runtime } from '../../runtime/index.ts';
-import type { Tree } from '../../volume/index.ts';
+import type { OpenData, Tree } from '../../volume/index.ts';
 import { Marker, type MarkerOptions } from './marker.ts';
 
 export interface ItemOptions extends MarkerOptions {
@@ -11,23 +11,51 @@ export interface ItemOptions extends MarkerOptions {
   readonly node: { readonly hostname: string };
 }
 
-/** One volume, directory or file of a move, as this node has it. */
-export class Item {
+/** The private directory for the lists of an item's files. */
+export function workOf(moveId: string, { key }: Marker, { stateDirectory }: MarkerOptions): string {
+  return join(stateDirectory, 'moves', `${moveId}-${key}`);
+}
+
+/** One volume, directory or file of a move, as this node has it. Its trees are open paths, until the item is disposed. */
+export class Item implements Disposable {
   readonly source: string;
   readonly tree: Tree;
   /** Where the target node builds the copy. It is next to the final location, so that a rename puts it in place. */
   readonly staging: Tree;
+  /** The directory around the staged copy. */
+  readonly stagingDirectory: string;
   readonly marker: Marker;
+  readonly #place: OpenData;
   readonly #options: ItemOptions;
 
   constructor(moveId: string, source: string, options: ItemOptions) {
     this.marker = new Marker(source, options);
-    const { key, root } = this.marker;
-    const staging = join(dirname(root), `.tallship-move-${moveId}-${key}`);
+    this.#place = this.marker.open();
+    const { path: root, isHeld } = this.#place;
+    const work = workOf(moveId, this.marker, options);
     this.source = source;
-    this.tree = { root, work: join(options.stateDirectory, 'moves', `${moveId}-${key}`) };
-    this.staging = { root: join(staging, 'data'), work: staging };
+    this.tree = { root, work };
+    this.stagingDirectory = join(dirname(root), `.tallship-move-${basename(work)}`);
+    // Keep the lists of files out of a deployer's reach, because programs take their arguments from them.
+    this.staging = { root: join(this.stagingDirectory, 'data'), work: isHeld ? work : this.stagingDirectory };
     this.#options = options;
+  }
+
+  [Symbol.dispose](): void {
+    this.#place[Symbol.dispose]();
+  }
+
+  /** Where the data is on the host. */
+  get hostPath(): string {
+    return this.#place.hostPath;
+  }
+
+  /** Calls `copy` with one of the item's trees, whose root cannot be replaced meanwhile. rsync resolves the links in its arguments itself. */
+  async holding(tree: Tree, copy: (tree: Tree) => Promise<void>): Promise<void> {
+    if (!this.#place.isHeld) return copy(tree);
+    const { data } = this.#options.volumes;
+    using content = data.open(data.hostPathOf(tree.root), 'content');
+    await copy({ ...tree, root: content.path });
   }
 
   /**
@@ -72,7 +100,7 @@ export class Item {
 
   requirePlain(side: 'source' | 'target'): void {
     const { volumes } = this.#options;
-    const { root } = this.tree;
+    const root = this.hostPath;
     const advice = 'use `tsctl volume backup`, `restore` and `adopt` instead';
     if (Object.keys(volumes.find(this.source)?.options ?? {}).length > 0) {
       throw this.refusal(`has driver options; ${advice}`);

@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isBindSource } from '../../../proto/model/index.ts';
 import { writeFileAtomic, type ByteStreams } from '../../host/index.ts';
-import type { VolumeStore } from '../../volume/index.ts';
+import type { OpenData, VolumeStore } from '../../volume/index.ts';
 
 export interface MarkerOptions {
   readonly stateDirectory: string;
@@ -25,10 +25,10 @@ export class Marker {
     this.#path = join(stateDirectory, 'moves', `${this.key}.redundant`);
   }
 
-  /** Where the copy is. For a volume, this is its whole directory, so that its labels move too. */
-  get root(): string {
+  /** Opens the place of the copy. For a volume, that is its whole directory, so that its labels move too. */
+  open(): OpenData {
     const source = this.#source;
-    return this.#volumes.driver.resolve(isBindSource(source) ? source : this.#volumes.directoryOf(source));
+    return this.#volumes.data.open(isBindSource(source) ? source : this.#volumes.directoryOf(source), 'place');
   }
 
   /**
@@ -36,7 +36,9 @@ export class Marker {
    * (`retired`). On the target node, it is the staged copy.
    */
   async write(root: string, moveId: string, streams: ByteStreams): Promise<void> {
-    const lines = [moveId, await this.#fingerprint(root, streams), root === this.root ? 'retired' : ''];
+    using place = this.open();
+    const isInPlace = this.#volumes.data.hostPathOf(root) === place.hostPath;
+    const lines = [moveId, await this.#fingerprint(root, streams), isInPlace ? 'retired' : ''];
     await writeFileAtomic(this.#path, lines.join('\n'));
   }
 
@@ -48,8 +50,10 @@ export class Marker {
   /** Returns the ID of the move that marked the copy as redundant, provided that the copy has not changed since. */
   async unchangedSince(streams: ByteStreams): Promise<string | undefined> {
     const [moveId, marked] = this.#lines();
-    if (marked === undefined || !this.#volumes.driver.exists(this.root)) return undefined;
-    return marked === (await this.#fingerprint(this.root, streams)) ? moveId : undefined;
+    if (marked === undefined) return undefined;
+    using place = this.open();
+    if (!this.#volumes.driver.exists(place.path)) return undefined;
+    return marked === (await this.#fingerprint(place.path, streams)) ? moveId : undefined;
   }
 
   remove(): Promise<void> {

@@ -13,7 +13,8 @@ import type { Container } from '../../runtime/index.ts';
 import { singleFileName, SpaceGuard, type StorageDriver } from '../../volume/index.ts';
 import { minimumOf } from '../disk/space.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
-import { Item, type ItemOptions } from './item.ts';
+import { Item, workOf, type ItemOptions } from './item.ts';
+import { Marker } from './marker.ts';
 
 export interface MoveStepsOptions extends ItemOptions {
   readonly clock: Clock;
@@ -54,12 +55,20 @@ export class MoveSteps {
 
   async #run(step: MoveStep, streams: ByteStreams): Promise<MoveReply> {
     const sources = 'item' in step ? [step.item] : itemsOf(step);
-    const items = sources.map((source) => new Item(step.id, source, this.#options));
+    using opened = new DisposableStack();
+    const items: Item[] = [];
+    for (const source of sources) {
+      const isEnd = step.type === 'discard' || step.type === 'retire' || step.type === 'finish';
+      // Let the move end although a link has put the item out of reach. What the move has left there belongs to the stack.
+      if (isEnd && isBindSource(source) && this.#options.volumes.data.leadsOut(source))
+        await this.#driver.remove(workOf(step.id, new Marker(source, this.#options), this.#options));
+      else items.push(opened.use(new Item(step.id, source, this.#options)));
+    }
     for (const { tree } of items) this.#driver.create(tree.work, 0o700);
-    if (step.type === 'describe') return this.#describe(step, items, streams);
-    if (step.type === 'seal') return this.#seal(step, items, streams);
+    if (step.type === 'describe') return await this.#describe(step, items, streams);
+    if (step.type === 'seal') return await this.#seal(step, items, streams);
     if (step.type === 'prepare') await this.requireSpace(step.sizes, items, streams);
-    if (step.type === 'install') return this.#installAll(step, items, streams);
+    if (step.type === 'install') return await this.#installAll(step, items, streams);
     for (const item of items) await this.#change(step, item, streams);
     return {};
   }
@@ -67,10 +76,10 @@ export class MoveSteps {
   async #change(step: MoveStep, item: Item, streams: ByteStreams): Promise<void> {
     if (step.type === 'scan') return this.#driver.scan(item.tree, step.pass, streams);
     if (step.type === 'invalidate') return this.#driver.invalidate(item.staging, streams);
-    if (step.type === 'send') return this.#driver.send(item.tree, streams);
+    if (step.type === 'send') return item.holding(item.tree, (tree) => this.#driver.send(tree, streams));
     if (step.type === 'receive') {
       return this.guardOf(item).watch(streams, this.#options.clock, (guarded) =>
-        this.#driver.receive(item.staging, step.pass, guarded),
+        item.holding(item.staging, (tree) => this.#driver.receive(tree, step.pass, guarded)),
       );
     }
     if (step.type === 'prepare') return this.#prepare(step, item, streams);
@@ -78,9 +87,9 @@ export class MoveSteps {
     else if (step.type === 'retire') await this.#retire(step, item, streams);
     else if (step.type === 'finish') await item.marker.remove();
     else throw new AppError('unsupported', `unknown step ${step.type}; upgrade this node`);
-    await this.#driver.remove(item.staging.work, item.tree.work);
+    await this.#driver.remove(item.stagingDirectory, item.tree.work);
     // Sync the removal, because the leader does not repeat this step if a power failure brings the files back.
-    for (const parent of [dirname(item.staging.work), dirname(item.tree.work)])
+    for (const parent of [dirname(item.stagingDirectory), dirname(item.tree.work)])
       if (this.#driver.exists(parent)) await fsyncPath(parent);
   }
 
@@ -98,7 +107,8 @@ export class MoveSteps {
     if (step.measure !== true) return { anonymous };
     const sizes = new Map<string, DiskUsage>();
     for (const source of itemsOf({ ...step, anonymous })) {
-      const { tree, isFile } = new Item(step.id, source, this.#options);
+      using item = new Item(step.id, source, this.#options);
+      const { tree, isFile } = item;
       const { bytes, inodes } = await this.#driver.measure(tree.root, streams);
       // A single file is sent from a temporary copy, so the source node needs space for that copy.
       if (isFile) new SpaceGuard(this.#driver, dirname(tree.work)).require({ bytes, inodes });
@@ -126,11 +136,12 @@ export class MoveSteps {
   }
 
   /** Returns a guard that keeps the copy from causing disk pressure, under which the node would not start the moved services. */
-  guardOf({ staging }: Item): SpaceGuard {
+  guardOf({ stagingDirectory, hostPath }: Item): SpaceGuard {
     const { stateDirectory, disk } = this.#options;
-    const path = dirname(staging.work);
+    const path = dirname(stagingDirectory);
     const space = this.#driver.spaceOf(path);
-    const isWatched = isWithin(path, stateDirectory) || this.#driver.spaceOf(stateDirectory)?.device === space?.device;
+    const isWatched =
+      isWithin(dirname(hostPath), stateDirectory) || this.#driver.spaceOf(stateDirectory)?.device === space?.device;
     return new SpaceGuard(this.#driver, path, space && isWatched ? minimumOf(space, disk?.minFree) : noUsage);
   }
 
@@ -146,7 +157,7 @@ export class MoveSteps {
   async #prepare(step: StepOf<'prepare'>, item: Item, streams: ByteStreams): Promise<void> {
     await this.#driver.requireCopy();
     await nameToKeep(step, item, streams);
-    this.#driver.create(dirname(item.staging.work), 0o755);
+    this.#driver.create(dirname(item.stagingDirectory), 0o755);
     this.#driver.create(item.staging.root, 0o700);
   }
 
@@ -175,20 +186,20 @@ export class MoveSteps {
       await volumes.replace(source, staged, async () => keepAs);
       return keepAs;
     }
-    const kept = keepAs === undefined ? join(staging.work, 'replaced') : join(dirname(tree.root), keepAs);
+    const kept = keepAs === undefined ? join(item.stagingDirectory, 'replaced') : join(dirname(tree.root), keepAs);
     try {
       await volumes.swap({ incoming: staged, live: tree.root, kept }, () => item.requireUnused());
     } finally {
       // Reload the volume even after an error, because a swap can be complete although the removal of its journal has failed.
       if (!isBindSource(source) && !this.#driver.exists(staged) && this.#driver.exists(tree.root)) volumes.load(source);
     }
-    return keepAs && kept;
+    return keepAs && volumes.data.hostPathOf(kept);
   }
 
   /** Deletes the copy on the target node, but only if this move put it there and nothing has used it. */
   async #discard({ id }: MoveStep, item: Item, streams: ByteStreams): Promise<void> {
     if ((await item.marker.unchangedSince(streams)) !== id || item.users().length > 0) return;
-    if (isBindSource(item.source)) this.#driver.rename(item.tree.root, join(item.staging.work, 'discarded'));
+    if (isBindSource(item.source)) this.#driver.rename(item.tree.root, join(item.stagingDirectory, 'discarded'));
     else await this.#options.volumes.remove(item.source);
     await item.marker.remove();
   }

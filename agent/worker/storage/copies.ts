@@ -186,7 +186,7 @@ export class Copies {
   /** The host path of a volume's or bind mount's content, or undefined unless that content is stored on this node. */
   #pathOf(source: string): string | undefined {
     const { inspector, volumes } = this.#options;
-    if (isBindSource(source)) return inspector.isLocal(source) ? source : undefined;
+    if (isBindSource(source)) return inspector.isLocal(source) && !volumes.data.leadsOut(source) ? source : undefined;
     const volume = volumes.find(source);
     if (volume === undefined || inspector.unpinnedState(volume) !== undefined) return undefined;
     return boundDirectoryOf(volume) ?? volume.path;

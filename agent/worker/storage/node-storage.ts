@@ -505,6 +505,9 @@ export class NodeStorage {
 
   #pathState(path: string): StorageEntry['state'] {
     const { paths, setAside, removed } = this.#state;
+    // The link is the stack's own, and the state must tell nothing about its target.
+    if (this.#inspector.isLocal(path) && this.#options.volumes.data.leadsOut(path))
+      return paths.has(path) ? 'STORAGE_USED' : 'STORAGE_FOUND';
     const kept = paths.has(path) ? undefined : setAside.get(path);
     if (kept !== undefined && !this.#inspector.isMounted(kept.mountPoint)) {
       if (removed.has(path)) return 'STORAGE_REMOVED';

@@ -48,6 +48,17 @@ export class FakeDriver implements StorageDriver {
     return path;
   }
 
+  pin(path: string): ReturnType<StorageDriver['pin']> {
+    return { path, [Symbol.dispose]: () => undefined };
+  }
+
+  confine(path: string): ReturnType<StorageDriver['confine']> {
+    return this.pin(path);
+  }
+
+  /** The simulated disk has no links, so nothing is mounted to hold a path. */
+  releaseAll(): void {}
+
   mounts(): ReturnType<StorageDriver['mounts']> {
     return [...this.mountTable].map(([mountPoint, type]) => ({ mountPoint, type }));
   }

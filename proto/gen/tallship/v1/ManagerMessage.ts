@@ -50,6 +50,10 @@ export interface ManagerMessageInput {
    * Tells the agent to call FloatingLeases.Renew from now on, until a response lists no address.
    */
   'hasFloatingIps'?: (boolean);
+  /**
+   * The stacks of `Cluster.delegated`, whose data a deployer may have filled with symbolic links. They are sent when they change.
+   */
+  'delegatedStacks'?: (string)[];
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -92,5 +96,9 @@ export interface ManagerMessage {
    * Tells the agent to call FloatingLeases.Renew from now on, until a response lists no address.
    */
   'hasFloatingIps'?: (boolean);
+  /**
+   * The stacks of `Cluster.delegated`, whose data a deployer may have filled with symbolic links. They are sent when they change.
+   */
+  'delegatedStacks': (string)[];
   'content'?: (_tallship_v1_ContentCommand);
 }
