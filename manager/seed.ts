@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
 import { formatVersion } from '../proto/model/cluster/format-version.ts';
+import { copyIntervalMsDefault } from '../proto/model/data/replication-options.ts';
 import { builtInNetworks } from './api/network/change-network.ts';
 import { setAutolock } from './api/cluster/key-settings.ts';
 import { createToken } from './ca/index.ts';
@@ -39,7 +40,11 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
   await store.update((tx) => {
     tx.create('CLUSTER', {
       id: init.clusterId,
-      spec: { rebalanceDelayMs: rebalanceDelayMsDefault, ...(init.spec as ClusterSpecInput) },
+      spec: {
+        rebalanceDelayMs: rebalanceDelayMsDefault,
+        copyIntervalMs: copyIntervalMsDefault,
+        ...(init.spec as ClusterSpecInput),
+      },
       rootKey: init.rootKey,
       rootCertificate: init.rootCertificate,
       workerToken: createToken(init.rootCertificate),

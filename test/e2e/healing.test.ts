@@ -157,7 +157,9 @@ describe('a cluster that loses every host, one after another', { skip: skipSyste
 
   it('spreads its replicas without a failed request', async () => {
     const earlier = linesOf('pages').length;
-    assert.match(await shell(`tsctl info --format '{{json .Swarm.Cluster.Spec}}'`), /"RebalanceDelay":300000000000\b/);
+    const settings = await shell(`tsctl info --format '{{json .Swarm.Cluster.Spec}}'`);
+    assert.match(settings, /"RebalanceDelay":300000000000\b/);
+    assert.match(settings, /"CopyInterval":2000000000\b/);
     await shell('tsctl cluster update --rebalance-delay 5s');
     await eventually('each host has one replica', async () => {
       const running = (await list<Task>('node ps'))

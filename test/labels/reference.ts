@@ -6,7 +6,7 @@ export const labelReferencePath = resolve(import.meta.dirname, '../../deploy/doc
 /** The defaults that depend on more than the label itself. */
 const conditionalDefaults = new Map<Label, string>([
   [label.behavior, '`compose` with `tsctl stack deploy`, or else `swarm`'],
-  [label.interval, '`30s`, or `1s` with `fast` failover'],
+  [label.interval, '`30s`, or [less](replication.md#intervals) with automatic failover'],
 ]);
 
 function rowOf(one: Label): string {

@@ -59,6 +59,7 @@ export const clusterSpec = fields<ClusterSpec>({
   fenceLeaseMs: key('Dispatcher.FenceLease', delay),
   auditRetentionMs: key('Audit.Retention', delay),
   rebalanceDelayMs: key('Orchestration.RebalanceDelay', delay),
+  copyIntervalMs: key('Orchestration.CopyInterval', delay),
   previewsMax: key('Orchestration.MaxPreviews', uint32),
   // Docker's API has the address pools and the data path port outside the spec, and accepts them only when the cluster is created.
   addressPools: 'unmapped',

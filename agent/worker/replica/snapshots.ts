@@ -10,13 +10,13 @@ export type Freeze = (containerIds: readonly string[], work: () => Promise<void>
 
 /**
  * Takes a consistent snapshot of the volumes. Returns each volume's snapshot ID by name; for an unchanged volume, that is the ID of an
- * existing snapshot.
+ * existing snapshot. Without `freeze`, returns undefined if more than one volume has changed.
  */
 export async function takeSnapshots(
   replicas: readonly Replica[],
   id: string,
-  freeze: Freeze,
-): Promise<Record<string, string>> {
+  freeze: Freeze | undefined,
+): Promise<Record<string, string> | undefined> {
   const [first] = replicas;
   if (first === undefined) return {};
   for (const replica of replicas) requirePooled(replica);
@@ -26,13 +26,10 @@ export async function takeSnapshots(
   // Sync the pool first, so that `twins`, which finds snapshots with the volume's content, sees all changes, and so that little is left to
   // write while the containers are frozen.
   await first.pool.sync();
-  const unchanged = replicas.flatMap((replica) =>
-    replica
-      .twins()
-      .slice(-1)
-      .map((twin) => [replica.name, twin] as const),
-  );
-  if (unchanged.length === replicas.length) return Object.fromEntries(unchanged);
+  const unchanged = twinsOf(replicas);
+  const [changed, ...alsoChanged] = replicas.filter(({ name }) => !unchanged.has(name));
+  if (changed === undefined) return Object.fromEntries(unchanged);
+  if (freeze === undefined) return alsoChanged.length > 0 ? undefined : takeOne(changed, replicas, id);
   for (const replica of replicas) await replica.prepare(id);
   const origins = replicas.map((replica) => requirePooled(replica));
   const take = async (): Promise<void> => {
@@ -53,6 +50,42 @@ export async function takeSnapshots(
   } finally {
     for (const replica of replicas) await replica.sweep();
   }
+}
+
+/**
+ * Takes a snapshot of the only volume that has changed. If the others are still unchanged afterwards, their snapshots show the same
+ * instant, so no container has to be frozen. Otherwise returns undefined.
+ */
+async function takeOne(
+  changed: Replica,
+  replicas: readonly Replica[],
+  id: string,
+): Promise<Record<string, string> | undefined> {
+  const others = replicas.filter((replica) => replica !== changed);
+  await changed.prepare(id);
+  const origin = requirePooled(changed);
+  try {
+    await changed.pool.snapshot(changed.directory, changed.pathOf(id));
+    // Sync again, because a snapshot flushes only its own subvolume, and `twins` does not see writes that are still in memory.
+    await changed.pool.sync();
+    const unchanged = twinsOf(others);
+    if (unchanged.size < others.length) return undefined;
+    return Object.fromEntries([...unchanged, [changed.name, await accept(changed, id, origin)]]);
+  } finally {
+    await changed.sweep();
+  }
+}
+
+/** The newest snapshot with the content of each volume that has one, by the volume's name. */
+function twinsOf(replicas: readonly Replica[]): Map<string, string> {
+  return new Map(
+    replicas.flatMap((replica) =>
+      replica
+        .twins()
+        .slice(-1)
+        .map((twin) => [replica.name, twin] as const),
+    ),
+  );
 }
 
 function writersOf(replicas: readonly Replica[]): string[] {

@@ -142,6 +142,33 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     assert.equal(node.sh('cat row'), 'new\n');
   });
 
+  test('needs no freeze for several volumes as long as only one of them changes', { skip }, async (t) => {
+    const node = await makeHost(t).start();
+    for (const name of ['data', 'logs']) await node.create(name);
+    node.addContainer('db', 'running');
+    const volumes = [data, { ...data, name: 'logs' }];
+    const take = (id: string): Promise<unknown> => node.run({ type: 'snapshot', volumes, id, withoutFreeze: true });
+    await node.run({ type: 'snapshot', volumes, id: 's1' });
+    node.sh('echo one >row', 'logs');
+    assert.deepEqual(await take('s2'), { snapshots: { data: 's1', logs: 's2' } });
+
+    for (const name of ['data', 'logs']) node.sh('echo two >row', name);
+    assert.deepEqual(await take('s3'), { needsFreeze: true });
+    await node.run({ type: 'snapshot', volumes, id: 's3' });
+
+    // The second volume is overwritten, without a sync, just before the first one's snapshot.
+    const pool = node.volumes.pool ?? assert.fail();
+    const snapshot = pool.snapshot.bind(pool);
+    t.mock.method(pool, 'snapshot', (from: string, path: string) => {
+      node.sh('printf six | dd of=row conv=notrunc', 'logs');
+      return snapshot(from, path);
+    });
+    node.sh('echo three >row');
+    assert.deepEqual(await take('s4'), { needsFreeze: true });
+    assert.deepEqual(readdirSync(join(pool.snapshotRoot, 'data')).toSorted(), ['s1', 's3']);
+    assert.equal(node.freezes.length, 2);
+  });
+
   test('takes the snapshots of several volumes again if a container starts meanwhile', { skip }, async (t) => {
     const node = await makeHost(t).start();
     for (const name of ['data', 'logs']) await node.create(name);

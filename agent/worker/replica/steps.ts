@@ -121,7 +121,10 @@ export class ReplicaSteps {
     return { replicas: Object.fromEntries(names.map((name) => [name, stateOf(this.#replica(name))])), obstacle };
   }
 
-  #snapshot({ volumes, id, isFinal }: StepOf<'snapshot'>, signal: AbortSignal): Promise<ReplicationReply> {
+  #snapshot(
+    { volumes, id, isFinal, withoutFreeze }: StepOf<'snapshot'>,
+    signal: AbortSignal,
+  ): Promise<ReplicationReply> {
     const freeze: Freeze = (ids, work) => this.#options.runtime.whileFrozen(ids, { timeoutMs: freezeMsMax }, work);
     const names = [...new Set(volumes.map(({ name }) => name))].toSorted();
     return this.#locked(names, async () => {
@@ -129,7 +132,8 @@ export class ReplicaSteps {
       for (const { name, generation } of volumes) await advance(this.#replica(name), generation);
       const replicas = names.map((name) => this.#replica(name));
       if (isFinal === true) for (const replica of replicas) replica.requireUnused();
-      return { snapshots: await takeSnapshots(replicas, id, freeze) };
+      const snapshots = await takeSnapshots(replicas, id, withoutFreeze === true ? undefined : freeze);
+      return snapshots === undefined ? { needsFreeze: true } : { snapshots };
     });
   }
 

@@ -1,10 +1,12 @@
 import { Command } from 'commander';
+import { copyIntervalMsDefault } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseCount, parseNanoseconds } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { print, printMessage } from '../../base/io.ts';
 import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './encryption.ts';
 import { fetchUnlockKey, unlockInstructions } from './lock.ts';
+import { requireSupported } from '../shared/cluster-version.ts';
 import { addFlags, applyFlags, longName, take, type Flag } from '../shared/flags.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 
@@ -50,6 +52,12 @@ const settings: readonly Flag<SwarmSpec>[] = [
     'Orchestration',
     'RebalanceDelay',
     0,
+  ),
+  setting(
+    '--copy-interval <duration>',
+    'time between copies of a volume with automatic failover, from 1s to 30s (default for a new cluster: 2s)',
+    'Orchestration',
+    'CopyInterval',
   ),
   setting('--dispatcher-heartbeat <duration>', 'interval between node heartbeats', 'Dispatcher', 'HeartbeatPeriod'),
   setting(
@@ -110,6 +118,8 @@ export function updateCommand(context: Context): Command {
     const swarm = await engine.json<{ Version: { Index: number }; Spec: SwarmSpec }>('GET', '/swarm');
     const hadAutolock = swarm.Spec.EncryptionConfig?.AutoLockManagers;
     const body = applySettings(command, swarm.Spec);
+    if (command.getOptionValue('copyInterval') !== undefined)
+      await requireSupported(context, 'ClusterSpec', { copyIntervalMs: copyIntervalMsDefault });
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
     if (body.EncryptionConfig?.AutoLockManagers && !hadAutolock)
       printMessage(context.io, unlockInstructions(await fetchUnlockKey(engine)));

@@ -122,9 +122,9 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
   const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
   if (cluster.spec.autolock !== undefined) spec.autolock ??= cluster.spec.autolock;
-  if (cluster.spec.auditRetentionMs !== undefined) spec.auditRetentionMs ??= cluster.spec.auditRetentionMs;
-  if (cluster.spec.previewsMax !== undefined) spec.previewsMax ??= cluster.spec.previewsMax;
-  if (cluster.spec.rebalanceDelayMs !== undefined) spec.rebalanceDelayMs ??= cluster.spec.rebalanceDelayMs;
+  // Keep the settings that the request lacks, because Docker's clients and older ones send the spec back without them.
+  for (const key of ['auditRetentionMs', 'previewsMax', 'rebalanceDelayMs', 'copyIntervalMs'] as const)
+    if (cluster.spec[key] !== undefined) spec[key] ??= cluster.spec[key];
   setAutolock(tx, spec.autolock === true);
   const { forceRotate = 0 } = cluster.spec;
   // Keep the stored `forceRotate` counter if the request has none, because older clients do not know the field.

@@ -53,12 +53,9 @@ export function chooseTarget(
   const failedId = promotion !== undefined && promotion.startedAtMs >= ownerLostAtMs ? promotion.toId : undefined;
   const standbys = standbysOf(group, nowMs)
     .filter(({ nodeId, isEmpty }) => !isEmpty && nodeId === (onlyId ?? nodeId))
-    .toSorted(
-      (a, b) =>
-        Number(a.nodeId === failedId) - Number(b.nodeId === failedId) || (b.takenAtMs ?? 0) - (a.takenAtMs ?? 0),
-    );
+    .toSorted((a, b) => Number(a.nodeId === failedId) - Number(b.nodeId === failedId) || b.currentAtMs - a.currentAtMs);
   const reasons: string[] = [];
-  for (const { nodeId, takenAtMs, obstacle, imageError } of standbys) {
+  for (const { nodeId, takenAtMs, currentAtMs, obstacle, imageError } of standbys) {
     const node = view.get('NODE', nodeId);
     const hostname = hostnameOf(view, nodeId);
     const reason = node === undefined ? obstacle || `${nodeId} was removed` : obstacleOn(group, node, tryPlacement);
@@ -68,7 +65,7 @@ export function chooseTarget(
     else if (takenAtMs === undefined)
       reasons.push(`${hostname} has no copies of ${describeAll(group.sources, view)} from the same instant`);
     else if (records.some((record) => hasCleanupOn(record, nodeId))) reasons.push(`${hostname} is still cleaning up`);
-    else return { nodeId, takenAtMs };
+    else return { nodeId, takenAtMs: currentAtMs };
   }
   return (
     reasons.join('; ') ||

@@ -1,12 +1,13 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { Node, Replication, Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
+import { intervalMsMinOf } from '../../../proto/model/data/replication-options.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { explainHold, holdOn, stopUsers } from '../hold.ts';
 import { describeData } from '../inventory/node-inventory.ts';
 import { explainUnplaceable, moveGroupOf } from '../move/group.ts';
 import { hasMember } from '../move/state.ts';
-import { settingsOf } from '../settings/labels.ts';
+import { labelsOfVolume, settingsOf } from '../settings/labels.ts';
 import { copiesInForce } from '../settings/release.ts';
 import { isLive, unfinishedTasks } from '../tasks.ts';
 import { mountsOfTask } from '../inventory/users.ts';
@@ -27,7 +28,10 @@ export interface Group {
   readonly problem: OwnerProblem | undefined;
   /** The number of standby copies to keep: the most that any of the volumes asks for. */
   readonly standbysWanted: number;
+  /** The longest time between two rounds, and the shortest between two pauses of the containers. */
   readonly intervalMs: number;
+  /** The time between two rounds while they are cheap. */
+  readonly intervalMsMin: number;
   /** The strictest `tallship.failover.max-age`. */
   readonly maxAgeMs: number;
   readonly isFast: boolean;
@@ -59,6 +63,13 @@ export function groupOf(source: string, view: View): Group | undefined {
     );
   });
   const settings = sources.map((one) => settingsOf(view, one));
+  const intervalMs = Math.min(...settings.map((one) => one.intervalMs));
+  const intervalMsMin = Math.min(
+    ...sources.map((one) => intervalMsMinOf(labelsOfVolume(view, one), view.cluster()?.spec)),
+  );
+  // An older agent pauses the containers for every snapshot of several volumes.
+  const owner = view.get('NODE', ownerId);
+  const alwaysPauses = sources.length > 1 && (owner === undefined || versionOf(owner) < 6);
   return {
     view,
     ownerId,
@@ -68,7 +79,8 @@ export function groupOf(source: string, view: View): Group | undefined {
     unreplicated: all.filter((one) => !sources.includes(one)),
     problem: sources.map((one) => ownerProblemOf(one, view)).find(Boolean),
     standbysWanted: Math.max(...sources.map((one) => copiesInForce(view, one))) - 1,
-    intervalMs: Math.min(...settings.map(({ intervalMs }) => intervalMs)),
+    intervalMs,
+    intervalMsMin: alwaysPauses ? intervalMs : intervalMsMin,
     maxAgeMs: Math.min(...settings.map(({ maxAgeMs }) => maxAgeMs)),
     isFast: settings.some(({ isFast }) => isFast),
   };

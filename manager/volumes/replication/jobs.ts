@@ -6,27 +6,22 @@ import type { Transaction, View } from '../../store/index.ts';
 import { untilStopped, type KeyedJob } from '../../store/jobs.ts';
 import { isReady } from '../move/state.ts';
 import { cleanUp } from './cleanup.ts';
-import { activate, awaitInventory, inspectPool, runStep, update, type JobContext } from './context.ts';
+import { activate, awaitInventory, inspectPool, update, type JobContext } from './context.ts';
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
-import { hasNoWriter, supportsFastFailover } from './fence.ts';
+import { hasNoWriter } from './fence.ts';
 import { explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
-import { shortageOf, standbysOf, withHealth } from './standbys.ts';
-import { activePromotion, createdAtMsOf, edit, hasCleanupOn, standbyOn, withStandby } from './state.ts';
-import { copySnapshot, followDisk, OwnerError, type Transfers } from './sync.ts';
+import { keepCurrent } from './schedule.ts';
+import { shortageOf } from './standbys.ts';
+import { activePromotion, edit, hasCleanupOn, standbyOn, withStandby } from './state.ts';
+import { followDisk, type Transfers } from './sync.ts';
 
 interface Job extends Omit<KeyedJob, 'run'> {
   readonly run: (context: JobContext) => ReturnType<KeyedJob['run']>;
 }
 
-const reconnectMsMax = 15_000;
-/**
- * How old the recorded time of an idle volume's standby copy may get. The limit is only a share of `max-age`, which leaves time to detect a
- * failure.
- */
-const idleAge = { msMax: 30_000, shareOfMaxAge: 0.1 };
 const prefetchPeriodMs = 3_600_000;
 const prefetchRetryMs = 60_000;
 
@@ -86,8 +81,8 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
     canSync
       ? {
           key: `sync ${name} ${nodeId}`,
-          run: (context) => sync(context, source, nodeId, transfers),
-          input: `${group.intervalMs} ${stoppedAtMsOf(group)}`,
+          run: keepCurrent(source, nodeId, transfers),
+          input: `${group.intervalMs} ${group.intervalMsMin} ${stoppedAtMsOf(group)}`,
         }
       : { key: `verify ${name} ${nodeId}`, run: (context) => verify(context, group, nodeId) },
     { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
@@ -102,67 +97,6 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
     ...jobs,
     { key: `recruit ${name}`, run: (context) => recruit(context, source), input: JSON.stringify([specs, nodes]) },
   ];
-}
-
-/**
- * Runs one replication round for one standby node if it is due, and returns the delay until the next. The time of the last round is in the
- * store, so a new leader keeps the schedule.
- */
-async function sync(
-  context: JobContext,
-  source: string,
-  toId: string,
-  transfers: Transfers,
-): Promise<number | undefined> {
-  const { store, clock } = context;
-  const [group, startMs] = [groupOf(source, store.view()), clock.now()];
-  if (group === undefined) return undefined;
-  const { sources, records, intervalMs } = group;
-  const ageMs = startMs - (standbysOf(group, startMs).find(({ nodeId }) => nodeId === toId)?.takenAtMs ?? -Infinity);
-  const isWell = records.every((record) => record.error === '' && standbyOn(record, toId)?.error === '');
-  const lacksLastWrites = startMs - ageMs < stoppedAtMsOf(group);
-  const isRoutine = isWell && !lacksLastWrites && ageMs >= 0;
-  if (isRoutine && ageMs < intervalMs) return intervalMs - ageMs;
-  const ageMsMax = Math.max(intervalMs, idleAgeMsOf(group));
-  try {
-    if (isRoutine && ageMs < ageMsMax && (await isIdle(context, group, toId))) return intervalMs;
-    await copySnapshot(context, { sources, toId }, transfers).catch((error: unknown) => {
-      // Ignore the error that volumes are not in the btrfs pool yet. A separate job moves them there, and this job then starts again.
-      if (!(error instanceof OwnerError) || error.plain.length === 0) throw error;
-    });
-  } catch (cause) {
-    const { code, message: error } = toAppError(cause);
-    // Do not record a lost connection as the standby's error while its copy is recent, because agents reconnect after every election.
-    if (code === 'unavailable' && ageMs < ageMsMax + reconnectMsMax) throw cause;
-    await update(context, (tx) => {
-      for (const one of sources) {
-        edit(tx, one, (record) => {
-          const standby = standbyOn(record, toId);
-          if (cause instanceof OwnerError) return { ...record, error };
-          return standby === undefined ? record : withStandby(record, withHealth({ ...standby, error }, tx.nowMs));
-        });
-      }
-    });
-    throw cause;
-  }
-  return Math.max(0, Math.min(intervalMs, startMs + intervalMs - clock.now()));
-}
-
-/**
- * For how long an unchanged volume may skip replication rounds, each of which would write to the store. This applies only with fast
- * failover, and is 0 otherwise.
- */
-function idleAgeMsOf({ isFast, maxAgeMs, ownerId, view }: Group): number {
-  return isFast && supportsFastFailover(ownerId, view) ? Math.min(idleAge.msMax, maxAgeMs * idleAge.shareOfMaxAge) : 0;
-}
-
-/** Whether the standby's recorded snapshots still have the content of the volumes. */
-async function isIdle(context: JobContext, { sources, records, ownerId }: Group, toId: string): Promise<boolean> {
-  const snapshots = records.map((record) => standbyOn(record, toId)?.snapshot);
-  // If the last round took a new snapshot, assume that the volume is busy. Asking the owner would only cost a file system sync.
-  if (snapshots.some((one) => one === undefined || createdAtMsOf(one.id) >= one.takenAtMs)) return false;
-  const { replicas = {} } = await runStep(context, ownerId, { type: 'inspect', names: sources, withTwin: true });
-  return records.every(({ id }, at) => replicas[id]?.twin === snapshots[at]?.id);
 }
 
 async function keepImages(context: JobContext, { sources }: Group, nodeId: string): Promise<number> {

@@ -2,6 +2,7 @@
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import { pastTime } from '../../../proto/base/index.ts';
 import type { Transaction, TryPlacement } from '../../store/index.ts';
+import { currentAtMsOf } from './confirmations.ts';
 import { obstacleOn, standbyNodesOf, wantsCopies, type Group } from './group.ts';
 import { edit, newStandby, standbyOn, withDeletedStandby, withStandby } from './state.ts';
 
@@ -15,6 +16,8 @@ export interface StandbyNode {
   readonly nodeId: string;
   /** The time of the node's snapshots. Undefined unless it has a snapshot of every volume, and all are from the same instant. */
   readonly takenAtMs: number | undefined;
+  /** The latest time at which the volumes are known to have had the content of those snapshots. */
+  readonly currentAtMs: number;
   readonly isEmpty: boolean;
   /** Why the standby is failing. Empty if it is healthy. */
   readonly reason: string;
@@ -28,6 +31,10 @@ export function standbysOf(group: Group, nowMs: number): StandbyNode[] {
   return standbyNodesOf(group).map((nodeId) => {
     const all = group.records.map((record) => standbyOn(record, nodeId));
     const times = new Set(all.map((standby) => standby?.snapshot?.takenAtMs));
+    const currentTimesMs = group.records.map((record) => {
+      const snapshot = standbyOn(record, nodeId)?.snapshot;
+      return snapshot === undefined ? 0 : currentAtMsOf(group.view, record.id, snapshot);
+    });
     const isEmpty = all.every((standby) => standby?.snapshot === undefined);
     const failing = all.find((standby) => standby?.failingSinceMs !== undefined);
     const isGone = (group.view.get('NODE', nodeId)?.spec.availability ?? 'DRAIN') === 'DRAIN';
@@ -35,6 +42,7 @@ export function standbysOf(group: Group, nowMs: number): StandbyNode[] {
     return {
       nodeId,
       takenAtMs: times.size === 1 ? [...times][0] : undefined,
+      currentAtMs: Math.min(...currentTimesMs),
       isEmpty,
       reason: failing?.obstacle || failing?.error || '',
       unfitAtMs: isGone ? 0 : sinceMs + (isEmpty ? firstCopyGraceMs : graceMs),

@@ -40,6 +40,8 @@ export interface CopyRequest {
   readonly toId: string;
   /** Whether this is the final copy of a move, for which no container may be using the volumes. */
   readonly isFinal?: boolean;
+  /** If true, the copy fails with `PauseNeeded` rather than pause a container. */
+  readonly withoutPause?: boolean;
 }
 
 export interface CopyResult {
@@ -57,6 +59,12 @@ export class OwnerError extends AppError {
     const { code, message } = toAppError(cause);
     super(code, message, cause);
     this.plain = plain;
+  }
+}
+
+export class PauseNeeded extends OwnerError {
+  constructor() {
+    super(new AppError('failedPrecondition', 'several volumes have changed, so their containers must be paused'));
   }
 }
 
@@ -177,7 +185,7 @@ class Round {
     target: Inspection,
   ): Promise<{ owner: Inspection; takenAtMs: number; snapshots: CopyResult['snapshots'] }> {
     const context = this.#context;
-    const { sources, isFinal = false } = this.#request;
+    const { sources, isFinal = false, withoutPause = false } = this.#request;
     // Read the records before inspecting the owner, because a snapshot that is recorded after the inspection would make the owner seem
     // behind.
     const records = this.#records(context.store.view());
@@ -191,7 +199,9 @@ class Round {
     ]);
     const id = `${Math.max(takenAtMs, ...known.map((one) => createdAtMsOf(one) + 1))}-${context.store.view().version}`;
     const volumes = sources.map((source) => generationOf(context, source));
-    const { snapshots = {} } = await runStep(context, this.#ownerId, { type: 'snapshot', volumes, id, isFinal });
+    const step = { type: 'snapshot', volumes, id, isFinal, ...(withoutPause && { withoutFreeze: true }) } as const;
+    const { snapshots = {}, needsFreeze } = await runStep(context, this.#ownerId, step);
+    if (needsFreeze === true) throw new PauseNeeded();
     this.#transfers.inFlight.add(snapshots);
     return { owner, takenAtMs, snapshots };
   }

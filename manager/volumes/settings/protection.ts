@@ -7,6 +7,7 @@ import type { VolumeProtection } from '../../../proto/gen/tallship/v1/VolumeProt
 import type { Replication } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { isReady } from '../move/state.ts';
+import { currentAtMsOf } from '../replication/confirmations.ts';
 import { wantsFailover } from '../replication/fence.ts';
 import { explainBusy, groupOf, isMeantToRun } from '../replication/group.ts';
 import { preparationOf } from '../replication/preparation.ts';
@@ -33,7 +34,7 @@ export function protectionOf(name: string, view: View, nowMs: number): VolumePro
   return {
     labels,
     standbys: standbys
-      .map((one) => statusOf(one, view, nowMs))
+      .map((one) => statusOf(name, one, view, nowMs))
       .toSorted((a, b) => a.hostname.localeCompare(b.hostname)),
     error: record === undefined ? unused : [...describeFailover(record, view), ...problemsOf(record)].join('; '),
     ...(lastFailover && { lastFailover }),
@@ -54,15 +55,17 @@ function describeFailover(record: Replication, view: View): string[] {
 }
 
 function statusOf(
+  source: string,
   { nodeId, hostname, snapshot, error, obstacle, imageError }: Standby,
   view: View,
   nowMs: number,
 ): StandbyStatus {
   const node = view.get('NODE', nodeId);
+  const takenAtMs = snapshot && currentAtMsOf(view, source, snapshot);
   return {
     nodeId,
     hostname: node?.description.hostname ?? hostname,
-    ...(snapshot && { takenAtMs: snapshot.takenAtMs, ageMs: Math.max(0, nowMs - snapshot.takenAtMs) }),
+    ...(takenAtMs !== undefined && { takenAtMs, ageMs: Math.max(0, nowMs - takenAtMs) }),
     error: obstacle || error || imageError,
   };
 }
@@ -80,7 +83,10 @@ export function addReplicationMetrics(scrape: Scrape, view: View, nowMs: number)
         Number(isReady(view.get('VOLUME', id)?.ownerNodeId ?? '', view)) +
         standbys.filter(({ nodeId, ageMs }) => ageMs !== undefined && isReady(nodeId, view)).length,
     ],
-    volume_copy_interval_seconds: ['How often standby copies are updated', ({ intervalMs }) => intervalMs / 1000],
+    volume_copy_interval_seconds: [
+      'Longest time between updates of standby copies',
+      ({ intervalMs }) => intervalMs / 1000,
+    ],
   });
   const standbys = volumes.flatMap(({ id, standbys: own }) => own.map((standby) => ({ id, ...standby })));
   scrape.table(standbys, ({ id, hostname }) => ({ volume: id, node: hostname }), {

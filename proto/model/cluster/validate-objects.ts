@@ -1,6 +1,7 @@
 import type { ClusterSpec } from '../../gen/tallship/v1/ClusterSpec.ts';
 import type { DataSpec } from '../../gen/tallship/v1/DataSpec.ts';
 import type { NodeSpec } from '../../gen/tallship/v1/NodeSpec.ts';
+import { problemsOfCopyInterval } from '../data/replication-options.ts';
 import { bitsOf, parseCidr } from '../network/cidr.ts';
 import { problemsOfAuditRetention } from '../rights/audit.ts';
 import { problemsOfOutageTimings } from './outage.ts';
@@ -33,7 +34,11 @@ export function problemsOfNode(spec: NodeSpec): string[] {
 }
 
 export function problemsOfCluster(spec: ClusterSpec): string[] {
-  const problems = [...problemsOfOutageTimings(spec), ...problemsOfAuditRetention(spec)];
+  const problems = [
+    ...problemsOfOutageTimings(spec),
+    ...problemsOfAuditRetention(spec),
+    ...problemsOfCopyInterval(spec),
+  ];
   const { heartbeatPeriodMs: period, certificateLifetimeMs: lifetime, addressPools } = spec;
   if (period !== undefined && (period < heartbeatMs.min || period > heartbeatMs.max)) {
     problems.push(`the heartbeat period of ${period} ms is not between ${heartbeatMs.min} and ${heartbeatMs.max}`);

@@ -1,4 +1,5 @@
 /** The only place where the labels for a volume's replication and backup are read. */
+import type { ClusterSpec } from '../../gen/tallship/v1/ClusterSpec.ts';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../../gen/tallship/v1/TaskSpec.ts';
 import { isDisposable } from './data-mounts.ts';
@@ -21,6 +22,7 @@ export type { Labels };
 export interface ReplicationOptions {
   /** The total number of copies, including the copy in use. 1 means no replication. */
   readonly copies: number;
+  /** The longest time between two copies. Whatever judges the age of a copy uses this; see `intervalMsMinOf` for the shortest. */
   readonly intervalMs: number;
   readonly failover: 'manual' | 'auto';
   /** Set by `tallship.failover: fast`, which is automatic failover with a short lease and a short default replication interval. */
@@ -34,6 +36,8 @@ export interface ReplicationOptions {
 }
 
 const fastIntervalMs = 1000;
+/** The setting `copyIntervalMs` of a new cluster. */
+export const copyIntervalMsDefault = 2000;
 
 export function volumeOptionsOf(labels: Labels): ReplicationOptions {
   const failover = readLabel(labels, label.failover);
@@ -46,6 +50,22 @@ export function volumeOptionsOf(labels: Labels): ReplicationOptions {
     maxAgeMs: readLabel(labels, label.maxAge),
     backup: readLabel(labels, label.backup),
   };
+}
+
+/** The time between two copies while they are cheap. The cluster's setting applies to automatic failover without an interval label. */
+export function intervalMsMinOf(labels: Labels, cluster: ClusterSpec | undefined): number {
+  const { failover, intervalMs } = volumeOptionsOf(labels);
+  if (failover === 'manual' || intervalLabel in labels) return intervalMs;
+  return Math.min(intervalMs, cluster?.copyIntervalMs ?? intervalMs);
+}
+
+export function problemsOfCopyInterval({ copyIntervalMs: ms }: ClusterSpec): string[] {
+  const { intervalMs: msMax } = volumeOptionsOf({});
+  if (ms === undefined || (ms >= fastIntervalMs && ms <= msMax)) return [];
+  const range = `between ${fastIntervalMs / 1000}s and ${msMax / 1000}s`;
+  return [
+    `the copy interval of ${ms / 1000}s is not ${range}; for a longer one, give a volume the label ${intervalLabel}`,
+  ];
 }
 
 /** The failover label with its value, for messages: for example, `tallship.failover=auto`. */

@@ -49,9 +49,9 @@ export type ReplicationStep =
   | Step<'convert', 'volume' | 'isFinal'>
   /**
    * Takes a snapshot of each volume. If there are several volumes, their containers are frozen meanwhile. A volume that has not changed
-   * keeps its newest snapshot instead. With `isFinal`, the volumes must be unused.
+   * keeps its newest snapshot instead. With `isFinal`, the volumes must be unused. With `withoutFreeze`, at most one may have changed.
    */
-  | Step<'snapshot', 'volumes' | 'id' | 'isFinal'>
+  | Step<'snapshot', 'volumes' | 'id' | 'isFinal' | 'withoutFreeze'>
   /** Fails unless the volume is unused, and has not changed since the snapshot. */
   | Step<'seal', 'volume' | 'snapshot'>
   | TransferStep

@@ -22,6 +22,8 @@ export class FakePool {
   /** Why the host cannot have a pool. */
   obstacle: string | undefined;
   imageError: string | undefined;
+  /** How often a real agent would have frozen containers for a snapshot. */
+  freezes = 0;
   /** The images that it was told to fetch. */
   readonly images = new Set<string>();
   replicas = new Map<string, { generation: number; activated?: number; snapshots: Map<string, readonly string[]> }>();
@@ -50,8 +52,12 @@ export class FakePool {
       this.#replica(name).generation = generation;
       if (step.type === 'seal' || ('isFinal' in step && step.isFinal)) this.#requireUnused(name);
     }
-    if (step.type === 'snapshot')
+    if (step.type === 'snapshot') {
+      const changed = step.volumes.filter(({ name }) => !this.#equals(name, this.#basis(name) ?? ''));
+      if (step.withoutFreeze === true && changed.length > 1) return { needsFreeze: true };
+      if (step.withoutFreeze !== true && changed.length > 0 && step.volumes.length > 1) this.freezes += 1;
       return { snapshots: Object.fromEntries(step.volumes.map(({ name }) => [name, this.#snapshot(name, step.id)])) };
+    }
     const { name } = step.volume;
     const { snapshots } = this.#replica(name);
     if (step.type === 'convert' && step.isFinal) this.#setBasis(name, '');

@@ -84,6 +84,11 @@ export interface ClusterSpecInput {
    * field in a cluster from an earlier release. An update without this field keeps the setting.
    */
   'rebalanceDelayMs'?: (number | string | Long);
+  /**
+   * How often a volume with `tallship.failover: auto` and no interval of its own is copied, as long as its copies are cheap. A cluster from
+   * an earlier release lacks the field, and copies every 30 seconds. An update without this field keeps the setting.
+   */
+  'copyIntervalMs'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -166,4 +171,9 @@ export interface ClusterSpec {
    * field in a cluster from an earlier release. An update without this field keeps the setting.
    */
   'rebalanceDelayMs'?: (number);
+  /**
+   * How often a volume with `tallship.failover: auto` and no interval of its own is copied, as long as its copies are cheap. A cluster from
+   * an earlier release lacks the field, and copies every 30 seconds. An update without this field keeps the setting.
+   */
+  'copyIntervalMs'?: (number);
 }

@@ -28,6 +28,10 @@ export interface ReplicationStepRequestInput {
    * If true, an `inspect` step also syncs the pool and reports `ReplicaReport.twin`.
    */
   'withTwin'?: (boolean);
+  /**
+   * If true, a `snapshot` step freezes no container. If it would have to, it takes no snapshot and answers with `needs_freeze`.
+   */
+  'withoutFreeze'?: (boolean);
 }
 
 export interface ReplicationStepRequest {
@@ -54,4 +58,8 @@ export interface ReplicationStepRequest {
    * If true, an `inspect` step also syncs the pool and reports `ReplicaReport.twin`.
    */
   'withTwin'?: (boolean);
+  /**
+   * If true, a `snapshot` step freezes no container. If it would have to, it takes no snapshot and answers with `needs_freeze`.
+   */
+  'withoutFreeze'?: (boolean);
 }

@@ -31,6 +31,10 @@ export interface ReplicationStepResponseInput {
    * The result of `activate`, `demote` and `keep`: the name in the request's `keep_as`, if that volume exists now.
    */
   'kept'?: (string);
+  /**
+   * Set by a `snapshot` step with `without_freeze` if more than one of the volumes has changed.
+   */
+  'needsFreeze'?: (boolean);
 }
 
 export interface ReplicationStepResponse {
@@ -60,4 +64,8 @@ export interface ReplicationStepResponse {
    * The result of `activate`, `demote` and `keep`: the name in the request's `keep_as`, if that volume exists now.
    */
   'kept'?: (string);
+  /**
+   * Set by a `snapshot` step with `without_freeze` if more than one of the volumes has changed.
+   */
+  'needsFreeze'?: (boolean);
 }

@@ -20,7 +20,7 @@ import {
 function setupOf(seed: number): Setup {
   const random = createRandom(seed + 0x5eed);
   const automatic = seed % 5 === 0 ? 'fast' : 'auto';
-  return {
+  const setup: Setup = {
     managers: seed % 7 === 0 ? 2 : 3,
     sources: seed % 4 === 1 ? ['data', 'log'] : ['data'],
     hasBackups: seed % 2 === 0 || seed % 8 === 1,
@@ -30,6 +30,7 @@ function setupOf(seed: number): Setup {
     failover: random() < 0.7 ? automatic : 'manual',
     isLabelledAtFirst: random() < 0.5,
   };
+  return { ...setup, isIntervalOfCluster: seed % 2 === 1 && setup.failover === 'auto' && setup.maxAgeMs > 30_000 };
 }
 
 /** One database on replicated volumes, whose users promote, move, drain, back up and restore while hosts and managers fail. */

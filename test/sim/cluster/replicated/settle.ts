@@ -1,4 +1,5 @@
 import type { View } from '../../../../manager/store/index.ts';
+import { currentAtMsOf } from '../../../../manager/volumes/replication/confirmations.ts';
 import { problemsOf } from '../../../../manager/volumes/replication/state.ts';
 import { epochMs } from '../../machine/globals.ts';
 import { Violation } from '../../violation.ts';
@@ -72,7 +73,9 @@ function findLack({ cluster, rules, setup }: Run, view: View): string | undefine
     const record = view.get('REPLICATION', source);
     if (record === undefined) return `${source} is not replicated`;
     const { standbys, cleanups, isFenced } = record;
-    const fresh = standbys.filter(({ snapshot }) => nowMs - (snapshot?.takenAtMs ?? 0) < setup.intervalMs + 1000);
+    const fresh = standbys.filter(
+      ({ snapshot }) => snapshot && nowMs - currentAtMsOf(view, source, snapshot) < setup.intervalMs + 1000,
+    );
     if (fresh.length !== setup.copies - 1 || standbys.length > fresh.length)
       return `${fresh.length} of the ${standbys.length} standby copies of ${source} are up to date`;
     if (cleanups.length > 0 || (setup.managers >= 3 && problemsOf(record).length > 0)) return `${source} has problems`;

@@ -16,6 +16,8 @@ export interface Setup {
   readonly sources: readonly string[];
   readonly maxAgeMs: number;
   readonly intervalMs: number;
+  /** Whether the interval is the cluster's setting instead of a label. */
+  readonly isIntervalOfCluster?: boolean;
   /** The labels at the beginning, and again once the faults have ended. */
   readonly copies: number;
   readonly failover: 'auto' | 'fast' | 'manual';
@@ -27,10 +29,10 @@ export interface Setup {
 export const fenceLeaseMs = 10_000;
 const { signal } = new AbortController();
 
-export function labelsOf({ copies, failover, intervalMs, maxAgeMs }: Setup): Labels {
+export function labelsOf({ copies, failover, intervalMs, isIntervalOfCluster, maxAgeMs }: Setup): Labels {
   return {
     'tallship.copies': String(copies),
-    'tallship.copies.interval': `${intervalMs / 1000}s`,
+    ...(isIntervalOfCluster !== true && { 'tallship.copies.interval': `${intervalMs / 1000}s` }),
     'tallship.failover': failover,
     'tallship.failover.max-age': `${maxAgeMs / 1000}s`,
   };
@@ -40,7 +42,8 @@ export function createDatabase(setup: Setup): UserAction {
   return async (audience) => {
     await audience.store.update((tx) => {
       const cluster = tx.view.cluster();
-      if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, { spec: { ...cluster.spec, fenceLeaseMs } });
+      const settings = { fenceLeaseMs, copyIntervalMs: setup.intervalMs };
+      if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, { spec: { ...cluster.spec, ...settings } });
     });
     const volumeLabels = setup.isLabelledAtFirst ? labelsOf(setup) : {};
     const mounts = setup.sources.map(
