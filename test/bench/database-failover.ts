@@ -4,13 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { VolumeProtection } from '../../proto/gen/tallship/v1/VolumeProtection.ts';
-import { volumeOptionsOf } from '../../proto/model/data/replication-options.ts';
-import { connect, type Client } from '../../proto/rpc/index.ts';
+import type { Client } from '../../proto/rpc/index.ts';
 import { audit, deployBank, inClient, volume, writesAfter } from '../e2e/bank.ts';
 import { converged, eventually, listNodes, managers, openOwnCluster, tsctl, type Cluster } from '../e2e/cluster.ts';
 import { pgbenchImage } from '../e2e/pgbench-image.ts';
-import { bundleDirectory, rootOf } from './bench-hosts.ts';
+import { bundleDirectory } from './bench-hosts.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
+import { pollMs, protectionOf, takenAtMsOf, watchCopies, withControl } from './copy-ages.ts';
+import { quantile } from './samples.ts';
 
 /** The role of the manager that runs the database. */
 export const parts: readonly string[] = ['follower', 'leader'];
@@ -18,22 +19,8 @@ export const options: readonly string[] = ['rounds', 'rate'];
 
 const sides = [{ name: 'fast' }, { name: 'auto' }];
 const loadMs = 20_000;
-const pollMs = 100;
-
-/** Asks the manager directly, because starting `tsctl` takes CPU from the failover. */
-async function withControl<T>(
-  cluster: Cluster,
-  host: string,
-  use: (control: Client<'Control'>) => Promise<T>,
-): Promise<T> {
-  const control = connect('Control', { address: `unix:${await rootOf(cluster.lab, host)}/run/tallship/manager.sock` });
-  return use(control).finally(() => control.close());
-}
-
-async function protectionOf(control: Client<'Control'>): Promise<VolumeProtection | undefined> {
-  const { copies } = await control.listVolumes({}, { timeoutMs: 5000 });
-  return copies.find(({ source, protection }) => source === volume && protection)?.protection;
-}
+/** How long before a copy is expected the cut begins. An arrival is seen up to a poll late, and cutting a link takes time too. */
+const cutLeadMs = 2 * pollMs;
 
 /** Puts the database on a manager with that role. */
 async function place(cluster: Cluster, role: string): Promise<string> {
@@ -46,19 +33,16 @@ async function place(cluster: Cluster, role: string): Promise<string> {
   return host;
 }
 
-/** Lets the load run, and returns when the next copy is due, which is the worst moment. Gives the greatest age that a copy reached. */
-async function untilCopyIsDue(control: Client<'Control'>): Promise<number> {
-  const startMs = Date.now();
-  let [oldestMs, loadedAtMs] = [0, Infinity];
-  for (; ; await sleep(pollMs)) {
-    const { standbys = [], labels = {} } = (await protectionOf(control)) ?? {};
-    const { takenAtMs = 0, ageMs = 0 } = standbys[0] ?? {};
-    assert.ok(Date.now() < startMs + 10 * loadMs, `no copy arrives: ${JSON.stringify(standbys)}`);
-    if (takenAtMs < startMs) continue;
-    loadedAtMs = Math.min(loadedAtMs, takenAtMs + loadMs);
-    oldestMs = Math.max(oldestMs, ageMs);
-    if (Date.now() > loadedAtMs && ageMs >= volumeOptionsOf(labels).intervalMs - pollMs) return oldestMs;
-  }
+/** Lets the load run, and returns the ages that the copies reached. The copy from before the load was steady is left out. */
+async function watchLoad(control: Client<'Control'>): Promise<number[]> {
+  await watchCopies(control, volume, 0);
+  return watchCopies(control, volume, loadMs);
+}
+
+/** Returns just before a copy is expected to arrive, which is the worst moment. */
+async function untilCopyIsDue(control: Client<'Control'>, agesMs: readonly number[]): Promise<void> {
+  await watchCopies(control, volume, 0);
+  await sleep(Math.max(0, (await takenAtMsOf(control, volume)) + Math.min(...agesMs) - cutLeadMs - Date.now()));
 }
 
 async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: number) => void): Promise<void> {
@@ -67,9 +51,10 @@ async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: 
   const [before] = await converged(cluster, 'bank_db', 1);
   // Otherwise the first side would also replay the WAL of pgbench's initialization.
   await inClient(cluster, 'psql', '-c', 'checkpoint');
-  add('oldest copy under load', await withControl(cluster, witness, untilCopyIsDue));
+  const agesMs = await withControl(cluster, witness, watchLoad);
   const [after] = await converged(cluster, 'bank_db', 1);
   assert.equal(after?.task.id, before?.task.id, 'the database was restarted before the power cut');
+  await withControl(cluster, witness, (control) => untilCopyIsDue(control, agesMs));
   const cutMs = Date.now();
   // The link goes first, so that no closed connection tells the others.
   await lab.cut(cluster.lab, owner);
@@ -77,7 +62,7 @@ async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: 
   const offMs = Date.now();
   const { atMs, lostMs, snapshotAtMs } = await withControl(cluster, witness, (control) => {
     const findFailover = async (): Promise<VolumeProtection['lastFailover']> => {
-      const { lastFailover } = (await protectionOf(control).catch(() => undefined)) ?? {};
+      const { lastFailover } = (await protectionOf(control, volume).catch(() => undefined)) ?? {};
       return (lastFailover?.atMs ?? 0) > cutMs ? lastFailover : undefined;
     };
     return lab.until('the volume has failed over', findFailover, { timeoutMs: 120_000, pauseMs: 500 });
@@ -90,6 +75,8 @@ async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: 
   const lastKeptMs = marks.findLast((markMs) => markMs < offMs && !lost.has(markMs)) ?? NaN;
   const lastMs = marks.findLast((markMs) => markMs < offMs) ?? NaN;
   assert.ok(lastMs <= snapshotAtMs + lostMs, 'the reported loss ends before the real one');
+  add('age of a copy when it is replaced', quantile(agesMs, 0.5));
+  add('oldest copy under load', Math.max(...agesMs));
   add('until the copy is promoted', atMs - cutMs);
   add('until the container runs', (successor?.task.status.atMs ?? NaN) - cutMs);
   add('until the database answers', (marks.find((markMs) => markMs > offMs) ?? NaN) - cutMs);

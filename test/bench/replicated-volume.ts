@@ -1,96 +1,134 @@
-/** Compares pgbench on a replicated volume, while snapshots are taken and sent, with an ordinary volume on the same disk. */
-import { execFile, execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { mountInfo, unmount } from '../../agent/host/index.ts';
-import { data, signal, TestNode } from '../../agent/worker/replica/testing/test-node.ts';
-import { countOption } from './comparison.ts';
+/** Measures what replication to a real standby costs a PostgreSQL under pgbench, and what it costs while the database is idle. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as lab from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
+import type { Client } from '../../proto/rpc/index.ts';
+import { converged, deploy, inTask, openOwnCluster, tolerateStalls, tsctl, type Cluster } from '../e2e/cluster.ts';
+import { pgbenchImage } from '../e2e/pgbench-image.ts';
+import { bundleDirectory, rootOf, usedCpuMs } from './bench-hosts.ts';
+import { countOption, interleaved, Results } from './comparison.ts';
+import { watchCopies, withControl } from './copy-ages.ts';
+import { quantile } from './samples.ts';
 
-export const options: readonly string[] = ['clients', 'interval'];
+/** `idle` and `frequent` compare copies every 2 s with copies every 30 s. `plain` compares the former with an ordinary volume. */
+export const parts: readonly string[] = ['idle', 'plain', 'frequent'];
+export const options: readonly string[] = ['rounds', 'clients', 'scale'];
 
-const rounds = 5;
-const roundSeconds = 10;
-/** Six times the default rate, so that every round has snapshots. */
-const intervalSeconds = 5;
-const scale = 20;
+const volume = 'bench_replicated';
+const intervals = [{ name: '2s' }, { name: '30s' }];
+const services = [{ name: 'replicated' }, { name: 'plain' }];
+const sampleSeconds = 10;
+/** A sample of `frequent` ends with the first copy after this time, so that it has whole rounds at either interval. */
+const cycleMsMin = 25_000;
+/** How long a new PostgreSQL keeps writing without clients. */
+const settleMs = 20_000;
 
-async function postgres(program: string, ...args: string[]): Promise<string> {
-  const version = readdirSync('/usr/lib/postgresql').toSorted().at(-1) ?? '';
-  const command = ['-u', 'postgres', '--', join('/usr/lib/postgresql', version, 'bin', program), ...args];
-  return (await promisify(execFile)('runuser', command, { cwd: '/' })).stdout;
+interface Bench {
+  readonly cluster: Cluster;
+  readonly control: Client<'Control'>;
+  readonly rounds: number;
+  readonly clients: number;
+  /** The CPU time that all hosts have used. */
+  readonly cpuMs: () => number;
+  /** Runs a shell command beside the service's PostgreSQL. */
+  readonly shell: (service: string, command: string) => Promise<string>;
 }
 
-/** The server listens only on a socket in its directory. */
-async function startServer(directory: string): Promise<void> {
-  execFileSync('chown', ['postgres', directory]);
-  await postgres('initdb', '--no-sync', directory);
-  const settings = `-c listen_addresses= -k ${directory}`;
-  await postgres('pg_ctl', 'start', '-D', directory, '-l', join(directory, 'log'), '-o', settings);
-  await postgres('pgbench', '-h', directory, '-i', '-s', String(scale));
+async function deployDatabases(cluster: Cluster, names: readonly string[]): Promise<Bench['shell']> {
+  await pushImage(cluster.lab, pgbenchImage());
+  const service = (name: string): object => ({
+    image: `${lab.registryAddress}/${pgbenchImage().name}`,
+    environment: { POSTGRES_PASSWORD: 'example' },
+    healthcheck: { test: 'pg_isready -h 127.0.0.1', interval: '1h', start_period: '2m', start_interval: '1s' },
+    volumes: [`${name}:/var/lib/postgresql/data`],
+    deploy: { update_config: { monitor: '200ms' } },
+  });
+  await deploy(cluster, 'bench', {
+    services: Object.fromEntries(names.map((name) => [name, service(name)])),
+    volumes: { plain: {}, replicated: { labels: { 'tallship.copies': '2', 'tallship.failover': 'auto' } } },
+  });
+  const tasks = await Promise.all(names.map((name) => converged(cluster, `bench_${name}`, 1)));
+  return (name, command) => {
+    const script = `export PGHOST=127.0.0.1 PGUSER=postgres PGPASSWORD=example; ${command}`;
+    return inTask(cluster, tasks[names.indexOf(name)]?.[0] ?? assert.fail(), ['sh', '-c', script]);
+  };
 }
 
-async function transactionsPerSecond(directory: string, clients: string): Promise<number> {
-  const output = await postgres('pgbench', '-h', directory, '-c', clients, '-T', String(roundSeconds));
-  return Number(/tps = ([\d.]+)/.exec(output)?.[1]);
+async function setCopyInterval({ cluster }: Bench, interval: string): Promise<void> {
+  await tsctl(cluster, ['cluster', 'update', '--copy-interval', interval]);
 }
 
-/** Does the owner's share of one interval. The stream is discarded, because a standby has its own disk. */
-async function replicate(node: TestNode, id: string): Promise<void> {
-  const parent = (await node.state())?.basis;
-  const snapshot = (await node.snapshot(id)) ?? id;
-  if (snapshot === parent) return;
-  await node.run({ type: 'send', volume: data, snapshot, parent }, { signal, write: async () => undefined });
-  await node.run({ type: 'prune', volume: data, keep: [snapshot] });
+async function measureIdle(bench: Bench): Promise<void> {
+  const { cpuMs } = bench;
+  const results = new Results(intervals);
+  await sleep(settleMs);
+  for (const side of interleaved(intervals, bench.rounds)) {
+    await setCopyInterval(bench, side.name);
+    await sleep(2000);
+    const before = cpuMs();
+    await sleep(sampleSeconds * 1000);
+    results.add(side, 'idle: CPU of all hosts, % of a core', (cpuMs() - before) / sampleSeconds / 10);
+  }
+  results.print();
+  await setCopyInterval(bench, '2s');
 }
 
-async function withSnapshots(
-  node: TestNode,
-  round: number,
-  intervalMs: number,
-  work: Promise<number>,
-): Promise<number> {
-  for (let count = 0; count < (roundSeconds * 1000) / intervalMs; count += 1)
-    await Promise.all([replicate(node, `s${round}-${count}`), setTimeout(intervalMs)]);
-  return work;
+async function measurePlain({ shell, rounds, clients }: Bench): Promise<void> {
+  const results = new Results(services);
+  for (const side of interleaved(services, rounds)) {
+    const output = await shell(side.name, `pgbench -n -c ${clients} -T ${sampleSeconds}`);
+    results.add(side, 'transactions per second', Number(/tps = ([\d.]+)/.exec(output)?.[1]));
+  }
+  results.print();
 }
 
-export async function run(_parts: readonly string[], chosen: ReadonlyMap<string, string>): Promise<object[]> {
-  const clients = chosen.get('clients') ?? '4';
-  const intervalMs = 1000 * countOption(chosen, 'interval', intervalSeconds);
-  const directory = mkdtempSync('/var/tmp/tallship-bench-');
-  chmodSync(directory, 0o701);
-  const node = await TestNode.open(directory);
-  const started: string[] = [];
+/** The load never stops, and each sample runs from the arrival of one copy to that of a later one. */
+async function measureFrequent(bench: Bench): Promise<void> {
+  const { shell, control, rounds, clients, cpuMs } = bench;
+  const count = async (): Promise<number[]> => {
+    const query = 'select txid_current(), extract(epoch from clock_timestamp())';
+    return (await shell('replicated', `psql -qAt -c '${query}'`)).split('|').map(Number);
+  };
+  await shell('replicated', `pgbench -n -c ${clients} -T 99999 >/dev/null 2>&1 &`);
+  await watchCopies(control, volume, 5000);
+  const results = new Results(intervals);
+  for (const side of interleaved(intervals, rounds)) {
+    const [firstId = NaN, startSeconds = NaN] = await count();
+    const cpuBeforeMs = cpuMs();
+    const [agesMs] = await Promise.all([watchCopies(control, volume, cycleMsMin), setCopyInterval(bench, side.name)]);
+    const [lastId = NaN, endSeconds = NaN] = await count();
+    results.add(side, 'transactions per second', (lastId - firstId) / (endSeconds - startSeconds));
+    results.add(side, 'CPU of all hosts per transaction, ms', (cpuMs() - cpuBeforeMs) / (lastId - firstId));
+    results.add(side, 'time between copies, s', (endSeconds - startSeconds) / agesMs.length);
+    results.add(side, 'age of a copy when it is replaced, s', quantile(agesMs, 0.5) / 1000);
+  }
+  results.print();
+}
+
+export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const has = (part: string): boolean => selected.length === 0 || selected.includes(part);
+  const [rounds, clients] = [countOption(given, 'rounds', 3), countOption(given, 'clients', 4)];
+  const scale = countOption(given, 'scale', 20);
+  console.log(`pgbench at scale ${scale} with ${clients} clients, on one of three managers.`);
+  const cluster = await openOwnCluster('bench-volume', { hostCount: 3, managerCount: 3, programs: bundleDirectory() });
   try {
-    await node.create('plain', {});
-    await node.create();
-    const [plain = '', pooled = ''] = ['plain', 'data'].map((name) => node.volumes.inspect(name).path);
-    for (const path of [plain, pooled]) {
-      started.push(path);
-      await startServer(path);
-    }
-    await replicate(node, 'first');
-    const samples: { plain: number; pooled: number }[] = [];
-    for (let round = 0; round < rounds; round += 1)
-      samples.push({
-        plain: await transactionsPerSecond(plain, clients),
-        pooled: await withSnapshots(node, round, intervalMs, transactionsPerSecond(pooled, clients)),
-      });
-    const ratios = samples.map((sample) => sample.pooled / sample.plain).toSorted((a, b) => a - b);
-    const type = execFileSync('findmnt', ['-no', 'FSTYPE', '-T', directory], { encoding: 'utf8' }).trim();
-    console.log(`pgbench at scale ${scale} with ${clients} clients, and a snapshot every ${intervalMs / 1000} s.`);
-    console.log(`Median ratio to ${type}: ${ratios[rounds >> 1]?.toFixed(2)}`);
-    return samples.map((sample) => ({
-      [`${type} tps`]: Math.round(sample.plain),
-      'replicated tps': Math.round(sample.pooled),
-      ratio: (sample.pooled / sample.plain).toFixed(2),
-    }));
+    await tolerateStalls(cluster);
+    const names = has('plain') ? ['replicated', 'plain'] : ['replicated'];
+    const shell = await deployDatabases(cluster, names);
+    const roots = await Promise.all(cluster.hosts.map((host) => rootOf(cluster.lab, host)));
+    const cpuMs = (): number => roots.reduce((sum, root) => sum + usedCpuMs(root), 0);
+    await withControl(cluster, 'h1', async (control) => {
+      const bench = { cluster, control, rounds, clients, cpuMs, shell };
+      if (has('idle')) await measureIdle(bench);
+      if (!has('plain') && !has('frequent')) return;
+      for (const name of names) await shell(name, `pgbench -iq -s ${scale} 2>&1 && psql -c checkpoint`);
+      // Let the standby catch up: the first copy to arrive may have been taken during the initialization.
+      for (const _ of [1, 2]) await watchCopies(control, volume, 0);
+      if (has('plain')) await measurePlain(bench);
+      if (has('frequent')) await measureFrequent(bench);
+    });
   } finally {
-    for (const path of started) await postgres('pg_ctl', 'stop', '-m', 'immediate', '-D', path).catch(() => undefined);
-    await node.volumes.close();
-    for (const { mountPoint } of mountInfo()) if (mountPoint.startsWith(directory)) unmount(mountPoint, { lazy: true });
-    rmSync(directory, { recursive: true });
+    await lab.down(cluster.lab);
   }
 }
