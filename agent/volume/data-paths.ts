@@ -2,7 +2,7 @@
  * The one way to open a stack's data on this node. Containers and uploads can put a symbolic link anywhere below the data's root, at any
  * time, so no path is checked first and used later. README.md explains the rule.
  */
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join, normalize, relative } from 'node:path';
 import { SerialQueue } from '../../proto/base/index.ts';
 import { isWithin } from '../../proto/model/images/content.ts';
 import { hasStack } from '../../proto/model/rights/rights.ts';
@@ -85,7 +85,7 @@ export class DataPaths {
     const driver = this.#driver;
     const isEntry = use === 'entry' && (root === undefined || ![root, driver.resolve(root)].includes(path));
     const hostPath = isEntry ? join(this.locate(dirname(path), root), basename(path)) : this.locate(path, root);
-    const plain = { ...unheld(hostPath), ...(use === 'mount' && { path }) };
+    const plain = { ...unheld(hostPath), ...(use === 'mount' && root === undefined && { path }) };
     if (root === undefined || this.#delegated.length === 0) return plain;
     if (use === 'content') return this.#hold(hostPath, hostPath, () => driver.confine(hostPath, this.#mountPoints));
     // No container can replace the root itself, or reach what is beside it. A mount point has its staging directories inside it, though.
@@ -145,9 +145,11 @@ export class DataPaths {
   #rootByName(path: string): string | undefined {
     if (this.#delegated.length === 0) return undefined;
     const driver = this.#driver;
+    // The managers judge the normalized path, so every spelling of it must have the same owner.
+    const normal = normalize(path);
     const namesBelow = (directory: string): string[] => {
-      const base = [directory, driver.resolve(directory)].find((one) => path.startsWith(`${one}/`));
-      return base === undefined ? [] : path.slice(base.length + 1).split('/');
+      const base = [directory, driver.resolve(directory)].find((one) => normal.startsWith(`${one}/`));
+      return base === undefined ? [] : (normal.slice(base.length).match(/[^/]+/g) ?? []);
     };
     const [stack] = namesBelow(this.#projects);
     if (stack !== undefined) return this.#isDelegated(stack) ? join(this.#projects, stack) : undefined;
@@ -163,7 +165,7 @@ export class DataPaths {
     const driver = this.#driver;
     const stacks = this.#delegated.length > 0 && driver.exists(this.#projects) ? driver.list(this.#projects) : [];
     const roots = stacks.filter((one) => this.#isDelegated(one)).map((one) => join(this.#projects, one));
-    return roots.find((root) => isWithin(path, driver.resolve(root)));
+    return roots.find((root) => isWithin(normalize(path), driver.resolve(root)));
   }
 
   #isDelegated(stack: string): boolean {

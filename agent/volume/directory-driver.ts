@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { measureScript } from '../../proto/model/data/copy-scripts.ts';
+import { isWithin } from '../../proto/model/images/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import {
   exchangePaths,
@@ -73,6 +74,14 @@ function release(directory: string): void {
 async function remove(...paths: string[]): Promise<void> {
   const args = ['-rf', '--one-file-system', ...paths];
   if ((await run('rm', args)).code === 0) return;
+  // btrfs resolves the links in its argument itself, so it must not be given a path that a container can replace.
+  const confined = mountInfo().filter(({ options }) => options.includes('nosymfollow'));
+  if (!paths.some((path) => confined.some(({ mountPoint }) => isWithin(path, mountPoint))))
+    await removeSubvolumes(paths);
+  await runOrThrow('rm', args);
+}
+
+async function removeSubvolumes(paths: readonly string[]): Promise<void> {
   // Delete the btrfs subvolumes in the tree, whose inode is always 256, because rm skips them as other file systems. Mount points are safe
   // from this step, because btrfs refuses to delete them.
   await run('find', [
@@ -89,7 +98,6 @@ async function remove(...paths: string[]): Promise<void> {
     '{}',
     ';',
   ]);
-  await runOrThrow('rm', args);
 }
 
 async function measure(path: string, { signal }: ByteStreams): Promise<Measurement> {

@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { createCredential, listCredentials } from '../../../manager/ca/index.ts';
 import { assignmentSetOf } from '../../../manager/dispatcher/assignment-set.ts';
 import { attachCli, startCliCluster, type CliCluster } from './cli-cluster.ts';
+import { stateDirectory } from './disk.ts';
 
 const create = 'credential create --endpoint vm1';
 
@@ -45,6 +46,20 @@ test("agents distrust the project files of a deployer's stacks only, even after 
   const { tasks } = assignmentSetOf(cluster.store.view(), 'elsewhere', () => false);
   const flags = Object.fromEntries([...tasks].map(([id, task]) => [id, task.hasUntrustedFiles]));
   assert.deepEqual(flags, { blog: undefined, 'shop-pr': true, wiki: true });
+});
+
+test("every agent learns of a deployer's stacks, without having a task of them", async (t) => {
+  const { tsctl, cluster } = await start(t, 4);
+  await tsctl(`${create} --role deployer --stack shop* ci`);
+  await cluster.clock.advance(1000);
+  const distrusted: string[] = [];
+  for (const agent of cluster.agents)
+    agent.inAgent(({ volumes }) => {
+      const isUntrusted = (stack: string): boolean =>
+        volumes.data.isUntrusted(`${stateDirectory}/projects/${stack}/data`);
+      distrusted.push(...['blog', 'shop-pr'].filter(isUntrusted));
+    });
+  assert.deepEqual(distrusted, ['shop-pr', 'shop-pr']);
 });
 
 test('a scope needs stacks, and a role that can be limited', async (t) => {
