@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { systemClock as clock } from '../../proto/base/index.ts';
+import { getAttribute, setAttribute } from '../host/index.ts';
 import { merge, openVolumeStore } from './index.ts';
+import { importArchive } from './tar.ts';
 
 test('a merge adds whole files, replaces none, follows no link, and mixes no databases', async (t) => {
   const cwd = mkdtempSync(join(tmpdir(), 'ts-merge-'));
@@ -34,3 +36,21 @@ test('a merge adds whole files, replaces none, follows no link, and mixes no dat
 
   await assert.rejects(add(sh(String.raw`printf 'SQLite format 3\0' >theirs/app.db; tar -C theirs -c .`)), /database/);
 });
+
+test(
+  "an archive is extracted without another host's SELinux labels",
+  { skip: process.getuid?.() !== 0 && 'needs root' },
+  async (t) => {
+    const cwd = mkdtempSync('/var/tmp/ts-labels-');
+    t.after(() => rmSync(cwd, { recursive: true }));
+    const sh = (script: string): Buffer => execFileSync('sh', ['-ec', script], { cwd });
+    const label = 'security.selinux';
+    sh('mkdir from to; touch from/file');
+    for (const name of [label, 'user.note']) setAttribute(join(cwd, 'from/file'), name, Buffer.from('x'));
+    const input = Readable.from([sh(`tar -C from -c --xattrs --xattrs-include='*' .`)]);
+    await importArchive(join(cwd, 'to'), { input, signal: t.signal });
+    const [note, own] = ['user.note', label].map((name) => getAttribute(join(cwd, 'to/file'), name)?.toString());
+    assert.equal(note, 'x');
+    assert.notEqual(own, 'x');
+  },
+);

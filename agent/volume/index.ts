@@ -7,6 +7,7 @@ export { singleFileName, type Measurement, type StorageDriver, type Tree } from 
 export { backupUserPrefix } from './mounts.ts';
 export { BtrfsPool } from './pool/btrfs-pool.ts';
 export type { Pool } from './pool/port.ts';
+export { ignoreHostLabel } from './host-attributes.ts';
 export { copyLocally, measureChanges } from './rsync.ts';
 export { SpaceGuard } from './space.ts';
 export { openVolumeStore } from './store.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import type { CopyPass } from '../../proto/model/data/volume-move.ts';
-import type { ByteStreams } from '../host/index.ts';
+import { getAttribute, listAttributes, setAttribute, type ByteStreams } from '../host/index.ts';
 import { libc } from '../host/libc.ts';
 import { copyLocally, invalidate, measureChanges, receive, scan, send } from './rsync.ts';
 
@@ -359,3 +359,41 @@ test('a local pass copies zeros over the end of a file', { skip }, async (t) => 
   await copy('final');
   assert.equal(sh('cat to/row'), 'o\0\0\0');
 });
+
+/** Without SELinux, a label is an ordinary attribute. One that has kept its value shows that rsync attempted nothing that SELinux refuses. */
+const label = 'security.selinux';
+/** An ACL in the kernel's format, which lets user 1000 read. */
+const acl = Buffer.from(
+  '0200000001000600ffffffff02000400e803000004000400ffffffff10000400ffffffff20000400ffffffff',
+  'hex',
+);
+
+for (const isLocal of [false, true])
+  test(`a ${isLocal ? 'local' : 'remote'} copy brings every attribute except SELinux labels`, { skip }, async (t) => {
+    const { cwd, sh, copy } = await openCopy(t, '', isLocal);
+    const attributesOf = (path: string): Record<string, string | undefined> => {
+      const file = join(cwd, path);
+      return Object.fromEntries(listAttributes(file).map((name) => [name, getAttribute(file, name)?.toString('hex')]));
+    };
+    const set = (path: string, name: string, value: string | Buffer): void =>
+      setAttribute(join(cwd, path), name, Buffer.from(value));
+    for (const path of ['to', 'to/row', 'to/sub', 'to/sub/row']) set(path, label, 'target');
+    set('to/row', 'user.stale', 'x');
+    set('from/sub/row', label, 'source');
+    for (const name of ['user.short', `user.a/${label}`, 'user.a/system.b']) set('from/row', name, 'x');
+    set('from/row', 'user.long', 'x'.repeat(100));
+    set('from/row', 'system.posix_acl_access', acl);
+    set('from/sub', 'system.posix_acl_default', acl);
+    sh('echo more >>from/row; setcap cap_net_bind_service=ep from/row');
+    assert.equal(Object.keys(attributesOf('from/row')).length, 6);
+
+    await copy('final');
+    for (const path of ['', 'row', 'sub', 'sub/row']) {
+      const expected = { ...attributesOf(`from/${path}`), [label]: Buffer.from('target').toString('hex') };
+      assert.deepEqual(attributesOf(`to/${path}`), expected, path);
+    }
+    if (isLocal) return;
+    await copy('verify');
+    set('to/row', 'user.short', 'y');
+    await assert.rejects(copy('verify'), /the copy differs/);
+  });

@@ -22,6 +22,7 @@ import type { CopyPass } from '../../proto/model/data/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
 import type { Tree } from './driver.ts';
+import { ignoreHostLabel } from './host-attributes.ts';
 import { outdatedSeconds, patchedBytesMin, patchFiles } from './patch-files.ts';
 
 /** rsync's exit codes for files that changed or vanished while it read them. */
@@ -131,6 +132,8 @@ const flush = String.raw`cd "$ROOT"
 
 const wholeTree = ['.'];
 
+const metadataFlags = `--archive --hard-links --acls --xattrs ${ignoreHostLabel.rsync} --numeric-ids`;
+
 /** The options that decide how rsync writes a file. */
 const writeModes = {
   /** Needs no room for a second copy of a file, and keeps holes, also those that no scan has seen. */
@@ -188,7 +191,7 @@ async function runPass(
   for (const marker of [current, listed]) await rm(marker, { force: true });
   const paths = isListed ? await changedPaths(tree, mode) : wholeTree;
   await writeFile(join(tree.work, 'paths'), `${paths.join('\0')}\0`, 'latin1');
-  const rsync = `rsync --archive --hard-links --acls --xattrs --numeric-ids ${writeModes[mode]} --delete ${flagsOf(pass, isListed, paths)}`;
+  const rsync = `rsync ${metadataFlags} ${writeModes[mode]} --delete ${flagsOf(pass, isListed, paths)}`;
   const code = paths.length === 0 ? 0 : await copy(rsync, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
   const isComplete = completeTransfer.includes(code ?? -1);
   if (isComplete && pass !== 'verify') await writeFile(current, '');

@@ -5,6 +5,7 @@ import { finished } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runOrThrow, runStreaming } from '../host/index.ts';
 import type { StorageDriver } from './driver.ts';
+import { ignoreHostLabel } from './host-attributes.ts';
 
 const metadataFlags = ['--numeric-owner', '--acls', '--xattrs', '--xattrs-include=*'];
 /**
@@ -31,7 +32,8 @@ export const importArchive: StorageDriver['importArchive'] = async (cwd, { input
       done(null, chunk);
     },
   });
-  const { code, stderr } = await runStreaming('tar', ['-xpf', '-', '--block-number', ...metadataFlags], {
+  const args = ['-xpf', '-', '--block-number', ...metadataFlags, ignoreHostLabel.tar];
+  const { code, stderr } = await runStreaming('tar', args, {
     env: { PATH: process.env['PATH'], LC_ALL: 'C' },
     write: async (data) => void (report += data.toString()),
     input: input.pipe(observed),

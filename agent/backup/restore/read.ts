@@ -14,6 +14,7 @@ import { readSnapshot } from '../../../proto/rpc/objects/snapshot.ts';
 import type { Content } from '../../content/index.ts';
 import { runStreaming } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
+import { ignoreHostLabel } from '../../volume/index.ts';
 import type { Restic } from '../restic.ts';
 
 export type LoadRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec' | 'killExec'>;
@@ -46,8 +47,9 @@ export async function extract(
 ): Promise<string> {
   const includes = parts.flatMap((part) => ['--include', `/${backupEntryName}/${part}`]);
   const sparse = (await restic.hasFlag('restore', '--sparse')) ? ['--sparse'] : [];
-  const args = ['restore', '--no-lock', '--verify', ...sparse, '--target', directory, ...includes, snapshotId];
-  await restic.run(args, { signal });
+  const label = (await restic.hasFlag('restore', ignoreHostLabel.restic[0])) ? ignoreHostLabel.restic : [];
+  const options = ['--no-lock', '--verify', ...sparse, ...label];
+  await restic.run(['restore', ...options, '--target', directory, ...includes, snapshotId], { signal });
   const entry = join(directory, backupEntryName);
   if (sparse.length > 0) return entry;
   const largeFiles = [directory, '-type', 'f', '-size', '+512k'];
