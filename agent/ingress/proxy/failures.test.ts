@@ -13,6 +13,7 @@ import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { skipUnless } from '../../../proto/testing/requirements.ts';
 import { chromiumPath, launchBrowser } from '../../../proto/testing/browser.ts';
 import { pollUntil, run } from '../../host/index.ts';
+import { reload } from './runtime-api.ts';
 import { certificateOf, configOf, serviceOf } from './testing/configs.ts';
 import { grpcApp, httpApp, largeCookies, type App } from './testing/failing-apps.ts';
 import { Reports, type Report } from './testing/reports.ts';
@@ -242,7 +243,7 @@ function testProxy(directory: string | undefined): void {
       const { current } = await node.workers();
       const config = readFileSync(node.files.config, 'utf8');
       writeFileSync(node.files.config, config.replace('timeout server 15m', 'timeout server 1s'));
-      process.kill(node.masterPid(), 'SIGUSR2');
+      await reload(node.files, pollOptions.timeoutMs);
       await pollUntil(systemClock, pollOptions, async () => {
         const reading = await reports.read().catch(() => undefined);
         return reading !== undefined && reading.pid !== current;

@@ -15,7 +15,6 @@ import {
   replaceFileSync,
   run,
   settlesWithin,
-  signalProcess,
   spawnProcess,
   stopListening,
 } from '../../host/index.ts';
@@ -99,11 +98,6 @@ export class Master {
     return statSync(`/proc/${this.pid}/ns/net`, { throwIfNoEntry: false })?.ino === statSync(namespace).ino;
   }
 
-  /** Makes HAProxy reread its configuration and start a new worker. */
-  reload(): void {
-    signalProcess(this.pid, 'SIGUSR2');
-  }
-
   /** Makes the public ports refuse connections. HAProxy itself never closes inherited sockets, so clients would wait in the backlog. */
   stopListening(): void {
     for (const [index, { variable }] of listenersOf(undefined).entries())
@@ -122,9 +116,10 @@ export class Master {
   /** Terminates HAProxy, which closes all its connections. */
   async terminate(clock: Clock): Promise<void> {
     if (this.#hasEnded) return;
-    signalProcess(this.pid, 'SIGTERM');
+    // Signal the whole process group. A master that blocks signals after a failed reload still exits with its last worker, and a worker that
+    // hangs would outlive its master and keep the public ports.
+    killGroup(this.pid, 'SIGTERM');
     if (await settlesWithin(clock, this.ended, terminateTimeoutMs)) return;
-    // Kill the whole process group, because a worker that hangs would outlive its master and keep the public ports.
     killGroup(this.pid, 'SIGKILL');
     await settlesWithin(clock, this.ended, terminateTimeoutMs);
   }

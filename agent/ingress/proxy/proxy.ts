@@ -12,7 +12,7 @@ import { checkConfig, Master, runsReplacedCode } from './master.ts';
 import { planCommands, serviceOf, targetOf } from './plan.ts';
 import { render, type RenderedConfig } from './render.ts';
 import { isProtected } from './route-options.ts';
-import { busySlots, describeWorker, listWorkers, readWorker, runCommands } from './runtime-api.ts';
+import { busySlots, describeWorker, listWorkers, readWorker, reload, runCommands } from './runtime-api.ts';
 import { usableConfig, type UsableConfig } from './usable-config.ts';
 
 export interface ProxyOptions {
@@ -221,7 +221,7 @@ export class Proxy {
   async #startWorker(previous: number | undefined): Promise<void> {
     if (previous !== undefined) await this.#options.onWorker?.();
     const master = this.#master ?? (await Master.start(this.#files, this.#options.namespacePath));
-    if (master === this.#master) master.reload();
+    if (master === this.#master) await reload(this.#files, workerStart.timeoutMs);
     else this.#watch(master);
     const worker = await this.#awaitWorker(master, previous);
     // Take the alerts even after a successful start, so that they are not mistaken for the cause of a later exit.
@@ -231,14 +231,15 @@ export class Proxy {
     throw new AppError('unavailable', `HAProxy did not ${action}: ${alerts || 'it gave no reason'}`);
   }
 
-  /** The current worker, once it has replaced `previous`; undefined if HAProxy exits or does not get there in time. */
+  /** The current worker, once it has replaced `previous`; undefined if the reload has failed, or HAProxy exits or takes too long. */
   async #awaitWorker(
     master: Master,
     previous: number | undefined,
   ): Promise<{ pid: number; fingerprint: string } | undefined> {
-    const read = async (): Promise<{ pid: number; fingerprint: string } | undefined> => {
+    const read = async (): Promise<{ pid: number; fingerprint: string } | 'notReplaced' | undefined> => {
       const { current: pid } = await listWorkers(this.#files);
-      if (pid === undefined || pid === previous) return undefined;
+      if (previous !== undefined && (pid ?? previous) === previous) return 'notReplaced';
+      if (pid === undefined) return undefined;
       if (previous !== undefined && (await describeWorker(this.#files, previous)).accepts) return undefined;
       const { fingerprint, accepts } = await describeWorker(this.#files, pid);
       return accepts ? { pid, fingerprint } : undefined;
@@ -247,6 +248,7 @@ export class Proxy {
     const startMs = clock.now();
     while (!master.hasEnded && clock.now() < startMs + workerStart.timeoutMs) {
       const worker = await read().catch(() => undefined);
+      if (worker === 'notReplaced') return undefined;
       if (worker !== undefined) return worker;
       // Report a proxy that hangs without waiting for its restart, because the kernel still accepts its connections.
       if (previous === undefined && this.#status.serving && clock.now() >= startMs + workerStart.hungMs)

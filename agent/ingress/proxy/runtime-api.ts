@@ -19,9 +19,9 @@ export interface Workers {
   readonly old: readonly number[];
 }
 
-async function ask(path: string, command: string): Promise<string> {
+async function ask(path: string, command: string, timeoutMs = idleTimeoutMs): Promise<string> {
   const socket = connect(path);
-  socket.setTimeout(idleTimeoutMs, () => socket.destroy(new Error('timed out')));
+  socket.setTimeout(timeoutMs, () => socket.destroy(new Error('timed out')));
   socket.end(`${command}\n`);
   return await text(socket).catch((error: Error) => {
     throw new AppError('unavailable', `HAProxy does not answer: ${error.message}`, error);
@@ -35,6 +35,17 @@ function askWorker(files: ProxyFiles, pid: number, command: string): Promise<str
   return ask(files.masterSocket, `@!${pid} ${command}`);
 }
 
+/**
+ * Makes HAProxy reread its configuration and start a new worker. A signal would not do, because some releases of 3.1 to 3.3 block signals
+ * after a failed reload.
+ *
+ * The next answer to `listWorkers` shows the outcome in every version. Since 2.7, the command returns when the reload has ended. An earlier
+ * master drops the connection at once, and accepts no other until then.
+ */
+export async function reload(files: ProxyFiles, timeoutMs: number): Promise<void> {
+  await ask(files.masterSocket, 'reload', timeoutMs).catch(() => undefined);
+}
+
 export async function listWorkers(files: ProxyFiles): Promise<Workers> {
   const sections = (await ask(files.masterSocket, 'show proc')).split(/^# /m);
   const workersIn = (title: string): number[] =>
@@ -44,7 +55,12 @@ export async function listWorkers(files: ProxyFiles): Promise<Workers> {
       .map(([pid]) => Number(pid));
   if (!sections.some((section) => section.startsWith('workers')))
     throw new AppError('unavailable', 'HAProxy did not list its workers');
-  return { current: workersIn('workers')[0], old: workersIn('old workers') };
+  const [[current], old] = [workersIn('workers'), workersIn('old workers')];
+  // After a failed reload, HAProxy 2.4 and 3.2 list the worker that still serves as old.
+  const newest = old.at(-1);
+  if (current === undefined && newest !== undefined && (await describeWorker(files, newest)).accepts)
+    return { current: newest, old: old.slice(0, -1) };
+  return { current, old };
 }
 
 export async function describeWorker(
