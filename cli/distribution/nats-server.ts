@@ -5,32 +5,39 @@ import type { Environment } from '../../proto/http/proxy.ts';
 import { isTransientStatus, retryOutage } from '../../proto/http/retry.ts';
 import { readBody, Transport } from '../../proto/http/transport.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { natsArchiveName, natsRelease, natsReleasesUrl, type NatsRelease } from '../../proto/rpc/nats-server.ts';
+import {
+  natsArchiveName,
+  natsDirectory,
+  natsLink,
+  natsRelease,
+  natsReleasesUrl,
+  type NatsRelease,
+} from '../../proto/rpc/nats-server.ts';
 import type { Architecture } from './runtime.ts';
 
 /** The environment variable with a URL that replaces `natsReleasesUrl`. The pinned checksums apply to a mirror too. */
 export const mirrorVariable = 'TALLSHIP_NATS_MIRROR';
 
-/** Holds one directory, named after the supplied version. It is outside /usr/lib/tallship, so that no upgrade takes the program away. */
-const directory = '/usr/local/lib/tallship-nats';
-const link = '/usr/local/bin/nats-server';
 const archiveBytesMax = 64 * 2 ** 20;
 
-/** A script that prints `missing`, `outdated` or `present`. A nats-server that Tallship did not supply is never outdated. */
-export const natsStateScript = `supplied=$(readlink ${link} | sed -n 's|^${directory}/\\(.*\\)/nats-server$|\\1|p') || true
+/**
+ * A script that prints `missing`, `outdated` or `present`. A nats-server that Tallship did not supply is never outdated. Nor is a newer one,
+ * which stays after a rollback, because an older server may not read its streams.
+ */
+export const natsStateScript = `supplied=$(readlink ${natsLink} | sed -n 's|^${natsDirectory}/\\(.*\\)/nats-server$|\\1|p') || true
 if ! PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin command -v nats-server >/dev/null; then echo missing
 elif [ -z "$supplied" ] || printf '%s\\n' ${natsRelease.version} "$supplied" | sort -CV; then echo present
 else echo outdated; fi`;
 
 /** A script that installs the archive from its standard input. The link changes only after the new program has run and is synced. */
 export const natsInstallScript = `umask 022
-new=${directory}/${natsRelease.version}
+new=${natsDirectory}/${natsRelease.version}
 mkdir -p "$new" /usr/local/bin
 tar --no-same-owner --strip-components=1 -xzf - -C "$new"
 "$new/nats-server" --version >/dev/null
 sync -f "$new"
-ln -sf "$new/nats-server" ${link}
-find ${directory} -mindepth 1 -maxdepth 1 ! -path "$new" -exec rm -rf {} +`;
+ln -sf "$new/nats-server" ${natsLink}
+find ${natsDirectory} -mindepth 1 -maxdepth 1 ! -path "$new" -exec rm -rf {} +`;
 
 /** The URL of the user's mirror, if one is set. Throws `invalid` if nothing could be downloaded from it. */
 export function mirrorOf(env: Environment): string | undefined {

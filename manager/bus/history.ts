@@ -68,6 +68,8 @@ export class History {
   #manager: JetStreamManager | undefined;
   #connected = new AbortController();
   #failedChecks = 0;
+  /** The streams whose latest message the server has not stored, although it kept answering. */
+  readonly #refusingStreams = new Set<StreamName>();
   #closed = false;
 
   constructor(options: HistoryOptions) {
@@ -104,11 +106,14 @@ export class History {
    */
   async append(stream: StreamName, subject: string, data: Buffer): Promise<void> {
     if (this.#manager === undefined || this.#closed) throw unavailable();
+    const { epoch } = this;
     this.#connection?.publish(subject, data);
     for (let attempt = 0; attempt < readBack.attempts; attempt += 1) {
       await sleep(this.#options.clock, backoffMs(readBack, attempt));
-      if (data.equals((await this.last(stream, subject)) ?? new Uint8Array())) return;
+      if (data.equals((await this.last(stream, subject)) ?? new Uint8Array()))
+        return void this.#refusingStreams.delete(stream);
     }
+    if (epoch === this.epoch) this.#refusingStreams.add(stream);
     throw unavailable();
   }
 
@@ -223,6 +228,7 @@ export class History {
       } else if (type === Events.Reconnect) {
         this.#connected = new AbortController();
         this.#failedChecks = 0;
+        this.#refusingStreams.clear();
         this.epoch = newId();
         this.#reconciler.markDirty();
       }
@@ -230,14 +236,16 @@ export class History {
   }
 
   /**
-   * Checks that JetStream works, and restarts the server after repeated failures once the disk has space. nats-server disables JetStream
-   * when a write finds the disk full, and only a restart enables it again.
+   * Checks that JetStream works, and restarts the server after repeated failures once the disk has space. Only a restart recovers from a
+   * write that has found the disk full: older servers then disable JetStream, and newer ones refuse further writes to that stream.
    */
   async #check(): Promise<void> {
     if (this.#connection === undefined || this.#connected.signal.aborted) return;
     try {
       if (this.#manager === undefined) this.#manager = await this.#createStreams(this.#connection);
       else await this.#manager.getAccountInfo();
+      if (this.#refusingStreams.size > 0)
+        throw new AppError('unavailable', `nats-server stores nothing in ${[...this.#refusingStreams].join(', ')}`);
       this.#failedChecks = 0;
     } catch (error) {
       this.#failedChecks += 1;
