@@ -1,6 +1,7 @@
 import type { Registry } from 'prom-client';
 import type { Log } from '../proto/base/index.ts';
 import { createLog, systemClock } from '../proto/base/index.ts';
+import { restoreProtocol } from '../proto/model/backups/restore.ts';
 import { checkpointProtocol } from '../proto/model/data/checkpoint-steps.ts';
 import { dnsHookProtocol } from '../proto/model/routes/provider-hooks.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
@@ -86,6 +87,7 @@ export function createServices({
     leasedRead: () => lease.read(),
     openTunnel,
     checkpointSteps: relay.steps(checkpointProtocol),
+    restoreSteps: relay.steps(restoreProtocol),
     readLogs: (request, signal) => bus.readLogs(request, signal),
     readMetrics: async () => (await metrics.metrics()) + (await clusterMetrics.text()),
   });

@@ -26,7 +26,7 @@ import { planChanges, type Changed } from './objects/change.ts';
 import { deploymentsOf, submitDeployment } from './stacks/deployments.ts';
 import { withRelocatedLabels } from './objects/labels.ts';
 import { ListPages } from './objects/list-pages.ts';
-import { checkChanges, checkDeploy, describeDeployData } from './stacks/plan-deploy.ts';
+import { checkChanges, checkDeploy, describeDeployData, type CheckOptions } from './stacks/plan-deploy.ts';
 import { present } from './objects/present.ts';
 import { find } from '../../proto/rpc/objects/find.ts';
 import { historyOf, listRevisions, recordRevision } from './stacks/stack-history.ts';
@@ -52,6 +52,7 @@ export interface ControlOptions {
   readonly openTunnel: OpenTunnel;
   /** Asks nodes whether they can keep a checkpoint. Without it, a plan assumes that they can. */
   readonly checkpointSteps?: Steps<CheckpointStep, CheckpointReply>;
+  readonly restoreSteps?: CheckOptions['restoreSteps'];
   /** Reads container logs from the bus; throws `unavailable` without a bus. */
   readonly readLogs: (request: LogsRequest, signal: AbortSignal) => AsyncIterable<LogRecord>;
   /** Returns the metrics in the Prometheus text format. */
@@ -71,6 +72,7 @@ function objectMethods({
   raft,
   openTunnel,
   checkpointSteps,
+  restoreSteps,
   leasedRead = () => raft.linearizableRead(),
 }: ControlOptions) {
   const pages = new ListPages(systemClock);
@@ -126,7 +128,9 @@ function objectMethods({
     },
     async PlanDeployment({ stack, desired, builds }, { credential, signal }) {
       refuseLockedPlan(store.view(), stack, desired, credential);
-      const warnings = await checkDeploy({ store, raft, openTunnel }, stack, desired);
+      // A read-only credential runs no command in a container.
+      const steps = credential?.role === 'read-only' ? undefined : restoreSteps;
+      const warnings = await checkDeploy({ store, raft, openTunnel, restoreSteps: steps }, stack, desired);
       return {
         warnings,
         dataLines: await describeDeployData({ store, checkpointSteps }, stack, desired, builds, signal),
@@ -179,7 +183,7 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
   } satisfies Methods;
 }
 
-function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: ControlOptions) {
+function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restoreSteps }: ControlOptions) {
   // Serializes the submissions for each stack. Two submissions for a new stack write no common object, so the store would not detect a
   // conflict between them.
   const submissions = new KeyedLock();
@@ -191,7 +195,8 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: Contr
       submissions.run(request.stack, async () => {
         const { stack, desired, requestId } = request;
         const isRetry = deploymentsOf(store.view(), stack).some((known) => known.requestId === requestId);
-        if (desired !== undefined && !isRetry) await checkDeploy({ store, raft, openTunnel }, stack, desired);
+        if (desired !== undefined && !isRetry)
+          await checkDeploy({ store, raft, openTunnel, restoreSteps }, stack, desired);
         const submit = (): Promise<DeploymentStatus> =>
           submitDeployment(store, raft, request, actorOf(context), { checksLocks: true });
         return desired?.preview ? previewCount.run('', submit) : submit();

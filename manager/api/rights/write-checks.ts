@@ -6,6 +6,7 @@ import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
 import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { asksForUpgrade } from '../../../proto/model/data/database-upgrades.ts';
 import { describeImageWrite, ownsImage } from '../../../proto/model/rights/image-rights.ts';
 import { domainOptionsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
@@ -153,7 +154,7 @@ type Submission = Omit<SubmitDeploymentRequest, 'requestId' | 'options'> & {
 function checkSubmission(view: View, credential: ScopedCredential, request: Submission): void {
   const { stack, desired, rollbackTo, removal, options, withData = false } = request;
   // Replacing data reads and sets aside what the services mount now, so the credential must be allowed their present specs too.
-  if (withData || desired?.upgradesData === true || desired?.copiesData === true) {
+  if (withData || (desired !== undefined && (asksForUpgrade(desired) || desired.copiesData === true))) {
     const present = historyAtSubmission(view, stack, rollbackTo ?? 0).slice(-1);
     for (const one of present) refuseAll(credential, revisionRefusals(view, credential.scope, one));
   }

@@ -5,6 +5,7 @@ import type { LifecycleRequest } from '../../../proto/gen/tallship/v1/LifecycleR
 import type { RemovalRequest } from '../../../proto/gen/tallship/v1/RemovalRequest.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { asksForUpgrade } from '../../../proto/model/data/database-upgrades.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
 import { chooseRevision } from '../../../proto/model/stacks/revisions.ts';
 import { withStarts } from '../../../proto/model/stacks/stack-changes.ts';
@@ -134,7 +135,7 @@ function problemsOf(request: SubmitDeploymentRequest): string[] {
         ]
       : []),
     ...(withData && rollbackTo === undefined ? ['only a rollback can restore a checkpoint'] : []),
-    ...(options.detach && (withData || desired?.upgradesData || desired?.copiesData)
+    ...(options.detach && (withData || (desired && asksForUpgrade(desired)) || desired?.copiesData)
       ? ['a deployment that replaces data cannot be detached']
       : []),
     ...(options.timeoutMs < 0 ? ['the timeout is negative'] : []),
@@ -143,7 +144,10 @@ function problemsOf(request: SubmitDeploymentRequest): string[] {
   ];
 }
 
-function problemsOfStack(stack: string, { services, networks, secrets, configs, groups }: DesiredStack): string[] {
+function problemsOfStack(
+  stack: string,
+  { services, networks, secrets, configs, groups, upgradedServices }: DesiredStack,
+): string[] {
   const names = services.map(({ name }) => name);
   const foreign = [...services, ...networks, ...secrets, ...configs].filter(
     ({ labels }) => labels[stackLabel] !== stack,
@@ -160,6 +164,9 @@ function problemsOfStack(stack: string, { services, networks, secrets, configs, 
   return [
     ...foreign.map(({ name }) => `${name} lacks the label ${stackLabel}=${stack}`),
     ...repeated(names).map((name) => `service ${name} is listed twice`),
+    ...upgradedServices
+      .filter((name) => !names.includes(name))
+      .map((name) => `the upgraded service ${name} is not listed`),
     ...unmet.map(
       ({ name }) =>
         `the dependency on ${name} must wait for a service of an earlier group to start, be healthy or complete`,

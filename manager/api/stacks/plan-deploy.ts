@@ -3,6 +3,7 @@ import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { RestoreReply, RestoreStep } from '../../../proto/model/backups/restore.ts';
 import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { Steps } from '../../../proto/model/data/steps.ts';
 import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts';
@@ -30,12 +31,15 @@ import { securityOptionWarnings } from '../../../proto/model/containers/ignored-
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { refuseImportConflict } from './imports.ts';
 import { revisionsOf, servicesOfStack } from './stack-history.ts';
+import { upgradeObstacles } from './upgrade-obstacles.ts';
 import type { OpenTunnel } from '../tunnel.ts';
 
 export interface CheckOptions {
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'status'>;
   readonly openTunnel: OpenTunnel;
+  /** Runs commands in the containers of databases. Without it, an upgrade finds its obstacles only after the services have stopped. */
+  readonly restoreSteps?: Steps<RestoreStep, RestoreReply> | undefined;
 }
 
 const unaskedSteps: Steps<CheckpointStep, CheckpointReply> = { run: async () => ({}), pair: async () => [{}, {}] };
@@ -87,6 +91,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
     ...findSideEffects(before, services).errors,
     ...new DataPreview(before, desired.services).plan().errors,
     ...left.errors,
+    ...(await upgradeObstacles(options, planned.steps)),
   ];
   refuseAll([
     ...changes.flat().flatMap((change) => upgradeErrors(before, change)),

@@ -6,7 +6,13 @@ import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { VolumeSettings } from '../../../proto/gen/tallship/v1/VolumeSettings.ts';
 import { isEqual, type Secret, type Service } from '../../../proto/model/index.ts';
-import { engineOf, exactImageOf, majorVersionOf, returnsTo } from '../../../proto/model/data/database-upgrades.ts';
+import {
+  engineOf,
+  exactImageOf,
+  majorVersionOf,
+  returnsTo,
+  upgradeFlagFor,
+} from '../../../proto/model/data/database-upgrades.ts';
 import type { Labels } from '../../../proto/model/data/replication-options.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
@@ -21,7 +27,7 @@ const kinds = [
   ['config', 'configs', 'CONFIG'],
 ] as const;
 
-/** Whether `--upgrade-data` has shown that a service's present image uses another data format than the image of `saved`. */
+/** Whether an upgrade has shown that a service's present image uses another data format than the image of `saved`. */
 function wasUpgradedFrom(view: View, saved: ServiceSpec): boolean {
   const images = {
     next: exactImageOf(saved),
@@ -44,14 +50,15 @@ export function differencesOf(
 ): string[] {
   const pairs = saved.flatMap(({ spec }) => {
     const { name, task } = spec;
-    const now = view.byName('SERVICE', name)?.spec.task.container;
+    const now = view.byName('SERVICE', name)?.spec;
     return now === undefined
       ? []
       : [
           {
             name,
             before: task.container,
-            now,
+            now: now.task.container,
+            flag: upgradeFlagFor(spec, now),
             isPostgres: engineOf(spec) === 'PostgreSQL',
             wasUpgraded: wasUpgradedFrom(view, spec),
           },
@@ -59,7 +66,7 @@ export function differencesOf(
   });
   const images = pairs
     .filter(({ before, now }) => before.image !== now.image || before.imageContent !== now.imageContent)
-    .map(({ name, before, now, isPostgres, wasUpgraded }) => {
+    .map(({ name, before, now, flag, isPostgres, wasUpgraded }) => {
       const majors = new Set([before, now].flatMap(({ image }) => majorVersionOf(image) ?? []));
       const isUnreadable = isPostgres && asFiles.has(name) && majors.size > 1;
       const earlier = before.image === now.image ? 'another build of it' : before.image;
@@ -68,7 +75,7 @@ export function differencesOf(
         : 'an earlier upgrade has changed the format of its files';
       const advice =
         isUnreadable || (asFiles.has(name) && wasUpgraded)
-          ? `; ${cause}, so afterwards deploy the backup's version, or deploy with --upgrade-data`
+          ? `; ${cause}, so afterwards deploy the backup's version, or deploy with ${flag}`
           : '';
       return `service ${name} keeps the image ${now.image}, but the backup was made with ${earlier}${advice}`;
     });

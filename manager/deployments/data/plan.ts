@@ -8,7 +8,9 @@ import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.t
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
+import { asksForUpgrade, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
 import { operationAdvice } from '../../../proto/model/data/operations.ts';
+import { filesOf } from '../../../proto/model/data/other-files.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, mountsOf, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
@@ -24,6 +26,7 @@ import { describeUncopied, missedCopies } from './missed-copies.ts';
 import { dataOfRevision, mounts, needsCopy, warningsOf } from './revision-data.ts';
 import {
   conversionWarningOf,
+  isUpgraded,
   outdatedDatabases,
   planUpgrade,
   rebuildWarningOf,
@@ -59,7 +62,8 @@ export function planDeployData(
   written: readonly ServiceSpec[],
   builds: readonly string[] = [],
 ): DataPlan {
-  const { upgradesData = false, copiesData = false, services: specs, preview } = desired;
+  const { upgradedServices: named, copiesData = false, services: specs, preview } = desired;
+  const upgradesData = asksForUpgrade(desired);
   if (clusterVersion(view) < 5) {
     const isRequired = written.some(({ labels }) => readLabel(labels, label.checkpoint) === 'always');
     if (!upgradesData && !copiesData && !isRequired) return noDataPlan;
@@ -68,15 +72,17 @@ export function planDeployData(
   const unbuilt = unbuiltDatabases(view, specs, builds);
   if (written.length + unbuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
   const graph = graphOf(view, stack, desired.dependencies);
-  const outdated = outdatedDatabases(view, stack, upgradesData ? specs : written);
-  if (!upgradesData) for (const one of outdated) refuseDowngrade(view, stack, one);
-  const outdatedSources = outdated.flatMap(({ copies }) => copies.map(({ data }) => data.source));
-  const upgrades = upgradesData ? outdated.map((one) => planUpgrade(view, one)) : [];
-  const unreadable = outdated
-    .filter((one) => warningOf(one) !== undefined)
-    .flatMap(({ copies }) => copies.map(({ data }) => data.source));
+  const candidates = outdatedDatabases(view, stack, upgradesData ? specs : written, named);
+  const upgraded = candidates.filter((one) => isUpgraded(one, desired));
+  const outdated = candidates.filter(
+    (one) => !upgraded.includes(one) && written.some(({ name }) => name === one.next.name),
+  );
+  for (const one of outdated) refuseDowngrade(view, stack, one);
+  const upgrades = upgraded.map((one) => planUpgrade(view, one, named.includes(one.next.name)));
+  const unreadable = outdated.filter((one) => warningOf(one) !== undefined);
   const changed = changedMounts(view, written).filter(
-    ({ copy }) => !(upgradesData ? outdatedSources : unreadable).includes(copy.data.source),
+    ({ copy }) =>
+      ![...upgraded, ...unreadable].some(({ copies }) => copies.some(({ data }) => data.source === copy.data.source)),
   );
   if (copiesData) refuseSharedChanges(view, written);
   const missed = copiesData ? missedCopies(view, stack, specs) : [];
@@ -110,21 +116,31 @@ export function planDeployData(
   const checkpoint = isKept
     ? [{ action: 'STEP_CHECKPOINT' as const, checkpointed: [...names], isRequired, epoch: epochOf(view) }]
     : [];
-  const ifBuilt = upgradesData
-    ? 'if the image changes, the service and its clients stop, and the data is dumped and loaded'
-    : 'if the image has another major version, deploy with --upgrade-data';
+  const ifBuilt = (name: string): string =>
+    named.includes(name)
+      ? 'if the image changes, the service and its clients stop, and the data is dumped and loaded'
+      : `if the image has another major version, deploy with --upgrade-service ${name}`;
+  const isPlanned = (name: string): boolean => upgraded.some(({ next }) => next.name === name);
   const lines = [
     ...unbuilt
-      .filter((name) => !upgrades.some(({ upgrade }) => upgrade.to.spec.name === name))
-      .map((name) => `  ! data of ${name}: a dry run does not build its image; ${ifBuilt}`),
-    ...upgrades.map(({ upgrade: { to }, items: own }) => {
+      .filter((name) => !isPlanned(name))
+      .map((name) => `  ! data of ${name}: a dry run does not build its image; ${ifBuilt(name)}`),
+    ...upgrades.map(({ upgrade: { from, to }, items: own }) => {
       const sources = own.map(describeCopy).join(', ');
-      return `  ~ data of ${to.spec.name}: dump with the old image, and load into a new ${sources}; the old files are kept`;
+      const rest = filesOf(from.spec) === undefined ? ', which gets nothing but the dump' : '';
+      return `  ~ data of ${to.spec.name}: dump with the old image, and load into a new ${sources}${rest}; the old files are kept`;
     }),
+    ...(desired.upgradesData ? outdated : []).map(
+      ({ old, next }) =>
+        `  ! data of ${next.name}: not upgraded, because its tags do not show a known database that gets another major version; to dump and load it, deploy with ${upgradeFlagFor(old, next)}`,
+    ),
+    ...named
+      .filter((name) => !isPlanned(name) && !unbuilt.includes(name))
+      .map((name) => `  = data of ${name}: not upgraded, because the service has no data of another version`),
     ...(copiesData
       ? changed.map((one) => `  ~ data of ${one.service}: copy ${describeChange(one)}; the original is kept`)
       : []),
-    ...(upgradesData && upgrades.length + unbuilt.length === 0
+    ...(desired.upgradesData && upgrades.length + unbuilt.length + outdated.length === 0
       ? ['  = no database gets another major version, so none is upgraded']
       : []),
     ...(copiesData && changed.length === 0 ? ['  = no mount with data is replaced, so nothing is copied'] : []),
@@ -153,17 +169,18 @@ export function planDeployData(
         ({ service, copy, next }) =>
           `service ${service} returns to ${describeSource(next.source)}, which lacks the writes to ${describeCopy(copy)}; to keep those, deploy with that mount instead`,
       ),
-    ...(upgradesData
-      ? []
-      : outdated.flatMap(
-          (one) => warningOf(one) ?? conversionWarningOf(one) ?? rebuildWarningOf(view, stack, one) ?? [],
-        )),
+    ...outdated.flatMap(
+      (one) => warningOf(one) ?? conversionWarningOf(one) ?? rebuildWarningOf(view, stack, one) ?? [],
+    ),
     ...offered.map(describeUncopied),
   ];
   const advice = new Map([
     ...offered.map(({ copy }) => [copy.data.source, 'to copy it, deploy with --copy-data'] as const),
-    ...(upgradesData ? [] : unreadable).map(
-      (source) => [source, 'to load it into the new version, deploy with --upgrade-data'] as const,
+    ...unreadable.flatMap(({ old, next, copies }) =>
+      copies.map(
+        ({ data }) =>
+          [data.source, `to load it into the new version, deploy with ${upgradeFlagFor(old, next)}`] as const,
+      ),
     ),
   ]);
   const steps = items.length === 0 ? checkpoint : replaceSteps(view, order, change, checkpoint);

@@ -6,7 +6,7 @@ import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
 import type { RestoreItem } from '../../../proto/gen/tallship/v1/RestoreItem.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { exactImageOf, isSameMajor, returnsTo } from '../../../proto/model/data/database-upgrades.ts';
+import { exactImageOf, isSameMajor, returnsTo, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
 import { parseEmptyKept, setAsideAdvice } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource, type Deployment } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -97,9 +97,10 @@ export function versionConflictOf(view: View, target: Revision, withData: boolea
   );
   const data = dataOfRevision(view, target);
   const cause = 'obstacle' in data ? ` (${data.obstacle})` : '';
+  const flags = upgraded.map((spec) => upgradeFlagFor(view.byName('SERVICE', spec.name)?.spec ?? spec, spec));
   const advice =
     wayBack === undefined
-      ? `its old data is not available${cause}; to load the present data into that version, deploy its image with --upgrade-data`
+      ? `its old data is not available${cause}; to load the present data into that version, deploy its image with ${[...new Set(flags)].join(' ')}`
       : `to return with its data, run \`${rollbackWithData(target.stack, wayBack.summary.revision)}\``;
   const reason = `revision ${revision} runs a version of ${unsaved?.name ?? names[0]} that cannot read the present data`;
   return new AppError('failedPrecondition', `${reason}; ${advice}`);

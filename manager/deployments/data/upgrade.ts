@@ -1,5 +1,6 @@
 /** Plans the major upgrade of a database: which data is dumped, where the new version keeps it, and the commands that move it. */
 import type { DataUpgrade } from '../../../proto/gen/tallship/v1/DataUpgrade.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { RestoreItem } from '../../../proto/gen/tallship/v1/RestoreItem.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { backupLabelsOf } from '../../../proto/model/backups/backup-labels.ts';
@@ -9,11 +10,13 @@ import {
   exactImageOf as imageOf,
   hidesPassword,
   ignoresPath,
+  isMajorUpgrade,
   isMariadb,
   isSameMajor,
   majorVersionOf,
   returnsTo,
   scriptsOf,
+  upgradeFlagFor,
 } from '../../../proto/model/data/database-upgrades.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isGlobal, mountsOf, normalizeSource, type DataMount, type Service } from '../../../proto/model/index.ts';
@@ -67,10 +70,16 @@ export function unbuiltDatabases(view: View, specs: readonly ServiceSpec[], buil
   });
 }
 
-export function outdatedDatabases(view: View, stack: string, specs: readonly ServiceSpec[]): Outdated[] {
+/** A service in `named` counts as a database. */
+export function outdatedDatabases(
+  view: View,
+  stack: string,
+  specs: readonly ServiceSpec[],
+  named: readonly string[] = [],
+): Outdated[] {
   return specs.flatMap((next) => {
     const service = view.byName('SERVICE', next.name);
-    if (service === undefined || service.removing || !isDatabase(next)) return [];
+    if (service === undefined || service.removing || !(isDatabase(next) || named.includes(next.name))) return [];
     const old = writerOf(view, stack, service);
     // A deploy that has neither built nor resolved an image keeps the present one.
     const isKept = imageOf(service.spec).startsWith(`${imageOf(next)}@`);
@@ -78,6 +87,11 @@ export function outdatedDatabases(view: View, stack: string, specs: readonly Ser
     const copies = databaseCopies(view, { ...service, spec: old });
     return copies.length === 0 ? [] : { service, old, next, copies };
   });
+}
+
+/** Whether the deploy replaces the service's data with what its dump holds. */
+export function isUpgraded({ old, next }: Outdated, { upgradesData, upgradedServices }: DesiredStack): boolean {
+  return upgradedServices.includes(next.name) || (upgradesData === true && isMajorUpgrade(old, next));
 }
 
 /**
@@ -135,7 +149,7 @@ export function warningOf({ old, next }: Outdated): string | undefined {
   const [from, to] = [old, next].map((spec) => majorVersionOf(imageOf(spec)));
   if (engineOf(next) !== 'PostgreSQL' || from === undefined || to === undefined || /autoupgrade/.test(imageOf(next)))
     return undefined;
-  return `service ${next.name}: PostgreSQL ${to} cannot read the files of version ${from}; to dump and load the data, deploy with --upgrade-data`;
+  return `service ${next.name}: PostgreSQL ${to} cannot read the files of version ${from}; to dump and load the data, deploy with ${upgradeFlagFor(old, next)}`;
 }
 
 /** The warnings of `warningOf` for the images that the stack's services have now. */
@@ -155,22 +169,22 @@ export function conversionWarningOf(outdated: Outdated): string | undefined {
   const [from, to] = [old, next].map((spec) => majorVersionOf(imageOf(spec)));
   if (!isMariadb(next) || from === undefined || to === undefined) return undefined;
   if (isDowngrade(outdated))
-    return `service ${next.name}: MariaDB ${to} may damage the files of version ${from}; to dump and load the data, deploy with --upgrade-data`;
+    return `service ${next.name}: MariaDB ${to} may damage the files of version ${from}; to dump and load the data, deploy with ${upgradeFlagFor(old, next)}`;
   if (processOf(next).env.some((one) => /^MARIADB_AUTO_UPGRADE=./.test(one))) return undefined;
   return `service ${next.name}: MariaDB ${to} does not convert the files of version ${from} by itself; set MARIADB_AUTO_UPGRADE=1`;
 }
 
 /** The warning for a new image under a name that has stood for two versions. A rebuild of either version has a digest that no record knows. */
-export function rebuildWarningOf(view: View, stack: string, { next }: Outdated): string | undefined {
+export function rebuildWarningOf(view: View, stack: string, { old, next }: Outdated): string | undefined {
   const [name = ''] = imageOf(next).split('@');
   const isAmbiguous = checkpointsOf(view, stack).some(({ upgradedImages }) =>
     upgradedImages[next.name]?.startsWith(`${name}@`),
   );
   if (!isAmbiguous || majorVersionOf(name) !== undefined) return undefined;
-  return `service ${next.name}: the name ${name} has stood for several versions, so this image may not read the present data; if it has another major version, deploy with --upgrade-data`;
+  return `service ${next.name}: the name ${name} has stood for several versions, so this image may not read the present data; if it has another major version, deploy with ${upgradeFlagFor(old, next)}`;
 }
 
-/** Throws if a deploy would start the old version on files that `--upgrade-data` has converted, as an outdated Compose file does. */
+/** Throws if a deploy would start the old version on files that an upgrade has converted, as an outdated Compose file does. */
 export function refuseDowngrade(view: View, stack: string, outdated: Outdated): void {
   const { old, next, copies } = outdated;
   const isLeft = checkpointsOf(view, stack).some(({ upgradedImages }) =>
@@ -186,24 +200,32 @@ export function refuseDowngrade(view: View, stack: string, outdated: Outdated): 
   if (from === undefined || to === undefined)
     throw new AppError(
       'failedPrecondition',
-      `the data of service ${next.name} has the format of another version, as an earlier --upgrade-data has shown; ` +
-        `keep the present image in the Compose file, or deploy with --upgrade-data to load the data into this one${wayBack}`,
+      `the data of service ${next.name} has the format of another version, as an earlier upgrade has shown; ` +
+        `keep the present image in the Compose file, or deploy with ${upgradeFlagFor(old, next)} to load the data into this one${wayBack}`,
     );
   if (!isDowngrade(outdated)) return;
   throw new AppError(
     'failedPrecondition',
     `the data of service ${next.name} was upgraded to version ${from}, so version ${to} cannot read it; ` +
-      `use version ${from} in the Compose file, or deploy with --upgrade-data to load the data into version ${to}${wayBack}`,
+      `use version ${from} in the Compose file, or deploy with ${upgradeFlagFor(old, next)} to load the data into version ${to}${wayBack}`,
   );
 }
 
 /** Plans an upgrade without side effects. Throws if it could not work, so that the deploy is refused before it stops anything. */
-export function planUpgrade(view: View, outdated: Outdated): { upgrade: DataUpgrade; items: RestoreItem[] } {
+export function planUpgrade(
+  view: View,
+  outdated: Outdated,
+  isNamed: boolean,
+): { upgrade: DataUpgrade; items: RestoreItem[] } {
   const { service, old, next, copies } = outdated;
   const refusal = (reason: string): AppError =>
     new AppError('invalid', `cannot upgrade the data of service ${next.name}: ${reason}`);
   if (isGlobal(next.mode) || Math.max(service.spec.replicas, next.replicas) > 1)
     throw refusal('it has several replicas; upgrade them with the tools of the database');
+  if (copies.length > 1 && !isNamed)
+    throw refusal(
+      `its database may be in any of ${copies.map(describeCopy).join(', ')}; to replace all of them, deploy with --upgrade-service ${next.name}`,
+    );
   if (hidesPassword(next) && backupLabelsOf(next.labels).dump === undefined)
     throw refusal(
       'its root password is random or hashed; set MARIADB_AUTO_UPGRADE=1 and deploy without --upgrade-data, to convert its files in place',

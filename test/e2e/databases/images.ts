@@ -1,10 +1,13 @@
 /** Substitutes for the official images of PostgreSQL and MariaDB, made of what test/install-postgres and test/install-mariadb install. */
+import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageRecipe } from '../../../deploy/stacks/make-image.ts';
 import { skipUnless } from '../../../proto/testing/requirements.ts';
 
 export const postgresPrefix = (major: number): string => `/var/cache/tallship-test/postgres-${major}`;
+export const postgisPrefix = (major: number): string => `/var/cache/tallship-test/postgis-${major}`;
+export const postgisInitScript = join(import.meta.dirname, 'postgis.sh');
 const mariadbRoot = (tag: string): string => `/var/cache/tallship-test/mariadb-${tag}`;
 
 export const withoutPostgres = skipUnless(
@@ -12,15 +15,25 @@ export const withoutPostgres = skipUnless(
   'needs PostgreSQL 15, 17 and 18, which test/install-postgres installs',
 );
 
+/** Installs PostgreSQL 13 and 17 with PostGIS if they are missing, and returns the value for a test's `skip` option. */
+export function installPostgis(): string | false {
+  const { status, stderr } = spawnSync('bash', [join(import.meta.dirname, '../../install-programs'), 'postgis']);
+  return skipUnless(status === 0, `\`test/install-programs postgis\` has failed: ${String(stderr)}`);
+}
+
 export const withoutMariadb = skipUnless(
   ['10.11', '11.8'].every((tag) => existsSync(mariadbRoot(tag))),
   'needs MariaDB 10.11 and 11.8, which test/install-mariadb installs',
 );
 
-/** Version 17 has GNU sed, as the official images for Debian have. The others have BusyBox's, as those for Alpine have. */
 export function postgresImage(tag: string): ImageRecipe {
+  return imageFrom(postgresPrefix, tag);
+}
+
+/** Version 17 has GNU sed, as the official images for Debian have. The others have BusyBox's, as those for Alpine have. */
+function imageFrom(prefixOf: (major: number) => string, tag: string): ImageRecipe {
   const major = Number.parseInt(tag, 10);
-  const prefix = postgresPrefix(major);
+  const prefix = prefixOf(major);
   const programs = 'postgres initdb pg_ctl psql pg_isready pg_dump pg_dumpall pg_restore vacuumdb'.split(' ');
   const files = 'lib/{plpgsql,dict_snowball}.so,share/{*.{sql,sample,bki,txt},timezonesets,tsearch_data,zoneinfo/UTC}';
   const volume = major < 18 ? '/var/lib/postgresql/data' : '/var/lib/postgresql';
@@ -39,6 +52,27 @@ export function postgresImage(tag: string): ImageRecipe {
     exposedPorts: ['5432/tcp'],
     volumes: [volume],
     stopSignal: 'SIGINT',
+  };
+}
+
+export function postgisImage(tag: string): ImageRecipe {
+  const prefix = postgisPrefix(Number.parseInt(tag, 10));
+  const { programs, files = [], environment = [], ...base } = imageFrom(postgisPrefix, tag);
+  const extensions = '{postgis,postgis_topology,postgis_tiger_geocoder,fuzzystrmatch}';
+  return {
+    ...base,
+    name: `postgis/postgis:${tag}`,
+    programs: [...programs, ...globSync(`${prefix}/lib/${extensions}{,-3}.so`)],
+    files: [
+      ...files,
+      // The scripts that update from earlier releases are large.
+      ...globSync(`${prefix}/share/extension/${extensions}{.control,--*}`).filter(
+        (path) => !/postgis\w*--.*--/.test(path),
+      ),
+      `${prefix}/share/proj/proj.db`,
+      postgisInitScript,
+    ],
+    environment: [...environment, `IMAGE_INIT_SCRIPTS=${postgisInitScript}`],
   };
 }
 

@@ -43,10 +43,12 @@ async function upgrade(project: Project, database: object): Promise<void> {
     CREATE ROLE readers; GRANT SELECT ON archive.years TO readers;
     CREATE USER clerk IDENTIFIED BY 'second'; GRANT readers TO clerk; SET DEFAULT ROLE readers FOR clerk`,
   );
+  await project.exec('db', 'echo notes >/var/lib/mysql/notes.txt; echo sql >/var/lib/mysql/shop/export.sql');
   project.change({ image: 'mariadb:11.8', ...database });
   await project.stack('deploy --upgrade-data');
   await project.assertServes(/^11\.8/);
   assert.equal(await project.sql('INSERT INTO prices VALUES (2); SELECT * FROM total'), '6');
+  assert.equal(await project.exec('db', 'cd /var/lib/mysql; cat notes.txt shop/export.sql'), 'notes\nsql');
   assert.match(await project.sql('SHOW EVENTS'), /nightly/);
   assert.equal(
     await project.exec('web', `mariadb -Ns -h db -u clerk -psecond -e 'SELECT * FROM archive.years'`),

@@ -498,12 +498,12 @@ describe('a detached deploy', { concurrency: 4 }, () => {
 
   it('cannot upgrade or copy data, because its exit code would not show a failure', async (t) => {
     const shop = await start(t, app('app:1'));
-    for (const flag of ['--upgrade-data', '--copy-data'])
+    for (const flag of ['--upgrade-data', '--upgrade-service app', '--copy-data'])
       assert.match(
         await shop.deploy(app('app:2', ['files:/data']), `--detach ${flag}`, 2),
-        new RegExp(`${flag} waits for the data and cannot be used with --detach`),
+        new RegExp(`${flag.split(' ')[0]} waits for the data and cannot be used with --detach`),
       );
-    for (const desired of [{ upgradesData: true }, { copiesData: true }])
+    for (const desired of [{ upgradesData: true }, { upgradedServices: ['s_app'] }, { copiesData: true }])
       await assert.rejects(new Stack(shop.sim).submit({ desired, options: { detach: true } }), /cannot be detached/);
     assert.deepEqual([shop.images(), shop.read('shop_data'), shop.read('shop_files')], [['app:1'], '1 a', 'missing']);
   });

@@ -123,7 +123,7 @@ it('a built image under one name is upgraded too, and neither version is then st
   for (const version of ['0', '1']) await stack.mustDeploy(built(version));
   shop.write('s_data', 'row');
   await shop.sim.clock.advance(6000);
-  const { results } = await stack.mustDeploy({ ...built('2'), upgradesData: true });
+  const { results } = await stack.mustDeploy({ ...built('2'), upgradedServices: ['s_db'] });
   assert.match(results.join(), /the previous data of volume s_data/);
   shop.write('s_data', 'loaded');
   shop.host.reportDisk();
@@ -132,14 +132,17 @@ it('a built image under one name is upgraded too, and neither version is then st
   const view = shop.sim.store.view();
   const rebuilt = decode('DesiredStack', encode('DesiredStack', built('3')));
   assert.match(planDeployData(view, 's', rebuilt, rebuilt.services).warnings.join(), /may not read the present data/);
-  const plan = async (builds: string[], upgradesData: boolean): Promise<string> => {
-    const desired = decode('DesiredStack', encode('DesiredStack', { ...built('2'), upgradesData }));
+  const plan = async (builds: string[], fields: object): Promise<string> => {
+    const desired = decode('DesiredStack', encode('DesiredStack', { ...built('2'), ...fields }));
     const ports = { store: shop.sim.store, checkpointSteps: undefined };
     return (await describeDeployData(ports, 's', desired, builds, t.signal)).join();
   };
-  assert.match(await plan(['own'], false), /data of s_db: a dry run does not build its image; .* with --upgrade-data$/);
-  assert.match(await plan(['own:latest'], true), /data of s_db: a dry run .* dumped and loaded$/);
-  assert.match(await plan(['other'], true), /^ += no database .* none is upgraded$/);
+  assert.match(await plan(['own'], {}), /data of s_db: a dry run does not build its image; .* --upgrade-service s_db$/);
+  assert.match(
+    await plan(['own:latest'], { upgradedServices: ['s_db'] }),
+    /data of s_db: a dry run .* dumped and loaded$/,
+  );
+  assert.match(await plan(['other'], { upgradesData: true }), /^ += no database .* none is upgraded$/);
   assert.match(await shop.run('stack rollback s 1', { code: 1 }), /cannot read the present data/);
   // A simulated node never finishes the cleanup of an upgrade.
   await shop.sim.store.update((tx) =>

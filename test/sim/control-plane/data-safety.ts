@@ -283,7 +283,12 @@ class SimulatedPlayer implements Player {
         },
       ),
     );
-    return { services, prune, ...(copiesData && { copiesData }), ...(upgraded && { upgradesData: true }) };
+    return {
+      services,
+      prune,
+      ...(copiesData && { copiesData }),
+      ...(upgraded && { upgradedServices: [`${stack}_${this.#release.nameOf(upgraded)}`] }),
+    };
   }
 
   async #submit(fields: SubmitDeploymentRequestInput): Promise<void> {

@@ -83,7 +83,7 @@ const starting: Sign = (cluster, view) => swapping(cluster, view) && !stopping(c
 const operations: Readonly<Record<string, Operation>> = {
   'an upgrade of a database': {
     history: [1],
-    request: { desired: { ...release(2), upgradesData: true } },
+    request: { desired: { ...release(2), upgradedServices: ['s_db'] } },
     target: 2,
     steps: { stopping, 'copying the old data': copying, 'dumping and loading': loading, swapping, starting },
   },

@@ -44,7 +44,7 @@ test('an upgrade whose dump command exits with 1 leaves the old version running 
   const events: string[] = [];
   shop.host.inAgent(({ runtime }) => void Object.assign(runtime, execsWithFailingDump(events)));
   assert.match(
-    await shop.deploy(db('db:2'), '--upgrade-data', 1),
+    await shop.deploy(db('db:2'), '--upgrade-service db', 1),
     /the dump command exited with 1: invalid page in block 7.*no data was replaced/,
   );
   assert.deepEqual(events, ['read half of the rows', 'killed load']);

@@ -336,7 +336,10 @@ it('the upgrade of a restored backup leaves the old revision its own data', asyn
   assert.match(await upgrade('own'), /rollback --with-data shop 1/);
   await deploy(app('own:b', undefined, { labels }));
   await clock.advance(10_000);
-  assert.match(await run('backup restore shop_data'), /an earlier upgrade has changed the format .* --upgrade-data/);
+  assert.match(
+    await run('backup restore shop_data'),
+    /an earlier upgrade has changed the format .* --upgrade-service shop_app/,
+  );
   assert.match(await upgrade('restored'), /no rollback returns to that data/);
   assert.deepEqual(
     checkpointsOf(store.view(), 'shop').map(({ revision, items }) => [revision, items[0]?.obstacle === '']),

@@ -27,6 +27,7 @@ import type { Project } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
 import { withHeldNotes } from '../../../base/held-notes.ts';
 import { note, printMessage } from '../../../base/io.ts';
+import { refuseOldUpgrade } from '../../../legacy/data-upgrades.ts';
 import { callIfSupported, noRehearsal } from '../../../legacy/managers.ts';
 import { previewPolicies } from '../../network/policy-preview.ts';
 import { shareNetworks } from '../../network/stack-networks.ts';
@@ -45,7 +46,7 @@ import { desiredStack } from './desired.ts';
 import { hasPlaceholder } from './images.ts';
 import { prepareHost } from './project-host.ts';
 import { checkImplicitName, checkServiceName } from '../implicit-name.ts';
-import { clusterVersionOf } from '../../shared/cluster-version.ts';
+import { clusterVersionOf, requireSupported } from '../../shared/cluster-version.ts';
 import { asPreview, checkAdmission, previewRequestOf, type PreviewFlags } from './preview.ts';
 import { readCompose, type ComposeFlags } from '../read-compose.ts';
 import type { Report, ValuesFlags } from '../report.ts';
@@ -62,6 +63,7 @@ export interface PlanFlags
   readonly forceRecreate?: boolean;
   readonly rollbackOnFailure?: boolean;
   readonly upgradeData?: boolean;
+  readonly upgradeService?: string[];
   readonly copyData?: boolean;
 }
 
@@ -75,7 +77,8 @@ export function withServiceFlags(command: Command): Command {
 
 export function withDataFlags(command: Command): Command {
   return command
-    .option('--upgrade-data', 'dump each database that gets another major version, and load it into the new one')
+    .option('--upgrade-data', 'dump each known database that gets another major version, and load it into the new one')
+    .addOption(repeated('--upgrade-service <name>', "replace this service's data with its dump if its image changes"))
     .option('--copy-data', 'copy the data of a replaced volume or directory into the empty one that takes its place');
 }
 
@@ -98,7 +101,10 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const { dryRun = false, prune = false } = flags;
   if (flags.detach && flags.rollbackOnFailure)
     throw new AppError('invalid', '--rollback-on-failure waits for the tasks and cannot be used with --detach');
-  const dataFlag = flags.upgradeData ? '--upgrade-data' : flags.copyData && '--copy-data';
+  const dataFlag =
+    (flags.upgradeData && '--upgrade-data') ||
+    (flags.upgradeService && '--upgrade-service') ||
+    (flags.copyData && '--copy-data');
   if (flags.detach && dataFlag)
     throw new AppError('invalid', `${dataFlag} waits for the data and cannot be used with --detach`);
   const named = namedStack(flags, report.stack ?? undefined);
@@ -117,7 +123,9 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const written = specsOf(project);
   const omitted = specsOf({ ...project, services: project.omitted ?? [] }).services;
   const all = [...written.services, ...omitted];
+  const upgradedServices = flags.upgradeService?.map((name) => fullNameIn(project, name));
   const control = await context.control();
+  if (upgradedServices) await requireSupported(context, 'DesiredStack', { upgradedServices });
   if (!named) await checkImplicitName(control, read);
   else if ((flags.service ?? flags.imported) === undefined) await checkServiceName(context, read, flags);
   for (const text of flags.scale ?? []) applyScale(project, written, text);
@@ -161,6 +169,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     ...desiredStack(project, shared, { prune, inactiveServices }),
     ...(flags.dataFrom !== undefined && { dataFrom: flags.dataFrom }),
     ...(flags.upgradeData && { upgradesData: true }),
+    ...(upgradedServices && { upgradedServices }),
     ...(flags.copyData && { copiesData: true }),
     ...flags.imported?.fields,
   };
@@ -203,6 +212,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
       ...(flags.rollbackOnFailure && { rollbackOnFailure: true }),
       builds: dryRun && flags.build ? buildOrder(project).flatMap(({ tags }) => tags) : [],
     });
+    if (flags.upgradeData) await refuseOldUpgrade(control, rehearsal?.dataLines ?? []);
     for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
     await showVolumePlan(context, specs.services, volumes ?? askVolumes());
     for (const line of rehearsal?.dataLines ?? []) printMessage(context.io, line);

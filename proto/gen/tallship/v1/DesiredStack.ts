@@ -63,7 +63,7 @@ export interface DesiredStackInput {
    */
   'overrides'?: (_tallship_v1_LocalOverridesInput);
   /**
-   * If true, each database that gets another major version is dumped with its old image, and loaded with its new one.
+   * If true, each recognized database that gets another major version is dumped with its old image, and loaded with its new one.
    */
   'upgradesData'?: (boolean);
   /**
@@ -82,6 +82,10 @@ export interface DesiredStackInput {
    * For the plan of an import: the ports of the Docker containers that stop before the deploy, if their host is a node.
    */
   'freedPorts'?: (_tallship_v1_FreedPortsInput);
+  /**
+   * The names among `services` whose data is dumped and loaded if their image changes, although `upgrades_data` does not choose them.
+   */
+  'upgradedServices'?: (string)[];
 }
 
 /**
@@ -135,7 +139,7 @@ export interface DesiredStack {
    */
   'overrides'?: (_tallship_v1_LocalOverrides);
   /**
-   * If true, each database that gets another major version is dumped with its old image, and loaded with its new one.
+   * If true, each recognized database that gets another major version is dumped with its old image, and loaded with its new one.
    */
   'upgradesData'?: (boolean);
   /**
@@ -154,4 +158,8 @@ export interface DesiredStack {
    * For the plan of an import: the ports of the Docker containers that stop before the deploy, if their host is a node.
    */
   'freedPorts'?: (_tallship_v1_FreedPorts);
+  /**
+   * The names among `services` whose data is dumped and loaded if their image changes, although `upgrades_data` does not choose them.
+   */
+  'upgradedServices': (string)[];
 }

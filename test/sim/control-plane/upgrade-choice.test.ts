@@ -1,0 +1,74 @@
+/** Which data `--upgrade-data` and `--upgrade-service` replace. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { CheckpointCluster } from './checkpoint-cluster.ts';
+import { stateDirectory } from './disk.ts';
+
+const deploy = { labels: { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': 'load' } };
+const notes = (image: string): object => ({ notes: { image, volumes: ['files:/data'], deploy } });
+const db = (image: string, target = '/var/lib/postgresql/data'): object => ({
+  db: { image, volumes: [`data:${target}`] },
+});
+
+for (const formatVersion of [5, 6])
+  it(`at format version ${formatVersion}, --upgrade-data leaves the files of an application with dump labels`, async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    await shop.sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+    await shop.deploy({ ...notes('notes:1.30.0'), ...db('postgres:15') });
+    shop.write('shop_files', 'attachment');
+    shop.write('shop_data', 'row');
+    await shop.sim.clock.advance(20_000);
+    const next = { ...notes('notes:1.30.1'), ...db('postgres:17') };
+    if (formatVersion === 5)
+      assert.match(await shop.deploy(next, '--upgrade-service notes', 1), /format version|finish/);
+    const said = await shop.deploy(next, '--upgrade-data shop');
+    assert.match(said, /~ data of shop_db: dump with the old image/);
+    assert.match(said, /! data of shop_notes: not upgraded, .* --upgrade-service shop_notes/);
+    assert.deepEqual([shop.images(), shop.read('shop_files')], [['notes:1.30.1', 'postgres:17'], 'attachment']);
+  });
+
+it('a plan upgrades a known database across major versions, and anything else only by name', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  const both = (image: string): object => ({ ...db(image), ...notes('notes:1') });
+  await shop.deploy(both('postgres:15.1'));
+  for (const source of ['shop_data', 'shop_files']) shop.write(source, 'row');
+  await shop.sim.clock.advance(20_000);
+  const plan = (services: object, flags: string, code = 0): Promise<string> =>
+    shop.deploy(services, `--dry-run ${flags}`, code);
+  const upgraded = async (services: object, flags: string): Promise<string> =>
+    [...(await plan(services, flags)).matchAll(/~ data of shop_(\w+): dump/g)].map(([, name]) => name).join();
+  assert.equal(await upgraded(both('postgres:15.2'), '--upgrade-data'), '');
+  assert.equal(await upgraded(both('postgres:latest'), '--upgrade-data'), '');
+  assert.equal(await upgraded(both('postgres:latest'), '--upgrade-service db'), 'db');
+  const next = { ...db('postgres:17'), ...notes('notes:2') };
+  assert.equal(await upgraded(next, '--upgrade-service notes --upgrade-data'), 'db,notes');
+  const named = await plan(next, '--upgrade-service notes');
+  assert.match(named, /~ data of shop_notes: .* volume shop_files, which gets nothing but the dump/);
+  assert.match(named, /PostgreSQL 17 cannot read the files of version 15/);
+  assert.match(await plan(both('postgres:15.2'), '--upgrade-service notes'), /= data of shop_notes: not upgraded/);
+  assert.match(await plan(next, '--upgrade-service nope', 3), /no such service: nope/);
+  const unlabelled = { ...db('postgres:15.1'), notes: { image: 'notes:1', volumes: ['files:/data'] } };
+  await shop.deploy(unlabelled);
+  unlabelled.notes.image = 'notes:2';
+  assert.match(await plan(unlabelled, '--upgrade-service notes', 2), /give it the labels tallship.backup.dump/);
+});
+
+it('a database with several mounts has only that of its server replaced, or must be named', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  const services = (image: string, environment = {}): object => ({
+    db: { image, environment, volumes: ['data:/one', 'files:/two'] },
+  });
+  await shop.deploy(services('postgres:15'));
+  for (const name of ['data', 'files'])
+    shop.host.machine.disk.put(`${stateDirectory}/volumes/shop_${name}/_data/PG_VERSION`, '15');
+  await shop.sim.clock.advance(20_000);
+  assert.match(
+    await shop.deploy(services('postgres:17'), '--upgrade-data', 2),
+    /may be in any of volume shop_data, volume shop_files; to replace all of them, deploy with --upgrade-service shop_db/,
+  );
+  await shop.deploy(services('postgres:15', { PGDATA: '/one' }));
+  assert.match(
+    await shop.deploy(services('postgres:17', { PGDATA: '/one' }), '--upgrade-data --dry-run'),
+    /into a new volume shop_data; /,
+  );
+});
