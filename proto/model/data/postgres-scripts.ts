@@ -99,6 +99,13 @@ const hasRole = (name: string): string => `format('to_regrole(%L) IS NOT NULL', 
 const timescaleHook = (name: string): string =>
   String.raw`SELECT format('SELECT %s.timescaledb_${name}_restore()', extnamespace::regnamespace) FROM pg_extension WHERE extname = 'timescaledb' \gexec`;
 
+// PostGIS's image creates these schemas in the application's database, and a dump of that database alone would fail to create them again.
+const dropPostgisSchemas = `name="${valueOf('POSTGRES_DB')}" && export APP_DATABASE="\${name:-$PGUSER}" && ${each(
+  String.raw`\set application ${'`echo "$APP_DATABASE"`'}
+SELECT 'DROP SCHEMA IF EXISTS tiger, tiger_data, topology CASCADE' FROM pg_extension
+  WHERE extname = 'postgis' AND current_database() = :'application' \gexec`,
+)}`;
+
 const containerRights = `SELECT format('ALTER %s %I OWNER TO %s; REVOKE ALL ON %1$s %2$I FROM PUBLIC', kind, name, owner::regrole)
     || coalesce(string_agg(format('; GRANT %s ON %s %I TO %s%s', privilege_type, kind, name, ${granteeName},
       CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '') FILTER (WHERE grantee IS NOT NULL), ''),
@@ -134,7 +141,7 @@ export const postgres: ServerScripts = {
       ),
       'echo',
     ),
-    load: script('each "$(cat)"', each(timescaleHook('pre'))),
+    load: script('each "$(cat)"', dropPostgisSchemas, each(timescaleHook('pre'))),
   },
   dump: script('pg_dumpall --clean --if-exists'),
   // Roles come before the first database. Those that the image or an init script has created are altered instead of dropped, because they

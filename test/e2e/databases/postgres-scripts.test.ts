@@ -118,6 +118,10 @@ describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installPostgis()
       '4\n990000',
     );
     assert.equal(next.sql('SELECT name FROM topology'), 'roads');
+    await using labelled = await start('postgis/postgis:17-3.6');
+    labelled.sql('CREATE ROLE app LOGIN CREATEDB');
+    await old.upgradeTo(labelled, recommended);
+    assert.equal(labelled.sql('SELECT ST_Y(place), name FROM ports, topology'), '4|roads');
     await using plain = new Server('postgres:17');
     await assert.rejects(old.upgradeTo(plain), /the image postgres:17 lacks the extension postgis/);
   });
