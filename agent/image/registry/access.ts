@@ -5,7 +5,7 @@ import {
   findByRegistry,
 } from '../../../proto/model/images/registry.ts';
 import { defaultRegistryOf } from '../reference.ts';
-import type { RegistryAuth, RegistrySettings } from '../types.ts';
+import type { RegistryAuth, RegistrySetting, RegistrySettings } from '../types.ts';
 import type { RegistryAccess } from './client.ts';
 import { storedCredentials } from './credentials.ts';
 
@@ -20,7 +20,19 @@ export async function accessTo(
   if (credentialsFile !== undefined) auth ??= await storedCredentials(credentialsFile, registry);
   const setting = findByRegistry(registries, registry) ?? {};
   const url = setting.url ?? (registry === dockerHub.name ? `https://${dockerHub.apiHost}` : undefined);
-  return { registry, setting: { ...setting, url }, auth: auth ?? {} };
+  const mirrors = (setting.mirrors ?? []).map((mirror) => ({
+    url: mirror,
+    setting: trustOf([setting, findByRegistry(registries, mirror) ?? {}]),
+  }));
+  return { registry, setting: { ...setting, url }, auth: auth ?? {}, mirrors };
+}
+
+/** What any of the settings trusts. A mirror's own entry can thus allow its certificate without weakening the checks of its registry. */
+function trustOf(settings: readonly RegistrySetting[]): RegistrySetting {
+  return {
+    insecure: settings.some(({ insecure }) => insecure),
+    caCertificates: settings.flatMap(({ caCertificates }) => caCertificates ?? []).join('\n') || undefined,
+  };
 }
 
 /**

@@ -13,6 +13,7 @@ export interface RegistryAccess {
   readonly registry: string;
   readonly setting: RegistrySetting;
   readonly auth: RegistryAuth;
+  readonly mirrors: readonly { readonly url: string; readonly setting: RegistrySetting }[];
 }
 
 export interface RemoteManifest {
@@ -53,11 +54,11 @@ export class RegistryClient implements Disposable {
   readonly #main: Endpoint;
   readonly #mirrors: readonly Endpoint[];
 
-  constructor({ registry, setting, auth }: RegistryAccess) {
+  constructor({ registry, setting, auth, mirrors }: RegistryAccess) {
     this.#registry = registry;
     this.#main = new Endpoint(setting.url ?? registry, setting, auth);
     // Give the mirrors no credentials, because they are third-party servers.
-    this.#mirrors = (setting.mirrors ?? []).map((mirror) => new Endpoint(mirror, setting, {}));
+    this.#mirrors = mirrors.map((mirror) => new Endpoint(mirror.url, mirror.setting, {}));
   }
 
   async fetchManifest(repository: string, tagOrDigest: string, signal?: AbortSignal): Promise<RemoteManifest> {

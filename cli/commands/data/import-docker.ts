@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { stringify } from 'yaml';
 import * as z from 'zod';
 import { parseSize } from '../../../proto/base/text/size.ts';
+import { canonicalRegistry, dockerHub } from '../../../proto/model/images/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { pairsOf } from '../../values/pairs.ts';
 import type { Context } from '../../context.ts';
@@ -12,6 +13,13 @@ import { readNamed } from '../../base/read-file.ts';
 /** `tsctl config import-docker` converts Docker's daemon settings to the agent's. */
 
 const texts = z.array(z.string());
+/** Docker refuses to start with any other mirror. */
+const mirror = z
+  .string()
+  .refine(
+    (url) => /^https?:\/\/[^/?#@]+(\/[^?#]*)?$/.test(url) && URL.canParse(url),
+    'expected an http:// or https:// URL without a login or a query',
+  );
 const daemon = z.looseObject({
   debug: z.boolean().optional(),
   'default-address-pools': z.array(z.object({ base: z.string(), size: z.int() })).optional(),
@@ -31,7 +39,7 @@ const daemon = z.looseObject({
   'log-opts': z.record(z.string(), z.string()).optional(),
   'node-generic-resources': texts.optional(),
   proxies: z.record(z.string(), z.string()).optional(),
-  'registry-mirrors': texts.optional(),
+  'registry-mirrors': z.array(mirror).optional(),
   'storage-driver': z.string().optional(),
   tls: z.boolean().optional(),
   tlscacert: z.string().optional(),
@@ -78,7 +86,7 @@ export function convertDaemon(settings: Daemon): { readonly agent: object; reado
     tls: tlsOf(settings),
     storageDriver: settings['storage-driver']?.replace(/^overlay2$/, 'overlay'),
     runtime: settings['default-runtime'],
-    ...registriesOf(settings),
+    registries: registriesOf(settings),
     remapUsers: usersOf(settings['userns-remap']),
     proxies: proxiesOf(settings.proxies ?? {}),
     log: logOf(settings),
@@ -109,7 +117,7 @@ function withoutUnset(fields: object): object | undefined {
 }
 
 function isRange(registry: string): boolean {
-  return registry.includes('/');
+  return /^[^/]+\/\d+$/.test(registry);
 }
 
 /** Converts Docker's `userns-remap` setting. For `default`, Docker created the user dockremap, whose subordinate IDs are still reserved. */
@@ -142,16 +150,13 @@ function logOf(settings: Daemon): object | undefined {
   return withoutUnset({ driver: driver ?? 'json-file', options });
 }
 
-/** Docker's mirrors replace its default registry, so the first one becomes the agent's default registry. */
-function registriesOf(settings: Daemon): object {
-  const [first, ...mirrors] = settings['registry-mirrors'] ?? [];
-  const registries: Record<string, object> = Object.fromEntries(
-    (settings['insecure-registries'] ?? []).filter((name) => !isRange(name)).map((name) => [name, { insecure: true }]),
-  );
-  if (first === undefined) return Object.keys(registries).length === 0 ? {} : { registries };
-  const { host } = new URL(first);
-  registries[host] = { ...registries[host], url: first, ...(mirrors.length === 0 ? {} : { mirrors }) };
-  return { defaultRegistry: host, defaultNamespace: 'library', registries };
+/** Docker's mirrors serve only pulls from Docker Hub. A short name still refers to Docker Hub, which gets the pushes and the logins. */
+function registriesOf(settings: Daemon): object | undefined {
+  const insecure = (settings['insecure-registries'] ?? []).filter((name) => !isRange(name)).map(canonicalRegistry);
+  const registries: Record<string, object> = Object.fromEntries(insecure.map((name) => [name, { insecure: true }]));
+  const mirrors = settings['registry-mirrors'] ?? [];
+  if (mirrors.length > 0) registries[dockerHub.name] = { ...registries[dockerHub.name], mirrors };
+  return withoutUnset(registries);
 }
 
 export function importDockerCommand({ io }: Context): Command {
