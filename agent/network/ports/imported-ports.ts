@@ -1,10 +1,26 @@
 import { closeSync } from 'node:fs';
 import type { Reconciler } from '../../../proto/base/index.ts';
+import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
 import { importedStacks, KernelError, openSocket } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
+import type { NetworkModel } from '../model.ts';
 import { startReconciler } from '../start-reconciler.ts';
 
 const retryMs = 2000;
+
+/** The routing mesh's TCP ports of the services that the stacks own. */
+export function portsOfStacks(
+  { published, states }: Pick<NetworkModel, 'published' | 'states'>,
+  stacks: readonly string[],
+): { address: string; port: number }[] {
+  // A leader of format version 5 names a service's stack only in the states of the service's networks.
+  const ownerOf = ({ stack, serviceId }: PublishedService): string | undefined =>
+    stack ?? [...states.values()].map(({ services }) => services.get(serviceId)?.stack).find(Boolean);
+  return stacks
+    .flatMap((stack) => published.filter((service) => ownerOf(service) === stack))
+    .flatMap(({ ports }) => ports.filter(({ protocol }) => protocol === 'TCP'))
+    .map(({ hostIp, publishedPort: port }) => ({ address: hostIp || '0.0.0.0', port }));
+}
 
 /**
  * Binds the routing mesh's TCP ports of the stacks that were imported from this host's Docker. Docker could otherwise start the old
@@ -32,12 +48,8 @@ export class ImportedPorts {
 
   /** Returns when to try again, if another program has one of the ports. */
   #holdPortsOf(stacks: readonly string[]): number | undefined {
-    const wanted = new Map(
-      stacks
-        .flatMap((stack) => this.#context.model.published.filter(({ name }) => name.startsWith(`${stack}_`)))
-        .flatMap(({ ports }) => ports.filter(({ protocol }) => protocol === 'TCP'))
-        .map(({ hostIp, publishedPort: port }) => [`${hostIp} ${port}`, { address: hostIp || '0.0.0.0', port }]),
-    );
+    const ports = portsOfStacks(this.#context.model, stacks);
+    const wanted = new Map(ports.map((target) => [`${target.address} ${target.port}`, target]));
     for (const [key, descriptor] of this.#descriptors) {
       if (wanted.has(key)) continue;
       closeSync(descriptor);

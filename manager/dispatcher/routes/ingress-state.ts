@@ -5,6 +5,7 @@ import type { PortGroup } from '../../../proto/gen/tallship/v1/PortGroup.ts';
 import { meshNetworkId, occupiesNode, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
 import { policyInForce, retainedPortsOf } from '../../../proto/model/services/retained-settings.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { nodesFeed } from '../../../proto/rpc/feed-page.ts';
 import type { View } from '../../store/index.ts';
 import { Feed } from '../network/feed.ts';
@@ -110,6 +111,7 @@ export class IngressState {
       taskCounts: nodeIds.map((nodeId) => counts?.get(nodeId) ?? 0),
       keepsSources: policyInForce(service)?.allowFrom?.rules.some(({ kind }) => kind === 'PEER_SUBNET') === true,
     };
+    const stack = stackOf(service.spec);
     return {
       serviceId: id,
       name: service.spec.name,
@@ -117,6 +119,7 @@ export class IngressState {
       nodeIds,
       ...(groups.length > 0 && { retained: { groups } }),
       ...(spread && { spread }),
+      ...(stack !== undefined && { stack }),
       ...(policyInForce(service)?.allowFrom && { hasPolicy: true }),
     };
   }

@@ -28,6 +28,10 @@ export interface PublishedServiceInput {
    * True if the service has an `allow-from` policy. Agents do not probe its ports, because the policy would count the probes as denials.
    */
   'hasPolicy'?: (boolean);
+  /**
+   * The stack that owns the service.
+   */
+  'stack'?: (string);
 }
 
 export interface PublishedService {
@@ -53,4 +57,8 @@ export interface PublishedService {
    * True if the service has an `allow-from` policy. Agents do not probe its ports, because the policy would count the probes as denials.
    */
   'hasPolicy'?: (boolean);
+  /**
+   * The stack that owns the service.
+   */
+  'stack'?: (string);
 }
