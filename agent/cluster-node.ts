@@ -161,6 +161,10 @@ export class ClusterNode {
     return this.#workerNode.imports;
   }
 
+  get foundPaths(): WorkerNode['foundPaths'] {
+    return this.#workerNode.foundPaths;
+  }
+
   get storage(): WorkerNode['storage'] {
     return this.#workerNode.storage;
   }

@@ -26,7 +26,16 @@ import {
   StepServer,
 } from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
-import { dialTask, ImportSteps, MoveSteps, NetworkSync, NodeStorage, ReplicaSteps, Worker } from './worker/index.ts';
+import {
+  dialTask,
+  FoundPaths,
+  ImportSteps,
+  MoveSteps,
+  NetworkSync,
+  NodeStorage,
+  ReplicaSteps,
+  Worker,
+} from './worker/index.ts';
 import type {
   ClusterNetwork,
   MoveStepsOptions,
@@ -37,7 +46,10 @@ import type {
 
 export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Partial<Pick<SessionPorts, 'acknowledged'>> &
-  Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'managerClients' | 'serve' | 'report'> &
+  Omit<
+    WorkerOptions,
+    'directory' | 'networks' | 'storage' | 'foundPaths' | 'leader' | 'managerClients' | 'serve' | 'report'
+  > &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
   Omit<ReplicaStepsOptions, 'storage'> &
   Omit<CloneStepsOptions, 'storage'> &
@@ -56,6 +68,7 @@ export class WorkerNode {
   readonly session: Session;
   readonly worker: Worker;
   readonly storage: NodeStorage;
+  readonly foundPaths: FoundPaths;
   readonly imports: ImportSteps;
   readonly steps = new StepServer();
   readonly #options: WorkerNodeOptions;
@@ -91,6 +104,7 @@ export class WorkerNode {
     });
     const onChange = (): void => this.session.reportDescription();
     this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
+    const foundPaths = (this.foundPaths = new FoundPaths({ ...options, storage: this.storage }));
     const moves = new MoveSteps({ ...options, storage: this.storage });
     this.steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
     this.#replicas = new ReplicaSteps({ ...options, storage: this.storage });
@@ -99,6 +113,7 @@ export class WorkerNode {
       ...options,
       directory: join(options.stateDirectory, 'agent'),
       storage: this.storage,
+      foundPaths,
       networks: this.#networks,
       leader: () => this.#leader(),
       managerClients: () => options.managers().map((address) => this.#managers.of(address)),
@@ -106,7 +121,7 @@ export class WorkerNode {
       report: (task) => this.session.report(task.id, task.status),
     });
     const prefetch = this.worker.prefetch.bind(this.worker);
-    this.imports = new ImportSteps({ ...options, storage: this.storage, moves, prefetch });
+    this.imports = new ImportSteps({ ...options, storage: this.storage, foundPaths, moves, prefetch });
     this.steps.handle(deleteVolumeProtocol, ({ name }) => options.volumes.remove(name));
     const clones = new CloneSteps({ ...options, storage: this.storage });
     this.steps.handle(cloneProtocol, (step, { signal }) => clones.run(step, signal));
@@ -121,6 +136,7 @@ export class WorkerNode {
     await this.worker.start();
     this.#distrust([], this.worker.tasks());
     this.storage.start();
+    await this.foundPaths.start();
     this.session.start();
   }
 
@@ -176,7 +192,7 @@ export class WorkerNode {
       ...(this.#handOver !== undefined && { isShuttingDown: true }),
       ...(this.#isExiting && { isExiting: true }),
     };
-    const description = { ...hello.description, storage: this.storage.inventory() };
+    const description = { ...hello.description, storage: this.foundPaths.markIn(this.storage.inventory()) };
     return { ...hello, description, feeds: { digests: { ...hello.feeds?.digests, ...this.#networks.digests() } } };
   }
 

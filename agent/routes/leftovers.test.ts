@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { VirtualClock } from '../../proto/base/index.ts';
+import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import type { Container } from '../runtime/index.ts';
 import { directoryDriver } from '../volume/directory-driver.ts';
 import { openVolumeStore } from '../volume/index.ts';
+import { FoundPaths } from '../worker/found-paths.ts';
 import { startStorage } from '../worker/storage/testing/start-storage.ts';
 import { describeLeftover, removeDirectory, type LeftoverParts } from './leftovers.ts';
 
@@ -21,6 +22,8 @@ interface Host {
   fill(name: string): string;
   /** Has the node take a directory or volume as a task's data. */
   use(source: string): Promise<void>;
+  /** Records what an import in place does. */
+  takeOver(source: string): Promise<void>;
   restart(): Promise<void>;
   /** The state of each directory that the node reports as set aside or removed. */
   reported(): string[];
@@ -38,11 +41,25 @@ async function openHost(t: TestContext): Promise<Host> {
   const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), clock, driver });
   const start = () => startStorage(root, { stateDirectory, volumes, clock });
   let storage = start();
+  const content = { files: { projectsDirectory: join(root, 'projects'), preview: () => assert.fail() } };
+  const node = { nodeId: 'first', hostname: 'h1' };
+  const startFound = async (): Promise<FoundPaths> => {
+    const found = new FoundPaths({
+      stateDirectory,
+      volumes,
+      storage,
+      node,
+      content,
+      log: createLog({ component: 'test' }),
+    });
+    return found.start().then(() => found);
+  };
+  let foundPaths = await startFound();
   t.after(() => storage.stop().then(() => rmSync(root, { recursive: true })));
   const containers: Container[] = [];
   return {
     root,
-    parts: { stateDirectory, volumes, runtime: { list: () => containers }, node: () => ({ storage }) },
+    parts: { stateDirectory, volumes, runtime: { list: () => containers }, node: () => ({ storage, foundPaths }) },
     containers,
     mounts,
     faults,
@@ -52,7 +69,12 @@ async function openHost(t: TestContext): Promise<Host> {
       return join(root, name);
     },
     use: (source) => storage.receive({ id: '', sources: [source], anonymous: {}, replaceable: [] }),
-    restart: () => storage.stop().then(() => void (storage = start())),
+    takeOver: (source) => foundPaths.add([source]),
+    async restart() {
+      await storage.stop();
+      storage = start();
+      foundPaths = await startFound();
+    },
     reported: () =>
       storage
         .inventory()
@@ -123,6 +145,25 @@ test('a node removes no directory that is mounted, or that is not only the data 
   const driverOptions = { type: 'none', o: 'bind', device: db };
   await host.parts.volumes.ensure({ name: 'bound', driver: '', driverOptions, labels: {} });
   await refuses(db, /volume bound keeps its data there/);
+});
+
+test('a node removes nothing that an import has taken over in place, or that an older agent has used', async (t) => {
+  const host = await openHost(t);
+  const old = host.fill('old');
+  const managed = host.fill('projects/shop/uploads');
+  for (const path of [old, managed]) await host.use(path);
+  await host.restart();
+  const related = ['srv', 'srv/media', 'srv/media/thumbs'].map((name) => host.fill(name));
+  symlinkSync(join(host.root, 'srv/media'), join(host.root, 'link'));
+  await host.takeOver(join(host.root, 'link'));
+  for (const path of [old, ...related]) {
+    await host.use(path);
+    assert.equal((await describeLeftover(host.parts, path)).isFound, true);
+    await assert.rejects(removeDirectory(host.parts, path), /no record of creating it/);
+    assert.ok(existsSync(join(path, 'row')));
+  }
+  await removeDirectory(host.parts, managed);
+  assert.ok(!existsSync(managed));
 });
 
 test('what an interrupted removal leaves is reported, and not under the name of the data', async (t) => {

@@ -1,22 +1,22 @@
 import { randomUUID } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { boundDirectoryOf } from '../../proto/model/data/bound-directory.ts';
-import { leftoverPath, type LeftoverUsage } from '../../proto/model/data/set-aside.ts';
+import { leftoverPath, notCreated, type LeftoverUsage } from '../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../proto/model/images/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Runtime } from '../runtime/index.ts';
 import { withData, type VolumeStore } from '../volume/index.ts';
-import type { NodeStorage } from '../worker/index.ts';
+import type { FoundPaths, NodeStorage } from '../worker/index.ts';
 import { route, type AgentRoute } from './route.ts';
+
+type Storage = Pick<NodeStorage, 'inventory' | 'usedAtMsOf' | 'addSetAside' | 'markRemoved'>;
 
 export interface LeftoverParts {
   readonly stateDirectory: string;
   readonly volumes: VolumeStore;
   readonly runtime: Pick<Runtime, 'list'>;
-  readonly node: () =>
-    | { readonly storage: Pick<NodeStorage, 'inventory' | 'usedAtMsOf' | 'addSetAside' | 'markRemoved'> }
-    | undefined;
+  readonly node: () => { readonly storage: Storage; readonly foundPaths: Pick<FoundPaths, 'covers'> } | undefined;
 }
 
 /** The routes of `volume ls --leftover` and `volume rm --leftover`. They reach only the data that the node reports to the cluster. */
@@ -34,13 +34,15 @@ export function leftoverRoutes(parts: LeftoverParts): AgentRoute[] {
 
 export async function describeLeftover(parts: LeftoverParts, source: string): Promise<LeftoverUsage> {
   const { volumes } = parts;
-  const { storage, keptFrom } = reportOf(parts, source);
+  const { storage, keptFrom, isFound } = reportOf(parts, source);
+  if (isFound) return { containers: [], isFound };
   const sizeBytes = isBindSource(source)
     ? await withData(volumes, source, 'place', ({ path }) => volumes.driver.sizeBytes(path))
     : await volumes.size(source);
   const usedAtMs = storage.usedAtMsOf(source);
   return {
     containers: containersOn(parts, source, keptFrom !== undefined),
+    isFound,
     ...(sizeBytes >= 0 && { sizeBytes }),
     ...(usedAtMs !== undefined && { usedAtMs }),
   };
@@ -75,14 +77,14 @@ export async function removeDirectory(parts: LeftoverParts, source: string): Pro
 function reportOf(
   { node }: LeftoverParts,
   source: string,
-): NonNullable<ReturnType<LeftoverParts['node']>> & { readonly keptFrom: string | undefined } {
+): { readonly storage: Storage; readonly keptFrom: string | undefined; readonly isFound: boolean } {
   const storage = node()?.storage;
   const entry = storage?.inventory().entries.find((one) => one.source === source);
   // A path that the leader has only asked about is found or empty too, but it is not the cluster's data.
   const isData = entry?.state === 'STORAGE_USED' || entry?.keptFrom !== undefined || !isBindSource(source);
   if (storage === undefined || entry === undefined || !isData || entry.state === 'STORAGE_UNMOUNTED')
     throw new AppError('failedPrecondition', `this node has no data in ${describeSource(source)}`);
-  return { storage, keptFrom: entry.keptFrom };
+  return { storage, keptFrom: entry.keptFrom, isFound: node()?.foundPaths.covers(entry) === true };
 }
 
 function obstacleTo(parts: LeftoverParts, source: string, isSetAside: boolean): string | undefined {
@@ -91,6 +93,7 @@ function obstacleTo(parts: LeftoverParts, source: string, isSetAside: boolean): 
   const path = driver.resolve(source);
   const isInside = (other: string | undefined): boolean => other !== undefined && isWithin(driver.resolve(other), path);
   const [container] = containersOn(parts, source, isSetAside);
+  if (reportOf(parts, source).isFound) return notCreated;
   if (container !== undefined) return `container ${container} mounts it`;
   if (isHostPath(path)) return 'it is a directory of the operating system';
   if (isInside(stateDirectory)) return "it contains the agent's own state";

@@ -1,5 +1,6 @@
 export { dialTask } from './dial-task.ts';
 export { discardAssignments } from './discard-assignments.ts';
+export { FoundPaths } from './found-paths.ts';
 export { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 export { Worker, type WorkerOptions } from './worker.ts';
 export { NodeStorage, type NodeStorageOptions } from './storage/node-storage.ts';

@@ -17,6 +17,7 @@ import { stopMsMaxOf } from './hooks.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
 import { endInput, OneOffClients } from './one-off-clients.ts';
+import type { FoundPaths } from './found-paths.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskDependencies } from './task-dependencies.ts';
@@ -33,6 +34,7 @@ export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'node
   readonly content: Pick<Content, 'localize' | 'pullFromNodes'>;
   readonly networks: NetworkSync;
   readonly storage: NodeStorage;
+  readonly foundPaths: Pick<FoundPaths, 'examine'>;
   readonly volumes: WriterVolumes;
   /** Routes a service's published ports to a container, or stops doing so if `serviceId` is undefined. */
   readonly serve: (containerId: string, serviceId: string | undefined, isFallback: boolean) => Promise<void>;
@@ -172,6 +174,7 @@ export class Worker {
       prepare: async (wanted, signal) => {
         // Check that the task's data exists first, because preparing may recreate a project directory that has gone missing.
         this.#options.storage.verify(wanted);
+        await this.#options.foundPaths.examine(wanted);
         return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
       },
       admit: async (wanted, container, onWaiting, signal) => {

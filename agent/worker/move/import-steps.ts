@@ -11,6 +11,7 @@ import { isBindSource } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { readJsonIfValid, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
 import { anonymousLabel, singleFileName, writeVolume, type Tree } from '../../volume/index.ts';
+import type { FoundPaths } from '../found-paths.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { Item } from './item.ts';
 import type { MoveSteps, MoveStepsOptions } from './steps.ts';
@@ -18,6 +19,7 @@ import type { MoveSteps, MoveStepsOptions } from './steps.ts';
 export interface ImportStepsOptions extends Omit<MoveStepsOptions, 'storage'> {
   readonly moves: MoveSteps;
   readonly storage: Pick<NodeStorage, 'expectImport' | 'markRemoved' | 'receive'>;
+  readonly foundPaths: Pick<FoundPaths, 'add'>;
   readonly prefetch: (container: ContainerSpec, signal: AbortSignal) => Promise<void>;
 }
 
@@ -143,6 +145,7 @@ export class ImportSteps {
     const files = items.filter(({ isFile }) => isFile).map(({ source }) => source);
     await this.#write(id, { ...this.#read(id), installed: sources });
     await this.#move(id, sources, { type: 'install', files, records }, streams);
+    await this.#options.foundPaths.add(inPlace);
     await storage.receive({ id, sources: inPlace, anonymous: {}, replaceable: [] });
   }
 

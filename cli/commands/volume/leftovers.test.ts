@@ -36,6 +36,15 @@ test('a volume that a standalone container mounts is neither listed nor removed 
   assert.equal(isRemoved(), false);
 });
 
+test('a directory is kept if its node is too old to tell who has created it', async (t) => {
+  const { env } = await start(t, [{ ...used, source: '/srv/media', leftover: { kind: 'stale' } }]);
+  assert.match(
+    (await runTsctl('volume rm --leftover --yes', { env })).err,
+    /keeping .*h1 is too old[^]*nothing to remove/,
+  );
+  assert.match((await runTsctl('volume rm --yes /srv/media', { env })).err, /cannot remove .*h1 is too old/);
+});
+
 test('a leftover is kept if something has begun to need it since it was shown', async (t) => {
   for (const later of [used, unused('revision 3 of stack shop needs it')]) {
     const { env, isRemoved } = await start(t, [unused(), later]);

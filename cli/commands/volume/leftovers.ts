@@ -4,7 +4,7 @@ import { command } from '../../../proto/base/text/command-line.ts';
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
-import { leftoverPath, type LeftoverUsage } from '../../../proto/model/data/set-aside.ts';
+import { leftoverPath, notCreated, type LeftoverUsage } from '../../../proto/model/data/set-aside.ts';
 import { describeSource, isBindSource, normalizeSource, sourceOnNode } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
@@ -111,11 +111,33 @@ async function withUsage(context: Context, copies: readonly LeftoverCopy[]): Pro
   return copies.flatMap((copy) => rows.get(keyOf(copy)) ?? []);
 }
 
-/** The leftovers of all nodes, or of the node that `--node` selects, without those that a standalone container mounts. */
+/** Why a leftover cannot be removed now. */
+function obstacleTo({
+  source,
+  hostname,
+  leftover,
+  error,
+  isFound,
+  containers: [container] = [],
+}: Row): string | undefined {
+  if (error !== undefined) return error;
+  if (container !== undefined) return `container ${container} on ${hostname} mounts it`;
+  if (isFound === undefined && isBindSource(source) && leftover.kind !== 'set-aside')
+    return `${hostname} is too old to tell whether Tallship has created it; upgrade it`;
+  return isFound ? notCreated : undefined;
+}
+
+/** Whether `volume rm --leftover` would remove a copy. */
+export async function isRemovable(context: Context, copy: VolumeCopy): Promise<boolean> {
+  const [row] = copy.leftover ? await withUsage(context, [{ ...copy, leftover: copy.leftover }]) : [];
+  return row !== undefined && obstacleTo(row) === undefined;
+}
+
+/** The leftovers of all nodes, or of the node that `--node` selects, without the host's own paths and what a standalone container mounts. */
 async function findLeftovers(context: Context): Promise<Row[]> {
   if (context.node !== undefined) await (await context.control()).get('NODE', context.node);
   const rows = await withUsage(context, leftoversAmong(context, await listCopies(context)));
-  return rows.filter(({ containers = [] }) => containers.length === 0);
+  return rows.filter(({ containers = [], isFound }) => containers.length === 0 && !isFound);
 }
 
 export async function printLeftovers(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
@@ -175,10 +197,11 @@ export async function removeLeftovers(
 
 /** All leftovers that can be removed now. A directory that is only unused must be named, because programs of its host may use it. */
 async function chooseAll(context: Context): Promise<Row[]> {
-  return (await findLeftovers(context)).filter(({ source, hostname, leftover, error }) => {
+  return (await findLeftovers(context)).filter((row) => {
+    const { source, hostname, leftover } = row;
     const isOfHost = isBindSource(source) && leftover.kind === 'unused';
     const reason =
-      error ??
+      obstacleTo(row) ??
       (isOfHost ? `to remove it, run ${command('--node', hostname, 'volume', 'rm', '--leftover', source)}` : undefined);
     if (reason !== undefined)
       note(context.io, printableCell(`keeping ${describeSource(source)} on ${hostname}: ${reason}`));
@@ -196,9 +219,9 @@ async function chooseNamed(context: Context, names: readonly string[], force: bo
     return own;
   });
   const rows = await withUsage(context, [...new Set(copies)]);
-  for (const { source, hostname, error, containers: [container] = [] } of rows) {
-    const reason = error ?? (container && `container ${container} on ${hostname} mounts it`);
-    if (reason !== undefined) throw new AppError('conflict', `cannot remove ${describeSource(source)}: ${reason}`);
+  for (const row of rows) {
+    const reason = obstacleTo(row);
+    if (reason !== undefined) throw new AppError('conflict', `cannot remove ${describeSource(row.source)}: ${reason}`);
   }
   return rows;
 }

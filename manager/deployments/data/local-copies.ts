@@ -17,7 +17,7 @@ import {
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { dataOf } from '../../volumes/inventory/data-inventory.ts';
-import { isMissing, isRolledBack, stateOn } from '../../volumes/inventory/node-inventory.ts';
+import { isFoundPath, isMissing, isRolledBack, stateOn } from '../../volumes/inventory/node-inventory.ts';
 import { Users } from '../../volumes/inventory/users.ts';
 import { slotOfCopy } from '../../volumes/recovery/marks.ts';
 import { copyOn, currentCopies } from '../../volumes/volumes.ts';
@@ -157,5 +157,6 @@ export function describeOccupied(view: View, source: string): string {
   const [user] = Users.of(view).sharing(source);
   if (user !== undefined)
     return `${describeSource(source)} already has data, which service ${user.spec.name} uses; mount a new one`;
-  return `${describeSource(source)} already has data, or has been in use; to use that data, deploy without --copy-data or --upgrade-data; otherwise mount a new one, or ${setAsideAdvice(source)}`;
+  const removal = isFoundPath(view, source) ? '' : `, or ${setAsideAdvice(source)}`;
+  return `${describeSource(source)} already has data, or has been in use; to use that data, deploy without --copy-data or --upgrade-data; otherwise mount a new one${removal}`;
 }

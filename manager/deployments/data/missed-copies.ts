@@ -3,8 +3,9 @@ import { command } from '../../../proto/base/text/command-line.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { downloadCommand } from '../../../proto/model/data/set-aside.ts';
-import { describeSource } from '../../../proto/model/index.ts';
+import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
+import { isFoundPath } from '../../volumes/inventory/node-inventory.ts';
 import { currentCopies } from '../../volumes/volumes.ts';
 import { hasOtherImage } from './affected.ts';
 import { changedMountsOf, obstacleOfLayout, type ChangedMount } from './changed-mounts.ts';
@@ -56,7 +57,12 @@ export function describeUncopied({ service, target, next }: ChangedMount): strin
   return [
     `service ${service} gets ${describeSource(next.source)} at ${target}, without the data that it has there`,
     'only a deploy with --copy-data that itself changes the mount copies that data',
-    `once the change is deployed without the flag, deploy with the earlier mount, save any new writes with ${downloadCommand(next.source)}, run ${command('volume', 'rm', '--leftover', next.source)}, and deploy the new mount with --copy-data`,
+    // Until a task mounts a directory, the cluster may not know that it has files of the host.
+    ...(isBindSource(next.source)
+      ? []
+      : [
+          `once the change is deployed without the flag, deploy with the earlier mount, save any new writes with ${downloadCommand(next.source)}, run ${command('volume', 'rm', '--leftover', next.source)}, and deploy the new mount with --copy-data`,
+        ]),
   ].join('; ');
 }
 
@@ -69,6 +75,8 @@ function describeMissed(
   const problem = `cannot copy ${describeCopy(copy)}, because service ${service} already uses ${subject} in its place; if that has the right data, deploy without --copy-data`;
   const obstacle = obstacleOfLayout(copy, next);
   if (obstacle !== '') return `${problem}; otherwise copy the data yourself, because ${obstacle}`;
+  if (isFoundPath(view, next.source))
+    return `${problem}; otherwise copy the data yourself, because Tallship has not created ${subject}`;
   if (copy.obstacle !== '')
     return `${problem}; otherwise repeat this deploy when the original can be read again: ${copy.obstacle}`;
   const holders = currentCopies(view.get('VOLUME', next.source) ?? { copies: [] });

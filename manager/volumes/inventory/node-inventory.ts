@@ -54,6 +54,14 @@ export function entryOn(view: View, node: Node, source: string): StorageEntry | 
   return entriesBySource(storageOf(view, node).entries).get(localSource(node, source));
 }
 
+/** Whether one of the nodes has files at a host path that the cluster has not put there. No advice may lead to their deletion. */
+export function isFoundPath(view: View, source: string, nodes: readonly Node[] = view.list('NODE')): boolean {
+  return nodes.some((node) => {
+    const { isFound = false, state, keptFrom } = { ...entryOn(view, node, source) };
+    return isFound || (state === 'STORAGE_FOUND' && keptFrom === undefined);
+  });
+}
+
 /**
  * The state that a node last reported for a volume or host path, or undefined if it is unknown. Agents list every volume, but only some
  * host paths.

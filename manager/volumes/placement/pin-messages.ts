@@ -20,6 +20,7 @@ import {
   describeData,
   entryOn,
   hasUnrecordedData,
+  isFoundPath,
   isMissing,
   isRolledBack,
   localSource,
@@ -158,7 +159,9 @@ export function explainDoubt(source: string, volumes: Volumes): string | undefin
 
 export function explainStale(source: string, node: Node, volumes: Volumes): string {
   const { hostname } = node.description;
-  const remove = removalAdvice(localSource(node, source), hostname);
+  const remove = isFoundPath(volumes.view, source, [node])
+    ? 'rename it there'
+    : removalAdvice(localSource(node, source), hostname);
   return `${hostname} has a stale copy of ${describeData(source, volumes.view)}; ${remove}, or use it with ${command('volume', 'adopt', source, hostname)}`;
 }
 

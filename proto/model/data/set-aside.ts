@@ -66,7 +66,12 @@ export interface LeftoverUsage {
   readonly usedAtMs?: number;
   /** The names of the containers that mount it, except those of ended tasks. */
   readonly containers: readonly string[];
+  /** See `StorageEntry.is_found`. An agent of format version 5 does not know. */
+  readonly isFound?: boolean;
 }
+
+/** Why a directory that `isFound` is not deleted. */
+export const notCreated = 'Tallship has no record of creating it, and other programs of its host may use it';
 
 /** `GET` describes the volume or directory in the parameter `source`, and `DELETE` deletes a directory. */
 export const leftoverPath = '/tallship/leftover';

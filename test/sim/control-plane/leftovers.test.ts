@@ -324,6 +324,42 @@ describe('leftovers', { concurrency: 4 }, () => {
     assert.deepEqual(cluster.agent(3).disk.rows.get('data'), ['new']);
   });
 
+  it('never offers or removes a directory that had its files before a task used it', async (t) => {
+    const cluster = await DataCluster.start(t);
+    for (const path of ['/srv/moved', '/srv/left']) {
+      await cluster.setDisk(2, path, 'STORAGE_EMPTY');
+      cluster.agent(2).disk.rows.set(path, ['mine']);
+    }
+    await cluster.deploy('moved', ['/srv/moved'], { on: 2 });
+    await cluster.deploy('moved', ['/srv/moved']);
+    await cluster.deploy('left', ['/srv/left', '/srv/new'], { on: 2 });
+    await follow(cluster, 'volume move /srv/moved node3');
+    await cluster.remove('left');
+    for (const state of ['off', 'on'] as const) await cluster.power(2, state);
+    assert.deepEqual(await leftoversOf(cluster), ['/srv/new node2 unused']);
+    assert.doesNotMatch(await follow(cluster, 'volume rm --leftover --yes'), /moved|srv\/left/);
+    for (const line of ['volume rm --leftover --yes /srv/moved', 'volume rm --yes /srv/left'])
+      assert.match(await refusalOf(cluster, line), /no record of creating it/);
+    for (const path of ['/srv/moved', '/srv/left']) assert.equal(cluster.agent(2).disk.rows.get(path)?.[0], 'mine');
+    // The copy that the move has made is the cluster's own.
+    await cluster.remove('moved');
+    await follow(cluster, '--node node3 volume rm --leftover --yes /srv/moved');
+  });
+
+  it("does not advise deleting a host's directory to make room for --copy-data", async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    shop.write('/srv/mine', '1');
+    await shop.deploy(app('app:1', 'data:/data'));
+    shop.write('shop_data', 'early');
+    const said = [await shop.deploy(app('app:1', '/srv/mine:/data'))];
+    said.push(await shop.deploy(app('app:1', '/srv/mine:/data'), '--copy-data', 1));
+    await shop.deploy(app('app:1', 'data:/data'));
+    await new DataCluster(shop.sim).settle();
+    said.push(await shop.deploy(app('app:1', '/srv/mine:/data'), '--copy-data', 2));
+    assert.match(said.join(), /copy the data yourself[^]*already has data/);
+    assert.doesNotMatch(said.join(), /volume rm.*mine/);
+  });
+
   it('removes the leftovers of all nodes once confirmed, but an unused directory only by name', async (t) => {
     const cluster = await DataCluster.start(t);
     for (const on of [1, 2, 3]) await cluster.deploy(`db${on}`, [`data${on}`, `/srv/db${on}`], { on });

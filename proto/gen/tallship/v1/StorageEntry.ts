@@ -50,6 +50,10 @@ export interface StorageEntryInput {
    * The volume or directory whose earlier data this one keeps.
    */
   'keptFrom'?: (string);
+  /**
+   * True for a host path that had its files before the cluster used it. The node refuses to delete it.
+   */
+  'isFound'?: (boolean);
 }
 
 export interface StorageEntry {
@@ -94,4 +98,8 @@ export interface StorageEntry {
    * The volume or directory whose earlier data this one keeps.
    */
   'keptFrom'?: (string);
+  /**
+   * True for a host path that had its files before the cluster used it. The node refuses to delete it.
+   */
+  'isFound'?: (boolean);
 }
