@@ -14,11 +14,13 @@ export interface SentFiles {
   readonly snapshot: Snapshot;
   /** The corresponding path on the Docker host. */
   readonly from: string;
+  /** Whether Docker's containers can write to that path, although the Compose file now mounts it read-only. */
+  readonly isWritable: boolean;
 }
 
 const namesMax = 4;
 
-/** `incomplete` has the keys of the sources in which the Docker host has more files. They must be copied from there. */
+/** `incomplete` has the keys of the sources in which the Docker host has more files, or changes that a container may have made. They must be copied from there. */
 export async function compareFiles(
   host: DockerHost,
   docker: DockerProject,
@@ -36,7 +38,7 @@ export async function compareFiles(
       ({ from, kind, target }) => `${kind} ${target} is sent from this computer, and differs from ${host.name}:${from}`,
     );
   const incomplete: string[] = [];
-  for (const { source, snapshot, from } of sent) {
+  for (const { source, snapshot, from, isWritable } of sent) {
     const own = new Map(
       snapshot.manifest.entries.flatMap((one) => (one.type === 'file' ? [[one.path, one.digest]] : [])),
     );
@@ -44,11 +46,13 @@ export async function compareFiles(
     const missing = [...theirs.keys()].filter((name) => !own.has(name));
     const changed = [...own.keys()].filter((name) => own.get(name) !== theirs.get(name));
     const detail = source.type === 'file' ? '' : ` in ${listSome(changed, namesMax)}`;
-    if (missing.length > 0) {
+    if (missing.length > 0 || (isWritable && changed.length > 0)) {
+      const reason =
+        missing.length > 0
+          ? `this computer lacks ${listSome(missing, namesMax)}`
+          : `it is writable there, and differs from this computer's${detail}`;
       incomplete.push(source.key);
-      notes.push(
-        `${source.name} is copied from ${host.name} and ties its services to one node, because this computer lacks ${listSome(missing, namesMax)}`,
-      );
+      notes.push(`${source.name} is copied from ${host.name} and ties its services to one node, because ${reason}`);
     } else if (changed.length > 0)
       notes.push(`${source.name} is sent from this computer, and differs from ${host.name}:${from}${detail}`);
   }

@@ -34,18 +34,19 @@ interface Situation {
   readonly path?: Partial<PathFacts>;
   readonly mount?: MountInput;
   readonly prune?: boolean;
+  readonly labels?: Readonly<Record<string, string>>;
 }
 
 /** Plans a service that has the mounts `running` under Docker, and `written` in its Compose file. */
 function plan(running: readonly string[], written: readonly string[], situation: Situation = {}) {
-  const { others = [], volume, path, mount, prune = false } = situation;
+  const { others = [], volume, path, mount, labels, prune = false } = situation;
   const mounts = written
     .map((text) => text.split(':'))
     .map(([source = '', target = '', mode]): MountInput => {
       return { type: source.startsWith('/') ? 'BIND' : 'VOLUME', source, target, readOnly: mode === 'ro', ...mount };
     });
   const task = { container: { mounts, secrets: [{ target: 'password' }] } };
-  const specs = [withDefaults('ServiceSpec', { name: 'shop_web', labels: { [stackLabel]: 'shop' }, task })];
+  const specs = [withDefaults('ServiceSpec', { name: 'shop_web', labels: { [stackLabel]: 'shop', ...labels }, task })];
   const volumes = ['data', anonymous].map((Name) => {
     return { Name, Driver: 'local', Mountpoint: pathOf(Name), Labels: null, Options: null, ...volume };
   });
@@ -60,7 +61,10 @@ function plan(running: readonly string[], written: readonly string[], situation:
   const docker = { containers: [container('web', running)], others, volumes, images: [image], directory: '/srv/shop' };
   const known = ['data', '/mnt/disk', ...running].map((text) => pathOf(text.split(':')[0] ?? ''));
   const paths = new Map(
-    known.map((one): [string, PathFacts] => [one, { type: 'directory', fileSystem: 'ext4', realPath: one, ...path }]),
+    known.map((one): [string, PathFacts] => [
+      one,
+      { type: 'directory', fileSystem: 'ext4', realPath: one, isEmpty: false, ...path },
+    ]),
   );
   const origins = findOrigins(docker, specs, '/home/shop');
   const { items, errors, notes, sharesData } = planData({
@@ -72,7 +76,8 @@ function plan(running: readonly string[], written: readonly string[], situation:
     dockerRoot: '/var/lib/docker',
   });
   const copies = items.map(({ from, source }) => `${from} -> ${source}`);
-  return { copies, errors: errors.join('\n'), notes: notes.join('\n'), sharesData };
+  const writtenSources = items.flatMap(({ source, isWritten }) => (isWritten ? source : []));
+  return { copies, written: writtenSources, errors: errors.join('\n'), notes: notes.join('\n'), sharesData };
 }
 
 const bound = { type: 'none', o: 'bind', device: '/mnt/disk' };
@@ -89,6 +94,12 @@ for (const [what, result, copies] of [
     plan(['data:/a'], ['data:/a'], { volume: { Options: bound }, mount: { volumeOptions: bound } }),
     ['/mnt/disk -> /mnt/disk'],
   ],
+  [
+    "a directory in Docker's data-root",
+    plan(['/var/lib/docker/git:/a'], ['/var/lib/docker/git:/a']),
+    ['/var/lib/docker/git -> /var/lib/docker/git'],
+  ],
+  ['a system directory that becomes a volume', plan(['/var/log:/a'], ['logs:/a']), ['/var/log -> logs']],
   ['no secret', plan(['/srv/shop/password:/run/secrets/password:ro'], []), []],
   [
     'no disposable volume',
@@ -116,6 +127,39 @@ test("an import does not copy the host's system", () => {
   }
 });
 
+test('an import refuses a writable path that it cannot copy, until the user names the mount', () => {
+  const ofDocker = ['/var/lib', '/var/lib/docker', '/var/lib/docker/containers'];
+  const ofSystem = ['/', '/etc', '/etc/hosts', '/tmp', '/var/log', '/run/app', '/dev/shm/app', '/usr/local/lib/app'];
+  for (const path of [...ofDocker, ...ofSystem, '/srv/app.sock']) {
+    const mounts = [`${path}:/a`];
+    assert.match(plan(mounts, mounts).errors, /can write to .* cannot be copied.* add :ro.* add \/a to/, path);
+    assert.match(plan(mounts, mounts, { prune: true }).errors, /cannot be copied/);
+    for (const named of [
+      plan(mounts, [`${path}:/a:ro`]),
+      plan(mounts, mounts, { labels: { 'tallship.disposable': '/a' } }),
+    ])
+      assert.deepEqual([named.copies, named.errors], [[], '']);
+  }
+});
+
+test("an import gives a service its node's own sockets, devices and time zone, also without :ro", () => {
+  for (const [path, type] of [
+    ['/var/run/docker.sock', 'special'],
+    ['/etc/localtime', 'file'],
+    ['/sys/fs/cgroup', 'directory'],
+    ['/dev/bus/usb', 'directory'],
+    ['/lib/modules', 'directory'],
+  ] as const) {
+    const { copies, errors } = plan([`${path}:/a`], [`${path}:/a`], { path: { type } });
+    assert.deepEqual([copies, errors], [[], '']);
+  }
+});
+
+test('what Docker can write to counts as written, although the Compose file now has :ro', () => {
+  assert.deepEqual(plan(['/srv/db:/a'], ['/srv/db:/a:ro']).written, ['/srv/db']);
+  assert.deepEqual(plan(['/srv/db:/a:ro'], ['/srv/db:/a:ro']).written, []);
+});
+
 test('an import does not copy a network share, and knows that both sides write to it', () => {
   for (const { copies, errors, sharesData } of [
     plan(['data:/a'], ['data:/a'], { volume: { Options: share }, mount: { volumeOptions: share } }),
@@ -128,6 +172,15 @@ for (const [what, { errors }, pattern] of [
   ['a mount that the file lacks', plan(['data:/a'], []), /has data at \/a, which the Compose file lacks/],
   ["a named volume at an image's volume that the file lacks", plan(['data:/db'], []), /file lacks/],
   ["a plugin's volume", plan(['data:/a'], ['data:/a'], { volume: { Driver: 'rexray' } }), /has a driver/],
+  ["a plugin's anonymous volume", plan([`${anonymous}:/db`], [], { volume: { Driver: 'rexray' } }), /has a driver/],
+  ['a share that becomes a directory', plan(['data:/a'], ['/x:/a'], { volume: { Options: share } }), /has a driver/],
+  ['a volume that becomes a system path', plan(['data:/a'], ['/var/log:/a:ro']), /cannot be copied/],
+  [
+    'a directory that the host does not show',
+    plan(['/x:/a'], ['/x:/a'], { path: { type: 'missing' } }),
+    /does not show/,
+  ],
+  ["a writable mount that has a secret's name", plan(['data:/password'], []), /file lacks/],
   ['to split a volume', plan(['data:/a', 'data:/b'], ['one:/a', 'two:/b']), /would be separate copies/],
   ['to merge directories', plan(['/x:/a', '/y:/b'], ['one:/a', 'one:/b']), /would have to hold both/],
   ['another writer', plan(['data:/a'], ['data:/a'], { others: [container('x', ['data:/a'])] }), /stop that container/],

@@ -6,6 +6,7 @@ import { isHostPath } from '../../../../proto/model/data/data-mounts.ts';
 import type { ImportedData } from '../../../../proto/model/data/import-steps.ts';
 import { isWithin } from '../../../../proto/model/images/content.ts';
 import { isDisposable, isNetworkFileSystem, normalizeSource, optionsOf } from '../../../../proto/model/index.ts';
+import { label } from '../../../../proto/model/labels/table.ts';
 import {
   composeLabel,
   nameOf,
@@ -34,17 +35,30 @@ export interface DataFacts {
   readonly specs: readonly ServiceSpec[];
   readonly origins: Origins;
   readonly paths: ReadonlyMap<string, PathFacts>;
+  /** Docker's `data-root`, without symbolic links. */
   readonly dockerRoot: string;
   /** Whether containers and mounts that are not in the Compose file may stay behind. */
   readonly prune: boolean;
+}
+
+/** An absolute path on a network file system. */
+export interface Share {
+  readonly path: string;
+  readonly isEmpty: boolean;
+}
+
+/** A bind mount's path in the Compose file, and what the Docker host has for that mount. */
+interface AbsolutePath {
+  readonly source: string;
+  readonly origin: Origin;
+  readonly facts: PathFacts;
 }
 
 export interface DataPlan {
   readonly items: readonly DataItem[];
   /** Whether the stack writes to a network file system that Docker's containers write to. */
   readonly sharesData: boolean;
-  /** The absolute paths on network file systems. */
-  readonly shares: readonly string[];
+  readonly shares: readonly Share[];
   readonly notes: readonly string[];
   readonly errors: readonly string[];
 }
@@ -53,6 +67,17 @@ export interface DataPlan {
 const systemPath =
   /^\/(usr$|(usr\/(local\/)?)?(s?bin|lib(32|64|exec)?)|usr\/share\/(zoneinfo|ca-certificates)|boot|(var\/)?run|etc\/(ssl\/certs|passwd|group|hosts|hostname|resolv\.conf|machine-id|os-release))(\/|$)/;
 
+/** Paths through which a container talks to its host's kernel and system services, or learns its time zone. Nothing stores data there. */
+const hostInterface =
+  /^\/(etc\/(localtime|timezone|machine-id)$|(proc|sys|dev(?!\/shm(\/|$))|(usr\/)?lib\/modules|(var\/)?run\/(dbus|udev|systemd))(\/|$))/;
+
+/** What Docker itself keeps in its `data-root`, apart from the volumes. Users keep their own directories there too. */
+const dockerEntries = [
+  ...['builder', 'buildkit', 'containerd', 'containers', 'engine-id', 'image', 'network', 'plugins', 'rootfs'],
+  ...['runtimes', 'swarm', 'tmp', 'trust', 'aufs', 'btrfs', 'devicemapper', 'fuse-overlayfs', 'overlay2', 'vfs', 'zfs'],
+];
+
+/** Plans every mount. One that a container can write to is copied, shared or refused, unless the user has named it as dispensable. */
 export function planData(facts: DataFacts): DataPlan {
   return new DataPlanner(facts).plan();
 }
@@ -62,7 +87,7 @@ class DataPlanner {
   readonly #found: DataItem[] = [];
   readonly #notes = new Set<string>();
   readonly #errors = new Set<string>();
-  readonly #shares = new Set<string>();
+  readonly #shares = new Map<string, Share>();
   #sharesData = false;
 
   constructor(facts: DataFacts) {
@@ -83,7 +108,7 @@ class DataPlanner {
     this.#checkOthers(items);
     return {
       items,
-      shares: [...this.#shares],
+      shares: [...this.#shares.values()],
       sharesData: this.#sharesData,
       notes: [...this.#notes],
       errors: [...this.#errors],
@@ -92,18 +117,25 @@ class DataPlanner {
 
   #addMount(spec: ServiceSpec, mount: Mount, origin: Origin): void {
     const { type, project, volumeOptions, volumeLabels } = mount;
-    // Each deploy sends the project files that are no data.
-    if (project?.dataRoot === '') return;
     const bound = boundDirectoryOf({ options: volumeOptions });
     const source = normalizeSource(bound ?? mount.source);
     const facts = this.#facts.paths.get(origin.path);
     const kind = type === 'VOLUME' && bound === undefined ? 'volume' : facts?.type === 'file' ? 'file' : 'directory';
     const name = `${kind} ${project?.key.replace(/^[^/]*(\/(?=\.\.))?/, (_, up) => (up ? '' : '.')) ?? source}`;
-    if (this.#isDisposable(spec, mount)) return void this.#notes.add(`${name} is disposable, and starts empty`);
-    if (kind === 'volume' && !this.#isPlainVolume(name, mount, origin)) return;
     const isAbsolute = kind !== 'volume' && project === undefined;
-    if (facts === undefined || (isAbsolute && !this.#isOwnPath(spec, mount, source, facts))) return;
-    if (facts.type === 'missing' || facts.type === 'special') return;
+    const exists = facts !== undefined && facts.type !== 'missing';
+    // A project path is copied in any case, because it may hold files that the service needs to start.
+    if (this.#isDisposable(spec, mount) && !(project && exists))
+      return void this.#notes.add(`${name} is disposable, and starts empty`);
+    if (!this.#isPlainVolume(name, kind === 'volume' ? mount : { ...mount, volumeOptions: {} }, origin)) return;
+    if (!exists) {
+      const fact = `${keyOfService(spec)} writes to ${origin.path}, which the Docker host does not show`;
+      return origin.isWritable ? this.#refuse(fact, mount.target, ['put that path back']) : undefined;
+    }
+    // Each deploy sends the project files that are no data. `compareFiles` has checked that the Docker host has nothing more.
+    if (project?.dataRoot === '') return;
+    if (isAbsolute && !this.#isOwnPath(spec, mount, { source, origin, facts })) return;
+    if (facts.type === 'special') return;
     if (isNetworkFileSystem(facts.fileSystem))
       this.#notes.add(`${name} is copied from a network file system to the node's disk`);
     if (source.includes('{{'))
@@ -115,20 +147,26 @@ class DataPlanner {
       isFile: facts.type === 'file',
       labels: volumeLabels,
       services: [spec.name],
-      isWritten: !mount.readOnly,
+      isWritten: !mount.readOnly || origin.isWritable === true,
       isAbsolute,
     });
   }
 
-  #isDisposable(spec: ServiceSpec, mount: Pick<Mount, 'source' | 'target' | 'volumeLabels' | 'project'>): boolean {
+  #isDisposable(spec: ServiceSpec, mount: Pick<Mount, 'source' | 'target' | 'volumeLabels'>): boolean {
     const { disposable, disposableMounts } = optionsOf({ spec });
     const isNamed = [mount.source, mount.target].some((path) => disposableMounts.includes(normalizeSource(path)));
-    // A project directory is copied in any case, because it may hold files that the service needs to start.
-    return mount.project === undefined && (disposable || isNamed || isDisposable(mount.volumeLabels));
+    return disposable || isNamed || isDisposable(mount.volumeLabels);
+  }
+
+  /** Refuses a writable mount that cannot be copied. */
+  #refuse(fact: string, target: string, remedies: readonly string[]): void {
+    const giveUp = `to leave its files behind, add ${target} to the service's label ${label.disposableMounts.key}`;
+    this.#errors.add([fact, ...remedies, giveUp].join('; '));
   }
 
   /** Whether the volume is an ordinary directory on both sides. */
-  #isPlainVolume(name: string, { volumeOptions, readOnly }: Mount, { volume }: Origin): boolean {
+  #isPlainVolume(name: string, mount: Pick<Mount, 'volumeOptions' | 'readOnly'>, { volume }: Origin): boolean {
+    const { volumeOptions, readOnly } = mount;
     const options = volume?.Options ?? {};
     const isPlain = Object.keys(options).length === 0 || boundDirectoryOf({ options }) !== undefined;
     if (isPlain && (volume?.Driver ?? 'local') === 'local' && Object.keys(volumeOptions).length === 0) return true;
@@ -145,25 +183,38 @@ class DataPlanner {
   }
 
   /** Whether an absolute path holds files of the project, on a disk of the Docker host. */
-  #isOwnPath(
-    spec: ServiceSpec,
-    { readOnly }: Mount,
-    source: string,
-    { type, fileSystem, realPath }: PathFacts,
-  ): boolean {
-    const { dockerRoot } = this.#facts;
+  #isOwnPath(spec: ServiceSpec, { readOnly, target }: Mount, { source, origin, facts }: AbsolutePath): boolean {
+    const { type, fileSystem, realPath, isEmpty } = facts;
+    const key = keyOfService(spec);
     if (isNetworkFileSystem(fileSystem)) {
       this.#sharesData ||= !readOnly;
-      this.#shares.add(source);
+      this.#shares.set(source, { path: source, isEmpty });
       this.#notes.add(`${source} is on a network file system, and is not copied; it must be mounted on the nodes`);
       return false;
     }
-    const isDockers = isWithin(realPath, dockerRoot) && !isWithin(realPath, `${dockerRoot}/volumes`);
-    const isSystem = isHostPath(source) || systemPath.test(source) || isDockers || isWithin(dockerRoot, realPath);
-    if (!isSystem && type !== 'special') return true;
-    if (!/^\/etc\/(localtime|timezone)$/.test(source))
-      this.#notes.add(`${source} belongs to the host, and is not copied; ${keyOfService(spec)} gets its node's own`);
+    const isUnchanged = source === normalizeSource(origin.path);
+    const isInterface = type === 'special' || (isUnchanged && hostInterface.test(source));
+    const obstacle = this.#obstacleTo(source, realPath);
+    if (!isInterface && obstacle === undefined) return true;
+    // With `:ro`, the user says that the service only reads the host's own files.
+    const isRead = readOnly && (isUnchanged || !origin.isWritable);
+    if (!isInterface && !isRead)
+      this.#refuse(`${key} can write to ${origin.path}, which cannot be copied: ${obstacle}`, target, [
+        'to take its files along, mount them as a volume or from a directory of their own',
+        `if ${key} only reads them, add :ro`,
+      ]);
+    else if (!/^\/etc\/(localtime|timezone)$/.test(source))
+      this.#notes.add(`${source} belongs to the host, and is not copied; ${key} gets its node's own`);
     return false;
+  }
+
+  /** Why the Docker host's `from` cannot be copied to a node's `source`. */
+  #obstacleTo(source: string, from: string): string | undefined {
+    const { dockerRoot } = this.#facts;
+    if (isHostPath(source) || systemPath.test(source)) return `${source} belongs to the node's operating system`;
+    if (from === '/' || isWithin(dockerRoot, from)) return `it contains Docker's data-root, ${dockerRoot}`;
+    const isDockers = dockerEntries.some((entry) => isWithin(from, `${dockerRoot}/${entry}`));
+    return isDockers ? 'it is one of the directories in which Docker keeps its own state' : undefined;
   }
 
   /** Handles the mounts of a container that have no volume name or path in the Compose file. */
@@ -176,7 +227,7 @@ class DataPlanner {
       const target = normalizeSource(mounted.Destination);
       const origin = originOf(docker, mounted);
       if (origin === undefined || origins.get(spec.name)?.get(target)?.path === origin.path) continue;
-      if (files.includes(target) || this.#isInherited(spec, mounted.Source)) continue;
+      if ((files.includes(target) && !mounted.RW) || this.#isInherited(spec, mounted.Source)) continue;
       const mount = mounts.find((one) => normalizeSource(one.target) === target);
       const isAnonymous = mount === undefined ? declared.includes(target) : mount.type === 'VOLUME' && !mount.source;
       const source = origin.volume?.Name ?? origin.path;
@@ -186,7 +237,7 @@ class DataPlanner {
         this.#leaveBehind(`container ${nameOf(container)} has ${source} at ${target}, which the Compose file lacks`);
       else if (this.#isDisposable(spec, { source, target, volumeLabels }))
         this.#notes.add(`the ${name} is disposable, and starts empty`);
-      else {
+      else if (this.#isPlainVolume(`the ${name}`, { volumeOptions: {}, readOnly: false }, origin)) {
         const [from, anonymous] = [
           paths.get(origin.path)?.realPath ?? origin.path,
           { service: spec.name, slot, target },

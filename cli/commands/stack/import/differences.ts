@@ -10,7 +10,7 @@ import type { StackSpecs } from '../../../../proto/model/stacks/stack-plan.ts';
 import type { Project } from '../../../compose/project.ts';
 import { withoutDigest, withTag } from '../../image/names.ts';
 import { hostPortsOf, nameOf, type DockerContainer, type DockerProject } from './docker-types.ts';
-import { isNamedByHand, type RunningImages } from './images.ts';
+import type { RunningImages } from './images.ts';
 import { containersOf, imageOf, keyOfService } from './origins.ts';
 import type { PlacedItem } from './placement.ts';
 
@@ -104,7 +104,7 @@ export function describeImages(images: RunningImages): string[] {
   return [...images.values()]
     .filter(({ digest, isBuilt }) => digest === undefined && !isBuilt)
     .map((one) =>
-      isNamedByHand(one)
+      one.isNamedByHand
         ? `image ${one.name} is loaded on the present nodes; a node that you add later needs \`tsctl image load\``
         : `the cluster cannot pull image ${one.name}, and keeps it only for this stack; until it can, deploy with --no-resolve-image`,
     );

@@ -20,6 +20,7 @@ export interface DockerContainer {
   readonly Name: string;
   /** The image's ID. */
   readonly Image: string;
+  readonly ImageManifestDescriptor?: { readonly digest: string } | null;
   readonly State: { readonly Running: boolean; readonly ExitCode: number; readonly StartedAt: string };
   readonly Config: DockerProcess & {
     readonly Hostname: string;
@@ -73,6 +74,8 @@ export interface PathFacts {
   readonly type: 'directory' | 'file' | 'special' | 'missing';
   readonly fileSystem: string;
   readonly realPath: string;
+  /** Whether it is a directory without entries. */
+  readonly isEmpty: boolean;
 }
 
 export function composeLabel({ Config }: DockerContainer, name: string): string {

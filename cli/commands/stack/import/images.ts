@@ -5,7 +5,7 @@ import { command } from '../../../../proto/base/text/command-line.ts';
 import type { Platform } from '../../../../proto/gen/tallship/v1/Platform.ts';
 import type { ServiceSpec } from '../../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { imageContentOf } from '../../../../proto/model/images/content.ts';
-import { isLocallyNamed } from '../../../../proto/model/images/registry.ts';
+import { familiarName, isLocallyNamed, registryOf } from '../../../../proto/model/images/registry.ts';
 import type { Node } from '../../../../proto/model/index.ts';
 import { repositoryOf } from '../../../../proto/model/rights/image-rights.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
@@ -19,11 +19,13 @@ import { splitTag, withoutDigest, withTag } from '../../image/names.ts';
 import type { ProgressLine } from '../../image/pull.ts';
 import { nodePlatforms } from '../../service/platforms.ts';
 import { queryImage } from '../../service/pin-image.ts';
+import { readRepoDigests } from './containerd-store.ts';
 import { words } from './docker-host.ts';
-import { nameOf, type DockerImage, type DockerProject } from './docker-types.ts';
+import { nameOf, type DockerContainer, type DockerImage, type DockerProject } from './docker-types.ts';
 import { runStep, type Import } from './node-steps.ts';
 import { containersOf, imageOf, keyOfService } from './origins.ts';
 import { obstacleTo, type PlacedItem } from './placement.ts';
+import type { Daemon } from './survey.ts';
 
 export interface RunningImage {
   /** The name that the service gets. */
@@ -31,6 +33,8 @@ export interface RunningImage {
   readonly image: DockerImage;
   /** Whether the Compose file says how to build the image. */
   readonly isBuilt: boolean;
+  /** Whether the image has got its name on the Docker host, from a build, load or tag that the Compose file does not describe. */
+  readonly isNamedByHand: boolean;
   readonly platforms: Platform[];
   /** The digest under which a registry serves the image. Without one, the image is copied from Docker. */
   readonly digest?: string;
@@ -45,7 +49,7 @@ const fetchesMax = 4;
 const transitName = 'tallship-import';
 
 export async function findImages(
-  { context, host }: Import,
+  { context, host, daemon }: Import,
   docker: DockerProject,
   project: Project,
   specs: readonly ServiceSpec[],
@@ -53,7 +57,9 @@ export async function findImages(
   const find = async (spec: ServiceSpec): Promise<[string, RunningImage][]> => {
     const written = spec.task.container.image;
     const alike = specs.filter(({ task }) => task.container.image === written);
-    const [container] = [spec, ...alike].flatMap((one) => containersOf(docker, one));
+    const [container] = [spec, ...alike].flatMap((one) =>
+      containersOf(docker, one).toSorted((a, b) => Number(b.State.Running) - Number(a.State.Running)),
+    );
     if (container === undefined) return [];
     const image = imageOf(docker, container);
     if (image === undefined) {
@@ -67,18 +73,31 @@ export async function findImages(
     const name = withoutDigest(
       isBuilt || container.Config.Image.startsWith('sha256:') ? written : container.Config.Image,
     );
-    const own = { name, image, isBuilt, platforms: [{ os: image.Os, architecture: image.Architecture }] };
-    const references = isBuilt || spec.task.container.pullPolicy === 'never' ? [] : (image.RepoDigests ?? []);
-    // Docker lists its Hub's repositories by their short names.
-    const repository = repositoryOf(name).replace(/^docker\.io\/(library\/)?/, '');
-    for (const [, digest = ''] of references.map((one) => one.split('@')).filter(([one]) => one === repository)) {
+    const platforms = [{ os: image.Os, architecture: image.Architecture }];
+    const own = { name, image, isBuilt, isNamedByHand: false, platforms };
+    if (isBuilt) return [[spec.name, own]];
+    const digests = spec.task.container.pullPolicy === 'never' ? [] : digestsOf(daemon, container, image, name);
+    for (const digest of digests) {
       const found = await queryImage<{ Platforms?: Platform[] }>(context, `${name}@${digest}`).catch(() => undefined);
       if (found !== undefined)
         return [[spec.name, { ...own, digest, platforms: nodePlatforms(found.Platforms ?? []) }]];
     }
-    return [[spec.name, own]];
+    if (registryOf(name) !== '') return [[spec.name, own]];
+    const repoDigests = daemon.hasContainerdStore ? await readRepoDigests(host, image) : (image.RepoDigests ?? []);
+    return [[spec.name, { ...own, isNamedByHand: isLocallyNamed(name, repoDigests) }]];
   };
   return new Map((await Promise.all(specs.map(find))).flat());
+}
+
+/** The digests under which the repository of `name` may serve a container's image. The one that the container names comes first. */
+function digestsOf(daemon: Daemon, { Config }: DockerContainer, image: DockerImage, name: string): Set<string> {
+  // Docker lists its Hub's repositories by their short names.
+  const repository = familiarName(repositoryOf(name));
+  const named = [Config.Image, ...(image.RepoDigests ?? [])]
+    .filter((reference) => familiarName(repositoryOf(reference)) === repository)
+    .flatMap((reference) => reference.split('@')[1] ?? []);
+  // In containerd's store, an image has no `RepoDigests` once a pull has moved its tag to a newer one.
+  return new Set(daemon.hasContainerdStore ? [...named, image.Id] : named);
 }
 
 export function applyImage({ task }: ServiceSpec, { name, digest, stored, platforms, image }: RunningImage): void {
@@ -143,7 +162,7 @@ export async function fetchImages(run: Import, client: ContentClient, plan: Fetc
     const { container } = spec.task;
     const { image: name, imageContent, labels, platform } = container;
     const running = plan.images.get(spec.name);
-    const loaded = running && isNamedByHand(running) && container.pullPolicy !== 'always' ? running.stored : undefined;
+    const loaded = running?.isNamedByHand && container.pullPolicy !== 'always' ? running.stored : undefined;
     const holder = items.find(({ services, isWritten }) => isWritten && services.includes(spec.name))?.node;
     const targets = holder && !loaded ? [holder] : nodes.filter((node) => obstacleTo(spec, node) === undefined);
     const manifest = imageContentOf(container);
@@ -164,10 +183,6 @@ export async function fetchImages(run: Import, client: ContentClient, plan: Fetc
     container.imageContent = '';
     delete labels[imageLabel];
   });
-}
-
-export function isNamedByHand({ name, image, isBuilt }: RunningImage): boolean {
-  return !isBuilt && isLocallyNamed(name, image.RepoDigests ?? []);
 }
 
 async function tagImage(

@@ -12,6 +12,8 @@ import type { DockerImage, DockerProject, DockerVolume } from './docker-types.ts
 export interface Origin {
   readonly path: string;
   readonly volume?: DockerVolume | undefined;
+  /** Whether one of Docker's containers can write there. */
+  readonly isWritable?: boolean;
 }
 
 /** By service name and then by mount target. Anonymous volumes are not included, because each replica has its own. */
@@ -32,9 +34,9 @@ export function imageOf({ images }: DockerProject, container: DockerContainer | 
 }
 
 /** Undefined for a mount that has no lasting content, such as a tmpfs. */
-export function originOf(docker: DockerProject, { Type, Name, Source }: DockerMount): Origin | undefined {
-  if (Type === 'bind') return { path: Source };
-  return Type === 'volume' ? (originOfVolume(docker, Name) ?? { path: Source }) : undefined;
+export function originOf(docker: DockerProject, { Type, Name, Source, RW }: DockerMount): Origin | undefined {
+  if (Type === 'tmpfs' || Type === 'image') return undefined;
+  return { path: Source, ...(Type !== 'bind' && originOfVolume(docker, Name)), isWritable: RW };
 }
 
 function originOfVolume({ volumes }: DockerProject, name: string | undefined): Origin | undefined {

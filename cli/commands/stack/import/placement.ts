@@ -2,13 +2,16 @@
 import { noUsage, type DiskUsage } from '../../../../proto/base/free-space.ts';
 import { command } from '../../../../proto/base/text/command-line.ts';
 import type { ServiceSpec } from '../../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumeCopy } from '../../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { acceptsTasks } from '../../../../proto/model/cluster/shutdown.ts';
 import { isWithin, type ContentHost } from '../../../../proto/model/images/content.ts';
 import { isBindSource, joinedServicesOf, lackingPlacement, type Node } from '../../../../proto/model/index.ts';
 import { hostLabel, isNamedHost } from '../../../../proto/model/stacks/host-ties.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
+import { isOnNoNode } from '../../../content/bound-volumes.ts';
 import { listVolumeCopies } from '../../volume/cluster.ts';
-import type { DataItem } from './data-plan.ts';
+import { isRemovable } from '../../volume/leftovers.ts';
+import type { DataItem, Share } from './data-plan.ts';
 import type { PathFacts } from './docker-types.ts';
 import { runStep, type Import } from './node-steps.ts';
 import { measurePaths } from './survey.ts';
@@ -80,7 +83,7 @@ export async function placeItems(
         Math.round(b.freeBytes / 1e9) - Math.round(a.freeBytes / 1e9),
     );
   const copies = await listVolumeCopies(await run.context.control());
-  const conflicts: string[] = [];
+  const conflicts: (string | Promise<string>)[] = [];
   const placed = items.map((item): Omit<PlacedItem, 'size'> => {
     const group = groupOf(item, items, specs);
     const report = ranked.find(({ node }) => group.every((spec) => obstacleTo(spec, node) === undefined));
@@ -100,21 +103,25 @@ export async function placeItems(
         (one) => one.node.id === nodeId && one.copied.includes(item.source) && !one.taken.includes(item.source),
       );
     const known = copies.filter(({ source, nodeId }) => isWithin(source, item.source) && !isOwn(nodeId));
-    for (const { source, hostname, leftover, nodeId, status } of known) {
-      // Never advise deleting Docker's own directory, which an earlier stack has used in place.
+    for (const copy of known) {
+      const { source, hostname, nodeId, status } = copy;
+      // Docker's own directory, which an earlier stack has used in place, is no other data.
       if (nodeId !== local?.id || !isWithin(paths.get(source)?.realPath ?? source, item.from))
-        conflicts.push(describeConflict(item, source, hostname, leftover !== undefined));
+        conflicts.push(describeKnown(run, item, copy));
       else if (status !== 'stale')
         conflicts.push(
           `an earlier stack has used ${source} on ${hostname}; release it with ${command('volume', 'forget', source, hostname)}`,
         );
     }
     if (known.length === 0 && isTaken && !isInPlace)
-      conflicts.push(describeConflict(item, item.source, node.description.hostname, false));
+      conflicts.push(describeConflict(item, { source: item.source, hostname: node.description.hostname }));
     return { ...item, node, action: isInPlace ? 'inPlace' : 'copy' };
   });
   if (conflicts.length > 0)
-    throw new AppError('conflict', ['an import never overwrites data in the cluster:', ...conflicts].join('\n  '));
+    throw new AppError(
+      'conflict',
+      ['an import never overwrites data in the cluster:', ...(await Promise.all(conflicts))].join('\n  '),
+    );
   const sizes = await measurePaths(
     run.host,
     placed.flatMap(({ action, from }) => (action === 'copy' ? from : [])),
@@ -123,6 +130,19 @@ export async function placeItems(
   for (const [node, own] of Map.groupBy(measured, (item) => item.node))
     await runStep(run, node, { type: 'describe', sources: [], sizes: sizesOf(own) });
   return measured;
+}
+
+/** Throws unless a node shows each share. An empty directory in place of one that has files is only its mount point. */
+export async function requireShares(run: Import, nodes: readonly Node[], shares: readonly Share[]): Promise<void> {
+  if (shares.length === 0) return;
+  const sources = shares.map(({ path }) => path);
+  const replies = await Promise.all(nodes.map((node) => runStep(run, node, { type: 'describe', sources })));
+  for (const { path, isEmpty } of shares)
+    if (isEmpty ? await isOnNoNode(run.context, path) : !replies.some(({ taken }) => taken?.includes(path)))
+      throw new AppError(
+        'failedPrecondition',
+        `${path} is on a network file system that no node has; mount it there first`,
+      );
 }
 
 /** The sizes of the items that are copied, by source. */
@@ -139,10 +159,19 @@ function noNode(item: DataItem, group: readonly ServiceSpec[], nodes: readonly N
   return new AppError('failedPrecondition', `no node can take ${item.name}: ${cause}`);
 }
 
-function describeConflict({ name }: DataItem, source: string, hostname: string, isLeftover: boolean): string {
-  const remove = command('--node', hostname, 'volume', 'rm', ...(isLeftover ? ['--leftover'] : []), source);
+async function describeKnown({ context }: Import, item: DataItem, copy: VolumeCopy): Promise<string> {
+  if (!isBindSource(copy.source) || (await isRemovable(context, copy))) return describeConflict(item, copy);
+  const release = command('volume', 'forget', copy.source, copy.hostname);
+  return `${item.name} already exists on ${copy.hostname}; rename ${copy.source} there, and release it with ${release}`;
+}
+
+function describeConflict(
+  { name }: DataItem,
+  { source, hostname, leftover }: Pick<VolumeCopy, 'source' | 'hostname' | 'leftover'>,
+): string {
+  const remove = command('--node', hostname, 'volume', 'rm', ...(leftover ? ['--leftover'] : []), source);
   const advice =
-    isBindSource(source) && !isLeftover
+    isBindSource(source) && !leftover
       ? `rename ${source} there`
       : `if you do not need that copy, delete it with ${remove}`;
   return `${name} already exists on ${hostname}; ${advice}`;

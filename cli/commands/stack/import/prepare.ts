@@ -9,7 +9,6 @@ import { label } from '../../../../proto/model/labels/table.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
 import { columnsOf } from '../../../base/io.ts';
 import type { Project } from '../../../compose/project.ts';
-import { isOnNoNode } from '../../../content/bound-volumes.ts';
 import type { Snapshot } from '../../../content/snapshot.ts';
 import type { Source } from '../../../content/sources.ts';
 import { findNode } from '../../shared/nodes.ts';
@@ -31,8 +30,8 @@ import {
 import { hostPortsOf, type DockerProject, type PathFacts } from './docker-types.ts';
 import { applyImage, findImages, type RunningImages } from './images.ts';
 import { importNodes, type Import } from './node-steps.ts';
-import { containersOf, findOrigins, keyOfService, originOf, type Origins } from './origins.ts';
-import { findLocalNode, placeItems, type PlacedItem } from './placement.ts';
+import { containersOf, findOrigins, keyOfService, originOf, type Origin, type Origins } from './origins.ts';
+import { findLocalNode, placeItems, requireShares, type PlacedItem } from './placement.ts';
 import { examinePaths, findHostnames, findStarters, readChangedFiles, readProject } from './survey.ts';
 
 /** What Docker and the cluster have. */
@@ -49,7 +48,7 @@ export interface Findings {
   readonly local: Node | undefined;
   /** The node that `--node` names. */
   readonly chosen: Node | undefined;
-  /** The keys of the read-only project paths in which the Docker host has more files than this computer. */
+  /** The keys of the read-only project paths in which the Docker host has something that this computer lacks. */
   readonly incomplete: readonly string[];
   /** The warnings that have been printed, because the deploy is prepared more than once. */
   readonly warnings: Set<string>;
@@ -81,17 +80,13 @@ export async function planImport(
     source,
     snapshot,
     from: factsOf(found, source)?.realPath ?? '',
+    isWritable: originsOf(found, source).some(({ isWritable }) => isWritable),
   }));
   const files = await compareFiles(run.host, found.docker, first.specs, sent);
   const findings = { ...found, incomplete: files.incomplete };
   const deploy =
     files.incomplete.length === 0 ? first : await prepareDeploy(run, findings, { ...flags, dryRun: true }, report);
-  for (const path of deploy.data.shares)
-    if (await isOnNoNode(run.context, path))
-      throw new AppError(
-        'failedPrecondition',
-        `${path} is on a network file system that no node has; mount it there first`,
-      );
+  await requireShares(run, findings.nodes, deploy.data.shares);
   const specs = deploy.specs.services;
   const items = await placeItems(run, deploy.data.items, { ...findings, specs });
   const notes = [
@@ -114,7 +109,7 @@ async function gather(run: Import, read: ReadProject): Promise<Findings> {
   const { context, host, stack } = run;
   const chosen = context.node === undefined ? undefined : await findNode(context, context.node);
   const { project, directory } = read;
-  const [docker, nodes] = await Promise.all([readProject(host, stack), importNodes(context)]);
+  const [docker, nodes] = await Promise.all([readProject(host, stack, run.daemon), importNodes(context)]);
   const written = specsOf(project).services;
   const origins = findOrigins(docker, written, directory);
   const mounted = [...docker.containers, ...docker.others.filter(({ State }) => State.Running)].flatMap(
@@ -135,11 +130,14 @@ async function gather(run: Import, read: ReadProject): Promise<Findings> {
   return { read, docker, written, origins, paths, images, nodes, local, chosen, incomplete: [], warnings: new Set() };
 }
 
+function originsOf({ origins }: Findings, { uses }: Source): Origin[] {
+  return uses.flatMap(({ service, mount }) => origins.get(service.name)?.get(normalizeSource(mount.target)) ?? []);
+}
+
 /** What the Docker host has for a project path, if it is a file or a directory. */
-function factsOf({ origins, paths }: Findings, { uses }: Source): PathFacts | undefined {
-  return uses
-    .flatMap(({ service, mount }) => origins.get(service.name)?.get(normalizeSource(mount.target)) ?? [])
-    .map(({ path }) => paths.get(path))
+function factsOf(findings: Findings, source: Source): PathFacts | undefined {
+  return originsOf(findings, source)
+    .map(({ path }) => findings.paths.get(path))
     .find((facts) => facts?.type === 'file' || facts?.type === 'directory');
 }
 

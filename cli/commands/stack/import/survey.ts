@@ -4,6 +4,7 @@ import type { DiskUsage } from '../../../../proto/base/free-space.ts';
 import { quoteForShell } from '../../../../proto/base/text/command-line.ts';
 import { measureScript } from '../../../../proto/model/data/copy-scripts.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
+import { hasManifestOf } from './containerd-store.ts';
 import { words, type DockerHost } from './docker-host.ts';
 import { composeLabel, type DockerContainer, type DockerImage, type DockerProject } from './docker-types.ts';
 import type { DockerVolume, PathFacts } from './docker-types.ts';
@@ -11,12 +12,14 @@ import type { DockerVolume, PathFacts } from './docker-types.ts';
 interface DockerInfo {
   readonly ID: string;
   readonly DockerRootDir: string;
+  readonly DriverStatus?: readonly (readonly string[])[] | null;
   readonly SecurityOptions: readonly string[] | null;
 }
 
 export interface Daemon {
   readonly importId: string;
   readonly rootDirectory: string;
+  readonly hasContainerdStore: boolean;
   /** The host's boot ID, and the device and inode of `rootDirectory`. They show whether a node is this host. */
   readonly bootId: string;
   readonly pathId: string;
@@ -26,17 +29,25 @@ export interface Daemon {
 const isShim = '{ docker --version >/dev/null 2>&1; [ $? = 127 ]; }';
 const byHand = 'copy its volumes by hand, as "Importing from Docker" in the manual describes';
 const rootless = `if the project runs under rootless Docker, which stores other file owners than its containers see, ${byHand}`;
+const podman = `an import cannot read a project from Podman; ${byHand}`;
 
 /** Throws unless the host runs a Docker daemon that a project can be imported from. */
 export async function readDaemon(host: DockerHost, stack: string, clusterId: string): Promise<Daemon> {
-  const answer =
-    await host.run(`command -v docker >/dev/null && ! ${isShim} || { echo 'Docker is not installed' >&2; exit 1; }
+  // Podman answers to `docker` both through a wrapper of that name and through its socket.
+  const answer = await host.run(`command -v docker >/dev/null && ! ${isShim} ||
+      { echo "Docker is not installed$(! command -v podman >/dev/null || echo ', and ${podman}')" >&2; exit 1; }
+    [[ $(docker version 2>&1) != *'Podman Engine'* ]] || { echo 'its docker is Podman, and ${podman}' >&2; exit 1; }
     docker ps -q >/dev/null || { ! compgen -G '/run/user/*/docker.sock' >/dev/null || echo '${rootless}' >&2; exit 1; }
     docker info --format '{{json .}}'
     cat /proc/sys/kernel/random/boot_id
     stat -L -c %d:%i "$(docker info --format '{{.DockerRootDir}}')"`);
   const [text = '', bootId = '', pathId = ''] = answer.split('\n');
-  const { ID: id, DockerRootDir: rootDirectory, SecurityOptions: options } = JSON.parse(text) as DockerInfo;
+  const {
+    ID: id,
+    DockerRootDir: rootDirectory,
+    SecurityOptions: options,
+    DriverStatus,
+  } = JSON.parse(text) as DockerInfo;
   if (options?.some((one) => /name=(userns|rootless)/.test(one))) {
     const cause = `Docker on ${host.name} remaps user IDs, so its files have other owners than the containers see`;
     throw new AppError('unsupported', `${cause}; ${byHand}`);
@@ -44,6 +55,7 @@ export async function readDaemon(host: DockerHost, stack: string, clusterId: str
   return {
     importId: `import-${hash('sha256', `${id} ${stack} ${clusterId}`).slice(0, 16)}`,
     rootDirectory,
+    hasContainerdStore: DriverStatus?.flat().includes('io.containerd.snapshotter.v1') === true,
     bootId,
     pathId,
   };
@@ -71,7 +83,7 @@ export async function readContainers(
   };
 }
 
-export async function readProject(host: DockerHost, stack: string): Promise<DockerProject> {
+export async function readProject(host: DockerHost, stack: string, daemon: Daemon): Promise<DockerProject> {
   const { containers, others } = await readContainers(host, stack);
   const [first] = containers;
   if (first === undefined) {
@@ -82,6 +94,7 @@ export async function readProject(host: DockerHost, stack: string): Promise<Dock
       ...(projects.length > 0 ? [`it has ${projects.join(', ')}; select one with -p`] : []),
       'if you have run `docker compose down`, first start the project there again, and check its data',
       ...((await host.run("compgen -G '/run/user/*/docker.sock' || true")) === '' ? [] : [rootless]),
+      ...((await host.run('command -v podman || true')) === '' ? [] : [podman]),
     ];
     throw new AppError('failedPrecondition', `Docker on ${host.name} has no project ${stack}: ${advice.join('; ')}`);
   }
@@ -89,7 +102,24 @@ export async function readProject(host: DockerHost, stack: string): Promise<Dock
     inspect<DockerVolume>(host, 'volume', 'docker volume ls -q'),
     inspect<DockerImage>(host, 'image', `echo ${words([...new Set(containers.map(({ Image }) => Image))])}`),
   ]);
-  return { containers, others, volumes, images, directory: composeLabel(first, 'project.working_dir') };
+  const project = { containers, others, volumes, images, directory: composeLabel(first, 'project.working_dir') };
+  return daemon.hasContainerdStore ? withRebuiltImages(host, daemon, project) : project;
+}
+
+/** Gives each container whose image Docker has forgotten the image that now has its tag, if a build has only repeated that image. */
+async function withRebuiltImages(host: DockerHost, daemon: Daemon, project: DockerProject): Promise<DockerProject> {
+  const orphans = project.containers.filter(({ Image }) => !project.images.some(({ Id }) => Id === Image));
+  const rebuilt = new Map<string, DockerImage>();
+  for (const container of new Map(orphans.map((one) => [one.Image, one])).values()) {
+    const [image] = await inspect<DockerImage>(host, 'image', `echo ${words([container.Config.Image])}`);
+    if (image !== undefined && (await hasManifestOf(host, daemon.rootDirectory, container, image)))
+      rebuilt.set(container.Image, image);
+  }
+  return {
+    ...project,
+    containers: project.containers.map((one) => ({ ...one, Image: rebuilt.get(one.Image)?.Id ?? one.Image })),
+    images: [...project.images, ...rebuilt.values()],
+  };
 }
 
 /** Runs a script with each value as `$1`, and returns its outputs by value. */
@@ -104,10 +134,10 @@ async function forEach(host: DockerHost, values: readonly string[], script: stri
 
 export async function examinePaths(host: DockerHost, paths: readonly string[]): Promise<Map<string, PathFacts>> {
   const script = `if [ -d "$1" ]; then type=directory; elif [ -f "$1" ]; then type=file; elif [ -e "$1" ]; then type=special; else type=missing; fi
-    printf '%s %s %s' $type "$(findmnt -n -o FSTYPE -T "$1" 2>/dev/null | tail -1)" "$(realpath -m "$1")"`;
+    printf '%s %s %s %s' $type "$(find -H "$1" -maxdepth 0 -type d -empty -printf empty 2>/dev/null)" "$(findmnt -n -o FSTYPE -T "$1" 2>/dev/null | tail -1)" "$(realpath -m "$1")"`;
   const entries = [...(await forEach(host, paths, script))].map(([path, text]): [string, PathFacts] => {
-    const [, type, fileSystem = '', realPath = path] = /^(\w+) (\S*) (.*)$/s.exec(text) ?? [];
-    return [path, { type: type as PathFacts['type'], fileSystem, realPath }];
+    const [, type, empty, fileSystem = '', realPath = path] = /^(\w+) (\w*) (\S*) (.*)$/s.exec(text) ?? [];
+    return [path, { type: type as PathFacts['type'], fileSystem, realPath, isEmpty: empty === 'empty' }];
   });
   return new Map(entries);
 }
@@ -152,5 +182,7 @@ export async function findHostnames(
 export async function findStarters(host: DockerHost, directory: string): Promise<string[]> {
   if (directory.length <= 1) return [];
   const places = '/etc/systemd/system /etc/cron* /var/spool/cron /etc/rc.local';
-  return (await host.run(`grep -rlswF -- ${quoteForShell(directory)} ${places} || true`)).split('\n').filter(Boolean);
+  // The name must end there, because `/srv/shop-admin` is another project than `/srv/shop`.
+  const pattern = `(^|[^[:alnum:]_])${directory.replaceAll(/[\\.[*+?{(|^$)]/g, '\\$&')}([^[:alnum:]_.-]|$)`;
+  return (await host.run(`grep -rlsE -- ${quoteForShell(pattern)} ${places} || true`)).split('\n').filter(Boolean);
 }
