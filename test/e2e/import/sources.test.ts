@@ -38,7 +38,9 @@ describe('the sources of stack import', { skip }, () => {
     const digest = (await hosts.onOld(`docker inspect -f '{{.Image}}' images-pulled-1`)).trim();
     await pushImage(hosts.cluster.lab, { ...notesImage, environment: ['NEWER=1'] });
     await hosts.onOld(`docker pull -q ${image}`);
-    assert.match(await hosts.shell(importCommand), /image by-hand is loaded on the present nodes/);
+    const output = await hosts.shell(importCommand);
+    assert.match(output, /image by-hand is loaded on the present nodes/);
+    assert.match(output, /anonymous volume at \/state of images-pulled-1/);
     assert.ok((await hosts.shell('tsctl service inspect images_pulled')).includes(`${image}@${digest}`));
     const printing = ['built', 'own', 'pulled'].map((key) => `tsctl stack exec ${key} sh -c 'echo $BUILT$NEWER'`);
     assert.equal(await hosts.shell(`exec 2>/dev/null; ${printing.join('; ')}`), 'then\nhand\n\n');

@@ -50,6 +50,8 @@ export interface DockerImage {
   readonly Os: string;
   readonly Architecture: string;
   readonly Size: number;
+  /** Set if Docker has forgotten the image, so that only its registry can supply it. */
+  readonly isRemote?: boolean;
   readonly Config:
     | (DockerProcess & {
         readonly Env?: readonly string[] | null;

@@ -23,7 +23,7 @@ import { readRepoDigests } from './containerd-store.ts';
 import { words } from './docker-host.ts';
 import { nameOf, type DockerContainer, type DockerImage, type DockerProject } from './docker-types.ts';
 import { runStep, type Import } from './node-steps.ts';
-import { containersOf, imageOf, keyOfService } from './origins.ts';
+import { containersOf, imageOf, keyOfService, withoutImage } from './origins.ts';
 import { obstacleTo, type PlacedItem } from './placement.ts';
 import type { Daemon } from './survey.ts';
 
@@ -48,6 +48,40 @@ export type RunningImages = ReadonlyMap<string, RunningImage>;
 const fetchesMax = 4;
 const transitName = 'tallship-import';
 
+interface RemoteImage {
+  readonly Platforms?: Platform[];
+  readonly Config?: DockerImage['Config'];
+}
+
+/**
+ * Adds the images that Docker has forgotten, but that their registries still serve. Some versions of Docker keep no record of a running
+ * image in containerd's store once a pull has moved its tag. The container still names the image by its digest.
+ */
+export async function withPulledImages({ context, daemon }: Import, docker: DockerProject): Promise<DockerProject> {
+  if (!daemon.hasContainerdStore) return docker;
+  const describe = async ({ Image: Id, Config }: DockerContainer): Promise<DockerImage[]> => {
+    const reference = `${withoutDigest(Config.Image)}@${Id}`;
+    const found = await queryImage<RemoteImage>(context, reference, '?config=1').catch(() => undefined);
+    const [platform] = found?.Platforms ?? [];
+    if (platform === undefined) return [];
+    // The answer lacks the image's environment and command, so the container's stand in for them.
+    const config = { ...Config, Volumes: found?.Config?.Volumes ?? null };
+    return [
+      {
+        Id,
+        RepoDigests: [reference],
+        Os: platform.os,
+        Architecture: platform.architecture,
+        Size: 0,
+        isRemote: true,
+        Config: config,
+      },
+    ];
+  };
+  const pulled = await Promise.all(withoutImage(docker).map(describe));
+  return { ...docker, images: [...docker.images, ...pulled.flat()] };
+}
+
 export async function findImages(
   { context, host, daemon }: Import,
   docker: DockerProject,
@@ -63,7 +97,7 @@ export async function findImages(
     if (container === undefined) return [];
     const image = imageOf(docker, container);
     if (image === undefined) {
-      const advice = `first run \`docker compose up -d --force-recreate ${words([keyOfService(spec)])}\` there, and check that the service has its data`;
+      const advice = `first run \`docker compose up -d --force-recreate ${words([keyOfService(spec)])}\` there, which starts the image that now has the tag, and check that the service has its data`;
       throw new AppError(
         'failedPrecondition',
         `${host.name} no longer has the image of ${nameOf(container)}; ${advice}`,
@@ -75,14 +109,13 @@ export async function findImages(
     );
     const platforms = [{ os: image.Os, architecture: image.Architecture }];
     const own = { name, image, isBuilt, isNamedByHand: false, platforms };
-    if (isBuilt) return [[spec.name, own]];
-    const digests = spec.task.container.pullPolicy === 'never' ? [] : digestsOf(daemon, container, image, name);
-    for (const digest of digests) {
-      const found = await queryImage<{ Platforms?: Platform[] }>(context, `${name}@${digest}`).catch(() => undefined);
+    const mayPull = image.isRemote === true || (!isBuilt && spec.task.container.pullPolicy !== 'never');
+    for (const digest of mayPull ? digestsOf(daemon, container, image, name) : []) {
+      const found = await queryImage<RemoteImage>(context, `${name}@${digest}`).catch(() => undefined);
       if (found !== undefined)
         return [[spec.name, { ...own, digest, platforms: nodePlatforms(found.Platforms ?? []) }]];
     }
-    if (registryOf(name) !== '') return [[spec.name, own]];
+    if (isBuilt || registryOf(name) !== '') return [[spec.name, own]];
     const repoDigests = daemon.hasContainerdStore ? await readRepoDigests(host, image) : (image.RepoDigests ?? []);
     return [[spec.name, { ...own, isNamedByHand: isLocallyNamed(name, repoDigests) }]];
   };

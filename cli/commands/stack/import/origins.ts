@@ -33,6 +33,12 @@ export function imageOf({ images }: DockerProject, container: DockerContainer | 
   return images.find(({ Id }) => Id === container?.Image);
 }
 
+/** One container for each image of which Docker has no record. */
+export function withoutImage(docker: DockerProject): DockerContainer[] {
+  const containers = docker.containers.filter((one) => imageOf(docker, one) === undefined);
+  return [...new Map(containers.map((one) => [one.Image, one])).values()];
+}
+
 /** Undefined for a mount that has no lasting content, such as a tmpfs. */
 export function originOf(docker: DockerProject, { Type, Name, Source, RW }: DockerMount): Origin | undefined {
   if (Type === 'tmpfs' || Type === 'image') return undefined;

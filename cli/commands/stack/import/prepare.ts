@@ -28,7 +28,7 @@ import {
   hasCompleted,
 } from './differences.ts';
 import { hostPortsOf, type DockerProject, type PathFacts } from './docker-types.ts';
-import { applyImage, findImages, type RunningImages } from './images.ts';
+import { applyImage, findImages, withPulledImages, type RunningImages } from './images.ts';
 import { importNodes, type Import } from './node-steps.ts';
 import { containersOf, findOrigins, keyOfService, originOf, type Origin, type Origins } from './origins.ts';
 import { findLocalNode, placeItems, requireShares, type PlacedItem } from './placement.ts';
@@ -109,7 +109,10 @@ async function gather(run: Import, read: ReadProject): Promise<Findings> {
   const { context, host, stack } = run;
   const chosen = context.node === undefined ? undefined : await findNode(context, context.node);
   const { project, directory } = read;
-  const [docker, nodes] = await Promise.all([readProject(host, stack, run.daemon), importNodes(context)]);
+  const [docker, nodes] = await Promise.all([
+    readProject(host, stack, run.daemon).then((found) => withPulledImages(run, found)),
+    importNodes(context),
+  ]);
   const written = specsOf(project).services;
   const origins = findOrigins(docker, written, directory);
   const mounted = [...docker.containers, ...docker.others.filter(({ State }) => State.Running)].flatMap(

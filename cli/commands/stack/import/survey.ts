@@ -8,6 +8,7 @@ import { hasManifestOf } from './containerd-store.ts';
 import { words, type DockerHost } from './docker-host.ts';
 import { composeLabel, type DockerContainer, type DockerImage, type DockerProject } from './docker-types.ts';
 import type { DockerVolume, PathFacts } from './docker-types.ts';
+import { withoutImage } from './origins.ts';
 
 interface DockerInfo {
   readonly ID: string;
@@ -108,9 +109,8 @@ export async function readProject(host: DockerHost, stack: string, daemon: Daemo
 
 /** Gives each container whose image Docker has forgotten the image that now has its tag, if a build has only repeated that image. */
 async function withRebuiltImages(host: DockerHost, daemon: Daemon, project: DockerProject): Promise<DockerProject> {
-  const orphans = project.containers.filter(({ Image }) => !project.images.some(({ Id }) => Id === Image));
   const rebuilt = new Map<string, DockerImage>();
-  for (const container of new Map(orphans.map((one) => [one.Image, one])).values()) {
+  for (const container of withoutImage(project)) {
     const [image] = await inspect<DockerImage>(host, 'image', `echo ${words([container.Config.Image])}`);
     if (image !== undefined && (await hasManifestOf(host, daemon.rootDirectory, container, image)))
       rebuilt.set(container.Image, image);
