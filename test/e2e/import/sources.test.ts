@@ -49,7 +49,8 @@ describe('the sources of stack import', { skip }, () => {
 
   it("copies a directory in Docker's data-root, and refuses one above it until the user names it", async () => {
     const mounts = [`${dockerRoot}/gitea:/data`, `${dirname(dockerRoot)}:/above`, './state.json:/state.json'];
-    const compose = (more = ''): string => `services: { git: { image: ${image}, volumes: [${mounts}], ${more} } }`;
+    const compose = (more = ''): string =>
+      `services: { git: { image: ${image}, volumes: [${mounts.join()}], ${more} } }`;
     await hosts.writeProject('gitea', { 'compose.yaml': compose(), 'state.json': 'first\n' });
     await hosts.onOld(`compose up -d; compose exec -T git sh -c 'echo kept >/data/repo; echo written >/state.json'
       echo "@reboot root cd $PWD-admin && docker compose up -d" >/etc/cron.admin`);

@@ -72,10 +72,8 @@ const hostInterface =
   /^\/(etc\/(localtime|timezone|machine-id)$|(proc|sys|dev(?!\/shm(\/|$))|(usr\/)?lib\/modules|(var\/)?run\/(dbus|udev|systemd))(\/|$))/;
 
 /** What Docker itself keeps in its `data-root`, apart from the volumes. Users keep their own directories there too. */
-const dockerEntries = [
-  ...['builder', 'buildkit', 'containerd', 'containers', 'engine-id', 'image', 'network', 'plugins', 'rootfs'],
-  ...['runtimes', 'swarm', 'tmp', 'trust', 'aufs', 'btrfs', 'devicemapper', 'fuse-overlayfs', 'overlay2', 'vfs', 'zfs'],
-];
+const dockerEntry =
+  /^\/(builder|buildkit|containerd|containers|engine-id|image|network|plugins|rootfs|runtimes|swarm|tmp|trust|aufs|btrfs|devicemapper|fuse-overlayfs|overlay2|vfs|zfs)(\/|$)/;
 
 /** Plans every mount. One that a container can write to is copied, shared or refused, unless the user has named it as dispensable. */
 export function planData(facts: DataFacts): DataPlan {
@@ -213,7 +211,7 @@ class DataPlanner {
     const { dockerRoot } = this.#facts;
     if (isHostPath(source) || systemPath.test(source)) return `${source} belongs to the node's operating system`;
     if (from === '/' || isWithin(dockerRoot, from)) return `it contains Docker's data-root, ${dockerRoot}`;
-    const isDockers = dockerEntries.some((entry) => isWithin(from, `${dockerRoot}/${entry}`));
+    const isDockers = isWithin(from, dockerRoot) && dockerEntry.test(from.slice(dockerRoot.length));
     return isDockers ? 'it is one of the directories in which Docker keeps its own state' : undefined;
   }
 

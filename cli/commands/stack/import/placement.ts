@@ -83,7 +83,8 @@ export async function placeItems(
         Math.round(b.freeBytes / 1e9) - Math.round(a.freeBytes / 1e9),
     );
   const copies = await listVolumeCopies(await run.context.control());
-  const conflicts: (string | Promise<string>)[] = [];
+  const conflicts: string[] = [];
+  const inTheWay: [DataItem, VolumeCopy][] = [];
   const placed = items.map((item): Omit<PlacedItem, 'size'> => {
     const group = groupOf(item, items, specs);
     const report = ranked.find(({ node }) => group.every((spec) => obstacleTo(spec, node) === undefined));
@@ -107,7 +108,7 @@ export async function placeItems(
       const { source, hostname, nodeId, status } = copy;
       // Docker's own directory, which an earlier stack has used in place, is no other data.
       if (nodeId !== local?.id || !isWithin(paths.get(source)?.realPath ?? source, item.from))
-        conflicts.push(describeKnown(run, item, copy));
+        inTheWay.push([item, copy]);
       else if (status !== 'stale')
         conflicts.push(
           `an earlier stack has used ${source} on ${hostname}; release it with ${command('volume', 'forget', source, hostname)}`,
@@ -117,11 +118,9 @@ export async function placeItems(
       conflicts.push(describeConflict(item, { source: item.source, hostname: node.description.hostname }));
     return { ...item, node, action: isInPlace ? 'inPlace' : 'copy' };
   });
+  for (const [item, copy] of inTheWay) conflicts.push(await describeKnown(run, item, copy));
   if (conflicts.length > 0)
-    throw new AppError(
-      'conflict',
-      ['an import never overwrites data in the cluster:', ...(await Promise.all(conflicts))].join('\n  '),
-    );
+    throw new AppError('conflict', ['an import never overwrites data in the cluster:', ...conflicts].join('\n  '));
   const sizes = await measurePaths(
     run.host,
     placed.flatMap(({ action, from }) => (action === 'copy' ? from : [])),
