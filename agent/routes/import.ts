@@ -37,6 +37,7 @@ const stepSchema: z.ZodType<ImportStep> = z.discriminatedUnion('type', [
     type: z.literal('install'),
     items: z.array(z.object({ source: text, isFile: z.boolean(), labels: texts, anonymous })),
     inPlace: list,
+    realPaths: list.optional(),
     records: texts,
   }),
   z.object({ id, type: z.literal('withdraw'), isUnserved: z.boolean() }),

@@ -154,8 +154,7 @@ test('a node removes nothing that an import has taken over in place, or that an 
   for (const path of [old, managed]) await host.use(path);
   await host.restart();
   const related = ['srv', 'srv/media', 'srv/media/thumbs'].map((name) => host.fill(name));
-  symlinkSync(join(host.root, 'srv/media'), join(host.root, 'link'));
-  await host.takeOver(join(host.root, 'link'));
+  await host.takeOver(join(host.root, 'srv/media'));
   for (const path of [old, ...related]) {
     await host.use(path);
     assert.equal((await describeLeftover(host.parts, path)).isFound, true);

@@ -66,8 +66,7 @@ export class FoundPaths {
 
   /** Records the paths that a stack takes over from another program, whoever has created them. */
   add(paths: readonly string[]): Promise<void> {
-    const { driver } = this.#options.volumes;
-    return this.#store(paths.flatMap((path) => [path, driver.resolve(path)]).map((path) => [path, true]));
+    return this.#store(paths.map((path) => [path, true]));
   }
 
   /** Whether the entry is a found path, contains one or is a part of one. What the cluster has set aside is its own. */

@@ -126,7 +126,8 @@ export class ImportSteps {
     return { receivedBytes };
   }
 
-  async #install({ id, items, inPlace, records }: StepOf<'install'>, streams: ByteStreams): Promise<void> {
+  async #install(step: StepOf<'install'>, streams: ByteStreams): Promise<void> {
+    const { id, items, inPlace, realPaths = [], records } = step;
     const { storage, clock } = this.#options;
     const sources = items.map(({ source }) => source);
     for (const { source, labels, anonymous } of items) {
@@ -145,7 +146,7 @@ export class ImportSteps {
     const files = items.filter(({ isFile }) => isFile).map(({ source }) => source);
     await this.#write(id, { ...this.#read(id), installed: sources });
     await this.#move(id, sources, { type: 'install', files, records }, streams);
-    await this.#options.foundPaths.add(inPlace);
+    await this.#options.foundPaths.add([...inPlace, ...realPaths]);
     await storage.receive({ id, sources: inPlace, anonymous: {}, replaceable: [] });
   }
 

@@ -39,6 +39,8 @@ export type ImportAction =
       readonly items: readonly ImportedData[];
       /** The directories of this node that the stack takes over without a copy. */
       readonly inPlace: readonly string[];
+      /** The same directories without symbolic links. A client of format version 5 omits them. */
+      readonly realPaths?: readonly string[] | undefined;
       readonly records: SyncRecords;
     }
   /** `isUnserved` says that only the tasks of the closed stack have changed the installed copies. */

@@ -92,6 +92,7 @@ export class Transfer {
         type: 'install',
         items: copy.map(({ source, isFile, labels, anonymous }) => ({ source, isFile, labels, anonymous })),
         inPlace: inPlace.map(({ source }) => source),
+        realPaths: inPlace.map(({ from }) => from),
         records: Object.fromEntries(
           Object.entries(records).filter(([path]) => copy.some(({ source }) => isWithin(path, source))),
         ),
