@@ -70,6 +70,7 @@ export class Results {
       this.#sides.map((side) => entries.flatMap((entry) => (entry.side === side ? (entry[field] ?? []) : [])));
     const [own = [], peer = []] = series('value');
     const [ownMedian, peerMedian] = [quantile(own, 0.5), quantile(peer, 0.5)];
+    if (this.#sides.length === 1) return [format(ownMedian)];
     const ratios = own.map((value, round) => value / (peer[round] ?? Number.NaN));
     const loads = series('clientLoad').filter(({ length }) => length > 0);
     return [

@@ -15,9 +15,9 @@ import { quantile } from './samples.ts';
 
 /** The role of the manager that runs the database. */
 export const parts: readonly string[] = ['follower', 'leader'];
-export const options: readonly string[] = ['rounds', 'rate'];
+export const options: readonly string[] = ['rounds', 'rate', 'failover'];
 
-const sides = [{ name: 'fast' }, { name: 'auto' }];
+const modes = [{ name: 'fast' }, { name: 'auto' }];
 const loadMs = 20_000;
 /** How long before a copy is expected the cut begins. An arrival is seen up to a poll late, and cutting a link takes time too. */
 const cutLeadMs = 2 * pollMs;
@@ -87,6 +87,8 @@ async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: 
 }
 
 export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const sides = modes.filter(({ name }) => name === (given.get('failover') ?? name));
+  assert.ok(sides.length > 0, 'failover must be fast or auto');
   const load = `-c 4${given.has('rate') ? ` -R ${countOption(given, 'rate', 1)}` : ''}`;
   console.log(`pgbench ${load} at scale 5, from a worker. The power is cut when the next copy is due.`);
   const cluster = await openOwnCluster('bench-database', {
@@ -96,7 +98,7 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
   });
   try {
     await pushImage(cluster.lab, pgbenchImage());
-    const volumeLabels = { 'tallship.copies': '2', 'tallship.failover': 'fast' };
+    const volumeLabels = { 'tallship.copies': '2', 'tallship.failover': sides[0]?.name };
     await deployBank(cluster, { volumeLabels, scale: 5, load });
     const results = new Results(sides);
     for (const role of selected.length > 0 ? selected : parts) {
