@@ -10,6 +10,8 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
+import { withoutNewerFields } from '../../proto/gate/marks.ts';
+import { isHeldByImport } from '../../proto/model/stacks/image-hold.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { usesSource } from './inventory/data-inventory.ts';
 import { discoverAnonymous, withoutObsoletePin } from './inventory/discovery.ts';
@@ -77,13 +79,17 @@ export function reconcile(source: string, context: DataContext): void {
 
 /**
  * Stores each service's image with its digest in the volume's claims, the entries that tie the service's slots to copies. A claim outlives
- * its service, so `compose up` can return to that image after `down`.
+ * its service, so a service that holds its image can return to it after `stack rm` or `compose down`.
  */
 function withImages(volume: Volume, view: View): Volume {
   if (clusterVersion(view) < 4) return volume;
-  const claims = volume.claims.map(({ image: last, ...claim }) => {
-    const image = view.byName('SERVICE', claim.service)?.spec.task.container.image ?? last;
-    return image?.includes('@') ? { ...claim, image } : claim;
+  const claims = volume.claims.map(({ image: last, isHeldByImport: wasHeld, ...claim }) => {
+    const spec = view.byName('SERVICE', claim.service)?.spec;
+    const image = spec?.task.container.image ?? last;
+    if (!image?.includes('@')) return claim;
+    if (!(spec ? isHeldByImport(spec) : wasHeld)) return { ...claim, image };
+    // Leave out what the store would drop, because this loop writes a volume again until the stored one is the same.
+    return withoutNewerFields('Claim', { ...claim, image, isHeldByImport: true }, clusterVersion(view));
   });
   return { ...volume, claims };
 }

@@ -64,9 +64,13 @@ const answerMsMax = 5000;
 
 const tagOf = (image: string): string => withTag(familiarName(withoutDigest(image)));
 
+export function isSameTag(a: string, b: string): boolean {
+  return tagOf(a) === tagOf(b);
+}
+
 /** Whether a container has the tag of `image`, with or without a digest. */
 export function hasTagOf(container: ContainerSpec | undefined, image: string): boolean {
-  return container !== undefined && tagOf(container.image) === tagOf(image);
+  return container !== undefined && isSameTag(container.image, image);
 }
 
 export function isSameRepository(a: string, b: string): boolean {

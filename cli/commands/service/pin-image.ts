@@ -37,6 +37,10 @@ export interface LookupSubject {
   readonly isRequired?: boolean | undefined;
   /** Whether the deploy builds the image, so that no registry or node needs to have it yet. */
   readonly isBuilt?: boolean;
+  /** Whether the service holds its image, which takes a digest whatever the pull policy is. */
+  readonly needsDigest?: boolean | undefined;
+  /** Whether the service keeps an earlier image in any case, so that the lookup only tells whether a newer one exists. */
+  readonly keepsImage?: boolean | undefined;
 }
 
 export function withPinFlag(command: Command): Command {
@@ -108,11 +112,11 @@ async function queryRegistry(
   context: Context,
   image: string,
   { noLookupFlag }: PinFlags,
-  { service, deployed, deployedPlatforms, isRequired, isBuilt = false }: LookupSubject,
+  { service, deployed, deployedPlatforms, isRequired, isBuilt = false, keepsImage = false }: LookupSubject,
 ): Promise<ResolvedImage> {
   const isPinned = image.includes('@');
   // Have the agent wait out an outage only for a registry that is known to serve the image, so that a loaded image deploys without delay.
-  const waits = !isPinned && (isRequired ?? isPinnedToRepository(deployed, image));
+  const waits = !isPinned && !keepsImage && (isRequired ?? isPinnedToRepository(deployed, image));
   try {
     const found = await queryImage<DistributionInspect>(context, image, waits ? '?required=1' : '');
     return {
@@ -122,6 +126,10 @@ async function queryRegistry(
   } catch (error) {
     if (context.io.signal.aborted) throw error;
     const { code, message } = toAppError(error);
+    if (keepsImage) {
+      note(context.io, `warning: ${message}; ${service} keeps its image, and a newer one may exist`);
+      return { image, platforms: [] };
+    }
     const unresolved = { service, image, keptImage: deployed?.image ?? null, error: message };
     const isAbsent = code === 'notFound';
     // Many registries answer a mistyped repository with a refusal, so as not to reveal which private repositories exist.
@@ -175,8 +183,8 @@ export async function pinTask(
   if (!flags.resolveImage || pullPolicy === 'build') return;
   if (pullPolicy === 'never') return applyResolvedImage(task, await resolveOnNodes(context, image, subject));
   // Keep the tag without a digest for the pull policies `missing` and `refresh`, under which each node decides when to follow the tag.
-  const keepsTag = pullPolicy === 'missing' || pullPolicy === 'refresh';
-  const lookUp = pullPolicy === 'always' ? queryRegistry : resolveImage;
+  const keepsTag = !subject.needsDigest && (pullPolicy === 'missing' || pullPolicy === 'refresh');
+  const lookUp = pullPolicy === 'always' || subject.keepsImage ? queryRegistry : resolveImage;
   const resolved = await lookUp(context, image, flags, keepsTag ? { ...subject, isRequired: false } : subject);
   applyResolvedImage(task, keepsTag ? { ...resolved, image } : resolved);
 }

@@ -50,6 +50,7 @@ const serviceLabels = [
   label.restore,
   label.dumpTimeout,
   label.checkpoint,
+  label.holdImage,
 ];
 
 /** The allowed labels, by the Compose key under which they are written. */

@@ -74,6 +74,7 @@ export function copiesOf(source: string, volumes: Volumes): VolumeCopy[] {
   const accessMode = accessModeNames[volume.accessMode];
   const details = {
     images: Object.fromEntries(volume.claims.flatMap(({ service, image }) => (image ? [[service, image]] : []))),
+    ...(volume.claims.some(({ isHeldByImport }) => isHeldByImport) && { isHeldByImport: true }),
     ...(volume.version > 0 && { generation: volume.generation }),
     ...(accessMode && { accessMode }),
     ...(volume.database && { isDatabase: true }),

@@ -71,6 +71,10 @@ const protocol = choice<TaskProtocol>(
   { http: 'TASK_PROTOCOL_HTTP', https: 'TASK_PROTOCOL_HTTPS', grpc: 'TASK_PROTOCOL_GRPC' },
   { h2c: 'TASK_PROTOCOL_GRPC', grpcs: 'TASK_PROTOCOL_HTTPS' },
 );
+const imageHold = choice<boolean | 'imported'>(
+  { true: true, false: false },
+  { ...types.booleanWords(true, false), imported: 'imported' },
+);
 const needs = ['tallship.domain'];
 const policyWords = /^(network)?(allow|deny|polic(y|ies)|egress|audit$)/;
 
@@ -259,6 +263,11 @@ export const label = {
     default: 'auto',
     effect:
       "Says when a deploy keeps a [checkpoint](checkpoints.md) of the service's data. With `auto`, it skips data that is [too large](checkpoints.md#what-it-may-cost).",
+  }),
+  holdImage: service('tallship.hold-image', 6, imageHold, {
+    similar: /^((keep|pin|lock|freeze)(image|digest|tag)|hold)/,
+    effect:
+      'With `true`, deploys [keep the image](../images.md#keep-a-database-from-restarting) until you change its tag. An [import](import.md#images-and-hostnames) sets the value `imported`, which lasts until your file sets the label.',
   }),
 
   // The limit of 9 copies is low because the node that owns the volume sends every snapshot to each standby in turn.

@@ -25,10 +25,12 @@ import { pinTask, queryImage, type PinFlags } from '../../service/pin-image.ts';
 import { isMixed, nodePlatforms } from '../../service/platforms.ts';
 import { listVolumeCopies } from '../../volume/cluster.ts';
 import { checkUpgrade } from './data-image-upgrade.ts';
+import { applyHold, findHold, type Hold } from './held-image.ts';
+import type { RepeatedFlags } from './newer-image-command.ts';
 import { platformLines } from './platform-plan.ts';
 import { keepDeployedImage, type ResolveFlags } from './resolve-image.ts';
 
-export interface ImageFlags extends PinFlags, ResolveFlags {
+export interface ImageFlags extends PinFlags, ResolveFlags, RepeatedFlags {
   readonly build: boolean;
   readonly dryRun?: boolean;
   /**
@@ -125,13 +127,14 @@ async function pinImages(context: Context, request: ImageRequest): Promise<strin
       : findBuilt(context, request, build));
     for (const tag of build.tags) local.set(withTag(tag), image);
   }
-  const pin = async (spec: ServiceSpec): Promise<void> => {
+  const pin = async (spec: ServiceSpec, hold: Hold | undefined): Promise<void> => {
     const { container, placement } = spec.task;
     const name = withTag(container.image);
     const image = local.get(name);
     // Clear the pull policy of a built image, because it could keep nodes from pulling what was just pushed.
     if (local.has(name)) container.pullPolicy = '';
-    if (image === undefined) return pinToRegistry(context, request, spec, built, local.has(name) && flags.build);
+    if (image === undefined)
+      return pinToRegistry(context, request, spec, built, { isBuilt: local.has(name) && flags.build, hold });
     if (image.reference?.startsWith(`${container.image}@`)) container.image = image.reference;
     if (image.id !== '') container.labels[imageLabel] = image.id;
     if (image.digest !== '') container.imageContent = `${container.image}@${image.digest}`;
@@ -142,20 +145,22 @@ async function pinImages(context: Context, request: ImageRequest): Promise<strin
   const prepare = async (spec: ServiceSpec): Promise<string[]> => {
     const { container } = spec.task;
     const name = container.image;
+    const deployed = (await request.deployed).find((one) => one.spec.name === spec.name);
+    const holdRequest = { project, flags, deployed, isBuilt: local.has(withTag(name)), listCopies };
+    const hold = await findHold(context, spec, holdRequest);
     if (hasPlaceholder(name, flags)) {
       note(context.io, `note: the image of service ${spec.name} has a placeholder, so the plan does not check it`);
       return [];
     }
-    await pin(spec);
-    const deployed = (await request.deployed).find((one) => one.spec.name === spec.name);
+    await pin(spec, hold);
     const inputs = built.inputs.get(built.imageIds.get(name) ?? '');
     // Set the build inputs label only if the image changes, because a new label on the deployed image would restart its tasks. Otherwise
     // the planner keeps the deployed label.
     if (inputs !== undefined && (!deployed || markOf('', container) !== markOf('', deployed.spec.task.container)))
       container.labels[buildInputsLabel] = markOf(inputs, container);
-    return local.has(withTag(name)) || name.includes('@')
-      ? []
-      : checkUpgrade(context, spec, deployed, flags, listCopies);
+    if (holdRequest.isBuilt || name.includes('@')) return [];
+    const heldLines = hold && (await applyHold(context, spec, hold, holdRequest));
+    return heldLines ?? checkUpgrade(context, spec, deployed, { resolvePolicy: 'always' }, listCopies);
   };
   return (await allLookups(services.map(prepare), flags.noLookupFlag)).flat();
 }
@@ -171,7 +176,7 @@ async function pinToRegistry(
   { deployed, flags }: ImageRequest,
   spec: ServiceSpec,
   { pushed }: Built,
-  isBuilt: boolean,
+  { isBuilt, hold }: { readonly isBuilt: boolean; readonly hold: Hold | undefined },
 ): Promise<void> {
   const { container } = spec.task;
   const wasPushed = pushed.has(withTag(container.image));
@@ -188,6 +193,8 @@ async function pinToRegistry(
     deployedPlatforms: before?.placement.platforms,
     isRequired: wasPushed || (isOptional ? false : undefined),
     isBuilt,
+    needsDigest: hold?.isLasting,
+    keepsImage: hold?.isLasting && hold.kept !== undefined,
   });
 }
 

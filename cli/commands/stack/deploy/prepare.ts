@@ -3,6 +3,7 @@ import type { DesiredStack } from '../../../../proto/gen/tallship/v1/DesiredStac
 import type { ServiceSpec } from '../../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isGlobal, type Service } from '../../../../proto/model/index.ts';
 import { autoscaleLabel } from '../../../../proto/model/services/autoscale.ts';
+import { holdImported } from '../../../../proto/model/stacks/image-hold.ts';
 import { keepScaleLabel, keepsScale } from '../../../../proto/model/stacks/kept-scale.ts';
 import { passwordSecretOf } from '../../../../proto/model/stacks/preview-names.ts';
 import { inStack } from '../../../../proto/model/stacks/stack.ts';
@@ -130,6 +131,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   else if ((flags.service ?? flags.imported) === undefined) await checkServiceName(context, read, flags);
   for (const text of flags.scale ?? []) applyScale(project, written, text);
   for (const spec of written.services) flags.imported?.adaptSpec(spec);
+  if (flags.imported !== undefined) written.services.forEach(holdImported);
   const contentFlags = { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs, placeholders: read.placeholders ?? [] };
   // If there are builds or uploads, run the checks before them and read the stack after them, because they change the cluster and take a
   // long time. Otherwise everything is read concurrently.

@@ -5,8 +5,9 @@ import { withPinFlag, type PinFlags } from '../../service/pin-image.ts';
 
 export interface ResolveFlags {
   /**
-   * When image tags are resolved to digests. `pulled` is like `always`, but a service with data moves only to an image that `compose pull`
-   * has fetched. `missing` is like `changed`, but a service with data also keeps its image through `compose down`.
+   * When image tags are resolved to digests. The default is like `always`, but a service that holds its image keeps it. With `pulled`, a
+   * service with data also moves only to an image that `compose pull` has fetched. `missing` is like `changed`, but a service with data also
+   * keeps its image through `compose down`.
    */
   readonly resolvePolicy?: 'always' | 'pulled' | 'missing' | 'changed' | 'never';
 }
@@ -19,10 +20,8 @@ export function pullFlagsOf(pull: string | undefined): PinFlags & ResolveFlags {
 
 /** Adds `--resolve-image` and `--no-resolve-image`. Both `--resolve-image never` and `--no-resolve-image` set `resolveImage` to false. */
 export function withResolveFlags(command: Command): Command {
-  const description = 'when to ask the registry for the digest of a tag; otherwise the deployed digest is kept';
-  const option = new Option('--resolve-image <when>', description)
-    .choices(['always', 'changed', 'never'])
-    .default('always');
+  const description = "when a service gets its tag's newest image (default: always, unless it holds its image)";
+  const option = new Option('--resolve-image <when>', description).choices(['always', 'changed', 'never']);
   // Give this option another name, because commander would store `--resolve-image` and `--no-resolve-image` in the same value.
   option.name = () => 'resolve-policy';
   return withPinFlag(command)

@@ -27,6 +27,10 @@ export interface ClaimInput {
    * The stack of the service, or empty if it has none.
    */
   'stack'?: (string);
+  /**
+   * True if the service holds `image` because it was imported. Its Compose file does not say so, and its spec ends with the service.
+   */
+  'isHeldByImport'?: (boolean);
 }
 
 /**
@@ -54,4 +58,8 @@ export interface Claim {
    * The stack of the service, or empty if it has none.
    */
   'stack'?: (string);
+  /**
+   * True if the service holds `image` because it was imported. Its Compose file does not say so, and its spec ends with the service.
+   */
+  'isHeldByImport'?: (boolean);
 }

@@ -57,6 +57,10 @@ export interface VolumeCopyInput {
    * For an anonymous volume that is `unpinned`: the replica that it belongs to, as `SERVICE.SLOT`. Only ListVolumes sets it.
    */
   'replica'?: (string);
+  /**
+   * True if an imported service holds one of `images`; see Claim.is_held_by_import.
+   */
+  'isHeldByImport'?: (boolean);
 }
 
 /**
@@ -111,4 +115,8 @@ export interface VolumeCopy {
    * For an anonymous volume that is `unpinned`: the replica that it belongs to, as `SERVICE.SLOT`. Only ListVolumes sets it.
    */
   'replica'?: (string);
+  /**
+   * True if an imported service holds one of `images`; see Claim.is_held_by_import.
+   */
+  'isHeldByImport'?: (boolean);
 }
