@@ -25,7 +25,8 @@ export function stackOfName({ view, scope }: Pick<Author, 'view' | 'scope'>, nam
   return stacks.findLast((stack) => stackExists(view, stack)) ?? stacks[0];
 }
 
-function prefixesOf(name: string): string[] {
+/** The stacks that a name of the form `STACK_NAME` fits, shortest first. */
+export function prefixesOf(name: string): string[] {
   return [...name.matchAll(/_/g)].map(({ index }) => name.slice(0, index));
 }
 

@@ -45,7 +45,14 @@ export const scopedReads: Rules = {
       const view = store.view();
       return {
         ...rest,
-        revisions: revisions.map((one) => ({ ...one, error: conceal(view, credential.scope, one.error ?? '') })),
+        // Conceal every field except the user's own text, and what the stack's specs show anyway.
+        revisions: revisions.map(({ message = '', images = {}, secrets = [], configs = [], ...written }) => ({
+          ...conceal(view, credential.scope, written),
+          message,
+          images,
+          secrets,
+          configs,
+        })),
       };
     },
     async *WatchDeployment(request, { next, store, credential }) {

@@ -33,7 +33,11 @@ export const volumeReads: Rules['Control'] = {
   },
 };
 
-function withVisibleUsers(view: View, scope: CredentialScope, { stack, ...copy }: VolumeCopyInput): VolumeCopyInput {
+export function withVisibleUsers(
+  view: View,
+  scope: CredentialScope,
+  { stack, ...copy }: VolumeCopyInput,
+): VolumeCopyInput {
   const { source = '', services = [], images = {}, protection, leftover } = copy;
   const isVisible = (name: string): boolean => {
     const service = view.byName('SERVICE', name);

@@ -5,6 +5,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { statusOf } from '../../deployments/index.ts';
 import { conceal, concealText } from './conceal.ts';
 import type { RuleCall, Rules } from './rule.ts';
+import { withVisibleUsers } from './scoped-volumes.ts';
 import { storedSubmission } from './write-checks.ts';
 
 /**
@@ -35,8 +36,10 @@ export const scopedWrites: Rules = {
     PlanVolumes: async (request, call) =>
       conceal(call.store.view(), call.credential.scope, await concealingErrors(call, request)),
     async PlanRemoval(request, { next, credential, store }) {
-      const plan = await next(request);
-      return { ...plan, kept: conceal(store.view(), credential.scope, plan.kept ?? []) };
+      const { copies = [], kept = [], ...plan } = await next(request);
+      const view = store.view();
+      const visible = copies.map((copy) => withVisibleUsers(view, credential.scope, copy));
+      return { ...plan, copies: visible, kept: conceal(view, credential.scope, kept) };
     },
     UpdateStackVariables: (request, { next }) => next(request),
   },

@@ -79,7 +79,7 @@ function rivalProblems(user: VolumeUser, counts: (other: VolumeUser) => boolean,
         stack === undefined ? command('service', 'scale', `${name}=0`) : command('stack', 'stop', '-p', stack, name);
       const remedy = oneOff
         ? `use \`tsctl stack exec\`, or ${stop} first`
-        : `remove ${name} first (after a rename, deploy with --prune), or mount it read-only`;
+        : `remove service ${name} first (after a rename, deploy with --prune), or mount it read-only`;
       const message =
         `${describeDatabase(writer.access === 'single-writer' ? writer : theirs)}, and service ${name} already writes to it; ` +
         `${remedy}; ${sharingAdvice(writer)}`;

@@ -136,11 +136,11 @@ export class ServerRule {
     const hostname = volumes.hostnameOf(rival.nodeId);
     const { serviceName } = rival;
     if (volumes.view.get('NODE', rival.nodeId)?.status.state === 'DOWN') {
-      return `${what}, and ${serviceName} may still run on ${hostname}, which is down; once it is powered off, run \`tsctl node rm --force ${hostname}\``;
+      return `${what}, and service ${serviceName} may still run on ${hostname}, which is down; once it is powered off, run \`tsctl node rm --force ${hostname}\``;
     }
-    if (!isWanted(rival)) return `${what}; waiting for ${serviceName} to stop on ${hostname}`;
+    if (!isWanted(rival)) return `${what}; waiting for service ${serviceName} to stop on ${hostname}`;
     const command = rival.serviceId === task.serviceId ? `scale ${serviceName}=1` : `rm ${serviceName}`;
-    return `${what}, and ${serviceName} already writes to it on ${hostname}; run \`tsctl service ${command}\`, or ${sharingAdvice(database)}`;
+    return `${what}, and service ${serviceName} already writes to it on ${hostname}; run \`tsctl service ${command}\`, or ${sharingAdvice(database)}`;
   }
 
   #isKnownToRun(task: Task): boolean {
