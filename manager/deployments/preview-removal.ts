@@ -7,7 +7,7 @@ import { foreignImagesOf, ownsImage } from '../../proto/model/rights/image-right
 import { optionsOf, type Service } from '../../proto/model/index.ts';
 import { previewImageOf } from '../../proto/model/stacks/preview-names.ts';
 import type { Transaction, View } from '../store/index.ts';
-import { updateStack } from './stack.ts';
+import { noVariables, updateStack } from './stack.ts';
 
 /**
  * The stack's preview record, or undefined if the cluster was restored since the preview's last deploy. The volumes with that stack's name
@@ -34,6 +34,16 @@ export function markRemoving(preview: Preview, services: readonly Service[]): Pr
   return withServices({ ...preview, isRemoving: true, removedServiceIds }, specs);
 }
 
+/** The warning that a removal deletes a preview's stored variables, without which its next deploy runs with the original's values. */
+export function lostVariablesWarnings(view: View, stack: string): string[] {
+  const { preview, variables = {}, envFiles = [] } = { ...view.get('STACK', stack) };
+  const names = new Set([variables, ...envFiles.map((file) => file.variables)].flatMap((one) => Object.keys(one)));
+  if (preview === undefined || names.size === 0) return [];
+  return [
+    `the preview's own variables are removed with it: ${[...names].join(', ')}; set them again before its next deploy, which otherwise gets the values of stack ${preview.settings.original}`,
+  ];
+}
+
 /** The names under which the preview may have built images, except those that another stack owns or uses. */
 export function builtImagesOf(view: View, stack: string): string[] {
   const scope = { stacks: [stack], domains: [], grants: [] };
@@ -44,7 +54,7 @@ export function builtImagesOf(view: View, stack: string): string[] {
 
 /**
  * Removes the records that remain once a preview's objects and data are gone. The preview's last deployment is kept, because a client may
- * still be watching it. Its stored variables are kept too, because its next deploy would otherwise get the original's values.
+ * still be watching it.
  */
 export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStatus): void {
   const { view } = tx;
@@ -59,6 +69,7 @@ export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStat
   for (const { id, status } of view.lookup('DEPLOYMENT', 'stack', stack))
     if (status.number !== number) tx.remove('DEPLOYMENT', id);
   updateStack(tx, stack, () => ({
+    ...noVariables,
     externalVolumes: [],
     unfinishedClones: [],
     inputs: undefined,

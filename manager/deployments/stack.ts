@@ -14,6 +14,7 @@ type Content = Pick<
 > & {
   readonly inputs?: Stack['inputs'] | undefined;
   readonly preview?: Stack['preview'] | undefined;
+  readonly variablesExpireAtMs?: number | undefined;
 };
 
 const empty: Content = {
@@ -25,6 +26,15 @@ const empty: Content = {
   checkpoints: [],
   inputs: undefined,
   preview: undefined,
+  variablesExpireAtMs: undefined,
+};
+
+/** The change that removes all that `stack env` has stored. */
+export const noVariables: Partial<Content> = {
+  variables: {},
+  envFiles: [],
+  lockedVariables: [],
+  variablesExpireAtMs: undefined,
 };
 
 /** Creates or changes a stack's record, and removes it once it is empty. Does nothing in a cluster before format version 4. */
@@ -42,10 +52,11 @@ export function updateStack(tx: Transaction, id: string, change: (current: Conte
     checkpoints,
     inputs,
     preview,
+    variablesExpireAtMs: stored?.variablesExpireAtMs,
   };
   const next = { ...current, ...change(current) };
   if (isEqual(next, current)) return;
-  const { inputs: nextInputs, preview: nextPreview, ...rest } = next;
+  const { inputs: nextInputs, preview: nextPreview, variablesExpireAtMs, ...rest } = next;
   if (isEqual(next, empty)) tx.remove('STACK', id);
   else
     tx.put('STACK', {
@@ -53,6 +64,7 @@ export function updateStack(tx: Transaction, id: string, change: (current: Conte
       ...rest,
       ...(nextInputs && { inputs: nextInputs }),
       ...(nextPreview && { preview: nextPreview }),
+      ...(variablesExpireAtMs !== undefined && { variablesExpireAtMs }),
     });
 }
 
@@ -71,6 +83,8 @@ export function recordInputs(tx: Transaction, stack: string, desired: DesiredSta
     .flatMap(({ task }) => task.container.mounts)
     .flatMap(({ source, volumeLabels: labels }) => (stackOf({ labels }) === stack ? source : []));
   updateStack(tx, stack, ({ externalVolumes, lockedVariables, inputs: before = noInputs }) => ({
+    // The variables now last as long as the stack does.
+    variablesExpireAtMs: undefined,
     externalVolumes: externalVolumes.filter((name) => !own.includes(name)),
     inputs: inputs && {
       ...(isPartial ? mergedInputs(before, inputs) : inputs),

@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { updateStack } from '../deployments/index.ts';
+import { noVariables, updateStack } from '../deployments/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { listPreviews } from './admission.ts';
 
@@ -19,7 +19,10 @@ const retryMs = { first: 10_000, max: 600_000 };
 /** The longest time that the loop sleeps at once, because a Node.js timer cannot exceed about 24 days. */
 const sleepMsMax = 24 * 3600_000;
 
-/** Removes the previews that have expired, and retries the removals that have failed. Runs on the leader, for one term. */
+/**
+ * Removes the previews that have expired, and the variables of those that were never created. Retries the removals that have failed. Runs on
+ * the leader, for one term.
+ */
 export function startPreviewExpiry(options: PreviewExpiryOptions): Running {
   const { store, clock, log } = options;
   return follow({
@@ -30,7 +33,12 @@ export function startPreviewExpiry(options: PreviewExpiryOptions): Running {
       observe: () => undefined,
       async work() {
         const view = store.view();
-        const times = listPreviews(view).map(([stack, preview]) => ({ stack, dueMs: dueMsOf(view, stack, preview) }));
+        const times = [
+          ...listPreviews(view).map(([stack, preview]) => ({ stack, dueMs: dueMsOf(view, stack, preview) })),
+          ...view
+            .lookup('STACK', 'expiring-variables')
+            .map(({ id, variablesExpireAtMs = Infinity }) => ({ stack: id, dueMs: variablesExpireAtMs })),
+        ];
         const due = times.filter(({ dueMs }) => dueMs <= clock.now());
         await Promise.all(due.map(({ stack }) => remove(options, stack)));
         const nextMs = Math.min(...times.filter((one) => !due.includes(one)).map(({ dueMs }) => dueMs));
@@ -56,9 +64,10 @@ async function remove({ store, clock, submit }: PreviewExpiryOptions, stack: str
   // Check the expiry again in the transaction, because a deploy may just have renewed the preview. Once the preview is marked as being
   // removed, deploys are refused.
   await store.update((tx) => {
-    updateStack(tx, stack, ({ preview }) =>
-      preview && preview.expiresAtMs <= clock.now() ? { preview: { ...preview, isRemoving: true } } : {},
-    );
+    updateStack(tx, stack, ({ preview, variablesExpireAtMs = Infinity }) => {
+      if (variablesExpireAtMs <= clock.now()) return noVariables;
+      return preview && preview.expiresAtMs <= clock.now() ? { preview: { ...preview, isRemoving: true } } : {};
+    });
   }, actor);
   const view = store.view();
   if (!view.get('STACK', stack)?.preview?.isRemoving) return;

@@ -69,7 +69,8 @@ const lookupKeys: KeysOfKind = {
     ...(anonymous === undefined ? [] : [joinKey('anonymous', anonymous.service)]),
     ...(isUnverified ? [joinKey('unverified')] : []),
   ],
-  STACK: ({ preview, unfinishedClones, checkpoints }) => [
+  STACK: ({ preview, unfinishedClones, checkpoints, variablesExpireAtMs }) => [
+    ...(variablesExpireAtMs === undefined ? [] : [joinKey('expiring-variables')]),
     ...(checkpoints.length > 0 ? [joinKey('checkpoints')] : []),
     ...(preview === undefined ? [] : [joinKey('preview')]),
     ...(unfinishedClones.length > 0 ? [joinKey('unfinished-clones')] : []),

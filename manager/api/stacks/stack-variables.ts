@@ -1,3 +1,4 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariables.ts';
 import type { UpdateStackVariablesRequest } from '../../../proto/gen/tallship/v1/UpdateStackVariablesRequest.ts';
 import type { Secret } from '../../../proto/model/index.ts';
@@ -125,7 +126,7 @@ function maskedDigestOf(secret: Secret, variables: readonly (readonly [string, s
 
 /** Sets, unsets and locks a stack's variables. Idempotent. Error messages never quote a value. */
 export function updateVariables(tx: Transaction, request: UpdateStackVariablesRequest): void {
-  const { stack, set, unset, envFile, imported, lock, unlock } = request;
+  const { stack, set, unset, envFile, imported, lock, unlock, previewTtlMs } = request;
   const version = clusterVersion(tx.view);
   if (version < 4)
     throw new AppError('unsupported', "the managers are too old to store a stack's variables; upgrade all of them");
@@ -134,6 +135,7 @@ export function updateVariables(tx: Transaction, request: UpdateStackVariablesRe
   const isName = (text: string): boolean => text !== '' && !/\p{Cc}/u.test(text);
   refuse([
     ...(isName(stack) ? [] : ['variables need a stack name without control characters']),
+    ...((previewTtlMs ?? 1) > 0 ? [] : ["a preview's time to live must be more than 0"]),
     ...([envFile, imported?.path].every((path) => path === undefined || isName(path))
       ? []
       : ['an env file needs a path without control characters']),
@@ -143,6 +145,11 @@ export function updateVariables(tx: Transaction, request: UpdateStackVariablesRe
     }),
   ]);
   updateStack(tx, stack, (current) => {
+    if (current.preview?.isRemoving && (Object.keys(set).length > 0 || imported !== undefined))
+      throw new AppError(
+        'failedPrecondition',
+        `the preview ${stack} is being removed with its variables; ${command('stack', 'rm', stack)} waits for that`,
+      );
     const next = changedValues(current, request);
     const { variables, envFiles } = next;
     const unknown = lock.find((name) => !isStored(next, name));
@@ -166,7 +173,12 @@ export function updateVariables(tx: Transaction, request: UpdateStackVariablesRe
         names: names.filter((name) => path !== envFile || !unset.includes(name)),
       })),
     };
-    return { variables, envFiles, lockedVariables, inputs };
+    // Never let variables expire that were stored without the name of a preview, because an ordinary stack may need them.
+    const isNew = tx.view.get('STACK', stack) === undefined && tx.view.lookup('SERVICE', 'stack', stack).length === 0;
+    const isWaiting = (isNew || current.variablesExpireAtMs !== undefined) && previewTtlMs !== undefined;
+    const hasValues = Object.keys(variables).length + envFiles.length > 0;
+    const variablesExpireAtMs = isWaiting && hasValues ? Math.ceil(tx.nowMs + previewTtlMs) : undefined;
+    return { variables, envFiles, lockedVariables, inputs, variablesExpireAtMs };
   });
 }
 

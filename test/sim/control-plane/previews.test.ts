@@ -34,6 +34,8 @@ const shop = {
   networks: { shared: { external: true } },
 };
 
+const setOwn = 'stack env set -p shop --preview pr-42 MODE=own';
+
 interface Shop extends DomainCluster {
   readonly up: (flags: string) => Promise<string>;
   /** On all nodes. */
@@ -228,6 +230,7 @@ describe('a preview', { concurrency: true }, () => {
   it('is removed on expiry by another leader, also from a node that was down', async (t) => {
     const { cluster, run, up, service, volumes, traces } = await startShop(t);
     assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
+    assert.match(await run(setOwn), /^0 /);
     await cluster.store.update((tx) => tx.put('CERTIFICATE', { id: certificateId('acme', `${stack}.example.org`) }));
     const [{ nodeId } = assert.fail()] = cluster.tasks(service(`${stack}_db`).id);
     const host = cluster.agents.find((one) => one.nodeId === nodeId) ?? assert.fail();
@@ -237,15 +240,42 @@ describe('a preview', { concurrency: true }, () => {
     await cluster.clock.advance(9 * minuteMs);
     assert.deepEqual(cluster.store.view().lookup('SERVICE', 'stack', stack), []);
     assert.match(await up('shop --preview pr-42'), /^[1-9].*is being removed/s);
+    assert.match(await run(setOwn), /^[1-9].*is being removed with its variables/s);
     assert.match(await run(`stack rm ${stack}`), /^[1-9].*is down; the removal finishes by itself/s);
     host.powerOn();
     await cluster.clock.advance(minuteMs);
     assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
   });
 
+  it('that is never created loses its variables, and no other stack does', async (t) => {
+    const { cluster, run, up, traces } = await startShop(t);
+    const flags = ['shop --preview pr-42', 'shop --preview live', 'shop-next', 'shop-both', 'shop --preview both'];
+    for (const one of flags) assert.match(await run(`stack env set -p ${one} MODE=own`), /^0 /);
+    assert.match(await up('shop --preview pr-42 --data-from shopp'), /^[1-9]/);
+    assert.match(await up('shop --preview live'), /^0 /);
+    const expiring = cluster.store.view().lookup('STACK', 'expiring-variables');
+    const daysOf = (atMs = 0): number => Math.round((atMs - cluster.clock.now()) / (24 * 60 * minuteMs));
+    assert.deepEqual(
+      expiring.map(({ id, variablesExpireAtMs }) => [id, daysOf(variablesExpireAtMs)]),
+      [[stack, 7]],
+    );
+    const variablesExpireAtMs = Math.ceil(cluster.clock.now()) + minuteMs;
+    await cluster.store.update((tx) => void tx.patch('STACK', stack, { variablesExpireAtMs }));
+    assert.deepEqual(traces(), ['STACK']);
+    await cluster.clock.advance(2 * minuteMs);
+    const owners = cluster.store
+      .view()
+      .list('STACK')
+      .filter(({ variables }) => variables['MODE'] === 'own');
+    assert.deepEqual([traces(), owners.map(({ id }) => id).toSorted()], [[], ['shop-both', 'shop-live', 'shop-next']]);
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+    assert.match(await run(setOwn), /^0 /);
+  });
+
   it('is removed like an ordinary stack in a restored cluster, and never expires there', async (t) => {
     const { cluster, run, up, volumes, traces } = await startShop(t);
     assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
+    assert.match(await run(setOwn), /^0 /);
     const before = volumes();
     await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { epoch: 7 }));
     await cluster.clock.advance(9 * minuteMs);
@@ -253,6 +283,7 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await run('stack ls'), new RegExp(`${stack} +2 +shop +never`));
     assert.match(await up('shop --preview pr-42 --ttl 2m'), /^[1-9] .*`tsctl stack rm --volumes shop-pr-42`/s);
     assert.match(await run(`stack rm ${stack}`), /^0 /);
+    assert.deepEqual(cluster.store.view().get('STACK', stack)?.variables ?? {}, {});
     await cluster.clock.advance(3 * minuteMs);
     assert.deepEqual(volumes(), before);
     assert.match(await run(`stack rm --volumes ${stack}`), /^0 /);
@@ -300,10 +331,7 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await up('shop'), /^0 /);
     const env = [`${stack}_web`, 'shop_web'].flatMap((name) => service(name).spec.task.container.env);
     assert.deepEqual(env, ['MODE=own', 'MODE=stored']);
-    assert.match(await run(`stack rm ${stack}`), /^0 /);
-    assert.match(await up('shop --preview pr-42 --password-secret team'), /^0 /);
-    assert.deepEqual(service(`${stack}_web`).spec.task.container.env, ['MODE=own']);
-    for (const line of [`stack rm ${stack}`, `stack env unset -p ${stack} MODE`]) assert.match(await run(line), /^0 /);
+    assert.match(await run(`stack rm ${stack}`), /^0 .*own variables are removed with it: MODE; .* of stack shop/s);
     const secrets = cluster.store.view().list('SECRET');
     assert.deepEqual([traces(), secrets.map(({ spec }) => spec.name)], [[], ['team']]);
   });

@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
 import { relative } from 'node:path/posix';
+import { withoutNewerFields } from '../../../../proto/gate/marks.ts';
 import type { StackVariables } from '../../../../proto/gen/tallship/v1/StackVariables.ts';
 import type { UpdateStackVariablesRequestInput } from '../../../../proto/gen/tallship/v1/UpdateStackVariablesRequest.ts';
 import { inStack } from '../../../../proto/model/stacks/stack.ts';
@@ -22,13 +23,19 @@ export interface Target {
   /** The path in `--for`, relative to the project directory. */
   readonly envFile: string | undefined;
   readonly command: EnvCommand;
+  /** Whether `--preview` has named the stack. */
+  readonly isPreview: boolean;
 }
+
+/** How long the variables of a preview wait for its first deploy. */
+const previewTtlMs = 7 * 24 * 3600_000;
 
 export async function targetOf(context: Context, flags: EnvFlags): Promise<Target> {
   if (flags.for === '' || flags.for === '-') throw new AppError('invalid', '--for needs the path of an env file');
   const stack = await resolveStack(context, flags, undefined, { mayBeNew: true });
   const command = envCommandFor(() => (hasProjectFlags(flags) || flags.preview !== undefined ? ['-p', stack] : []));
-  if (flags.for === undefined) return { stack, envFile: undefined, command };
+  const isPreview = flags.preview !== undefined;
+  if (flags.for === undefined) return { stack, envFile: undefined, command, isPreview };
   await requireFormat(context, '--for');
   const { cwd } = context.io;
   const directory = (await peekProject(context.io, flags))?.directory ?? posixPath(cwd, cwd);
@@ -36,6 +43,7 @@ export async function targetOf(context: Context, flags: EnvFlags): Promise<Targe
     stack,
     envFile: relative(directory, resolvePath(directory, posixPath(flags.for, cwd), homeOf(context))),
     command,
+    isPreview,
   };
 }
 
@@ -55,10 +63,13 @@ export async function fetchVariables(context: Context, stack: string, redacted: 
 
 export async function update(
   context: Context,
-  { stack, envFile }: Target,
+  { stack, envFile, isPreview }: Target,
   change: UpdateStackVariablesRequestInput,
 ): Promise<void> {
-  const request = { stack, ...(envFile !== undefined && { envFile }), ...change };
+  // A cluster that cannot store the expiry yet keeps the variables until the preview is deployed and removed.
+  const expiry =
+    isPreview && withoutNewerFields('UpdateStackVariablesRequest', { previewTtlMs }, await clusterVersionOf(context));
+  const request = { stack, ...(envFile !== undefined && { envFile }), ...expiry, ...change };
   await callOrRefuse(await context.control(), 'updateStackVariables', request);
 }
 

@@ -40,6 +40,10 @@ export interface StackInput {
    * The checkpoints of the stack's revisions, oldest first.
    */
   'checkpoints'?: (_tallship_v1_CheckpointInput)[];
+  /**
+   * When the variables are removed. Present only if they were stored for a preview that no deploy has created yet.
+   */
+  'variablesExpireAtMs'?: (number | string | Long);
 }
 
 /**
@@ -74,4 +78,8 @@ export interface Stack {
    * The checkpoints of the stack's revisions, oldest first.
    */
   'checkpoints': (_tallship_v1_Checkpoint)[];
+  /**
+   * When the variables are removed. Present only if they were stored for a preview that no deploy has created yet.
+   */
+  'variablesExpireAtMs'?: (number);
 }

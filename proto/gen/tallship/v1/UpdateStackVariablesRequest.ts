@@ -2,6 +2,7 @@
 // Original file: stacks.proto
 
 import type { StoredEnvFileInput as _tallship_v1_StoredEnvFileInput, StoredEnvFile as _tallship_v1_StoredEnvFile } from '../../tallship/v1/StoredEnvFile.ts';
+import type { Long } from '@grpc/proto-loader';
 
 export interface UpdateStackVariablesRequestInput {
   'stack'?: (string);
@@ -17,6 +18,10 @@ export interface UpdateStackVariablesRequestInput {
   'imported'?: (_tallship_v1_StoredEnvFileInput);
   'lock'?: (string)[];
   'unlock'?: (string)[];
+  /**
+   * Set if the user has named the stack as a preview: how long the variables wait for its first deploy.
+   */
+  'previewTtlMs'?: (number | string | Long);
 }
 
 export interface UpdateStackVariablesRequest {
@@ -33,4 +38,8 @@ export interface UpdateStackVariablesRequest {
   'imported'?: (_tallship_v1_StoredEnvFile);
   'lock': (string)[];
   'unlock': (string)[];
+  /**
+   * Set if the user has named the stack as a preview: how long the variables wait for its first deploy.
+   */
+  'previewTtlMs'?: (number);
 }
