@@ -3,10 +3,12 @@ import { join } from 'node:path';
 import type { S3Target } from '../../proto/gen/tallship/v1/S3Target.ts';
 import type { SftpTarget } from '../../proto/gen/tallship/v1/SftpTarget.ts';
 import { problemOfTarget } from '../../proto/model/backups/backup-target.ts';
-import type { BackupTarget } from '../../proto/model/backups/backups.ts';
+import type { RepositoryKeys } from '../../proto/model/backups/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { readTextIfReadable, type ByteStreams } from '../host/index.ts';
 import { connectDirectory } from './directory-client.ts';
+import type { RestPort } from './rest-port.ts';
+import { openPastRepository } from './s3/past-repository.ts';
 
 /** How restic reaches a target. Secrets are in the environment or in files, never in the arguments. */
 export interface Backend {
@@ -20,14 +22,24 @@ export interface Backend {
 const plain = { args: [], explain: (text: string): string => text, close: async (): Promise<void> => undefined };
 
 /** Prepares restic's access to a backup target. `keys` is a private directory for files that hold secrets. */
-export async function openBackend(target: BackupTarget, keys: string, link?: ByteStreams): Promise<Backend> {
+export async function openBackend(
+  { target, asOfMs }: RepositoryKeys,
+  keys: string,
+  { link, signal }: { readonly link?: ByteStreams | undefined; readonly signal: AbortSignal },
+): Promise<Backend> {
   // Validate the target first. Without both S3 keys, restic would ask the cloud's metadata service for the host's own credentials.
   const problem = problemOfTarget(target);
   if (problem !== undefined) throw new AppError('invalid', problem);
-  if (target.s3 !== undefined) return s3Backend(target.s3, keys);
+  if (target.s3 !== undefined)
+    return asOfMs === undefined
+      ? s3Backend(target.s3, keys)
+      : restBackend(await openPastRepository(target.s3, asOfMs, signal));
   if (target.sftp !== undefined) return sftpBackend(target.sftp, keys);
   if (link === undefined) return { ...plain, env: { RESTIC_REPOSITORY: `local:${target.directory?.path}` } };
-  const { url, password, close } = await connectDirectory(link);
+  return restBackend(await connectDirectory(link));
+}
+
+function restBackend({ url, password, close }: RestPort): Backend {
   const explain = (text: string): string => text.replaceAll(password, '***');
   return { ...plain, env: { RESTIC_REPOSITORY: `rest:${url}` }, explain, close };
 }

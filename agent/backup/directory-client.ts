@@ -1,37 +1,21 @@
-import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect, type ClientHttp2Session } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import type { ByteStreams } from '../host/index.ts';
 import { duplexOf, sessionOptions, windowBytes } from './link.ts';
-
-export interface DirectoryConnection {
-  /** The URL for restic's REST backend, including the password. */
-  readonly url: string;
-  readonly password: string;
-  readonly close: () => Promise<void>;
-}
+import { openRestPort, type RestPort } from './rest-port.ts';
 
 /** Offers restic a loopback port, and passes its requests over `link` to `serveDirectory` on the node that has the repository. */
-export async function connectDirectory(link: ByteStreams): Promise<DirectoryConnection> {
+export function connectDirectory(link: ByteStreams): Promise<RestPort> {
   const session = connect('http://repository', { createConnection: () => duplexOf(link), ...sessionOptions });
   // Ignore session errors here, because a broken link also fails each request and cancels the step.
   session.on('error', () => undefined).on('connect', () => session.setLocalWindowSize(windowBytes));
-  const password = randomBytes(24).toString('hex');
-  const expected = Buffer.from(`Basic ${Buffer.from(`restic:${password}`).toString('base64')}`);
-  const server = createServer({ requestTimeout: 0 }, (request, response) => {
-    const given = Buffer.from(request.headers.authorization ?? '');
-    if (given.length !== expected.length || !timingSafeEqual(given, expected)) response.writeHead(401).end();
-    else if (session.closed || session.destroyed) response.writeHead(502).end();
-    else forward(session, request, response);
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const close = async (): Promise<void> => {
-    server.close().closeAllConnections();
-    session.destroy();
-  };
-  return { url: `http://restic:${password}@127.0.0.1:${(server.address() as AddressInfo).port}/`, password, close };
+  return openRestPort(
+    (request, response) => {
+      if (session.closed || session.destroyed) response.writeHead(502).end();
+      else forward(session, request, response);
+    },
+    () => session.destroy(),
+  );
 }
 
 function forward(session: ClientHttp2Session, request: IncomingMessage, response: ServerResponse): void {

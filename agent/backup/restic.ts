@@ -3,7 +3,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { TransientError, retryOutage } from '../../proto/http/retry.ts';
-import { describeTarget, type RepositoryKeys } from '../../proto/model/backups/backups.ts';
+import type { RepositoryKeys } from '../../proto/model/backups/backups.ts';
+import { describeRepository } from '../../proto/rpc/backups/describe-repository.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runStreaming, type ByteStreams } from '../host/index.ts';
 import { openBackend, type Backend } from './backend.ts';
@@ -77,7 +78,7 @@ export class Restic {
   }
 
   #failure(code: number | null, stderr: string): AppError {
-    return resticError(code, this.#backend.explain(stderr), describeTarget(this.#options.repository.target));
+    return resticError(code, this.#backend.explain(stderr), describeRepository(this.#options.repository));
   }
 
   async #execute(
@@ -161,7 +162,7 @@ export async function withRestic<T>(options: ResticOptions, work: (restic: Resti
   await mkdir(options.runDirectory, { recursive: true, mode: 0o700 });
   const keys = await mkdtemp(join(options.runDirectory, 'keys-'));
   try {
-    const backend = await openBackend(options.repository.target, keys, options.link);
+    const backend = await openBackend(options.repository, keys, options);
     try {
       return await work(new Restic(options, backend));
     } finally {

@@ -1,6 +1,5 @@
 /** Configures the cluster's backup repository. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/ConfigureBackupsRequest.ts';
 import type { ConfigureBackupsResponse } from '../../proto/gen/tallship/v1/ConfigureBackupsResponse.ts';
 import {
@@ -10,10 +9,14 @@ import {
   type BackupConfig,
   type BackupTarget,
 } from '../../proto/model/backups/backups.ts';
+import type { BackupReply } from '../../proto/model/backups/backup-steps.ts';
 import type { Repository } from '../../proto/model/backups/backups.ts';
+import { newRecoveryKey } from '../../proto/rpc/backups/backup-keys.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { currentNodes } from '../volumes/inventory/node-inventory.ts';
 import { locateDirectory } from './directory.ts';
+import { historyAdvice, withHistoryAdvice } from './history-advice.ts';
+import { untested } from './protection.ts';
 import { readyNodes, RepositoryClient, type BackupPorts } from './repository.ts';
 import { defaultRetention } from './retention.ts';
 import { applySettings, defaultSchedule } from './settings.ts';
@@ -30,7 +33,9 @@ export async function configureTarget(
   const target = located === undefined ? request.target : { directory: located.directory };
   const before = await storedConfig(ports);
   const repository = { target, recoveryKey: request.recoveryKey ?? before.recoveryKey };
-  const { repositoryId, isCreated } = await open(ports, repository, before, request.recoveryKey !== undefined, signal);
+  const opened = await open(ports, repository, before, request.recoveryKey !== undefined, signal);
+  const { repositoryId, deletedAtMs } = opened;
+  const tested = target.s3 && { protection: opened.protection ?? untested };
   const client = new RepositoryClient(ports, repository, repositoryId, signal);
   const ready = readyNodes(store.view());
   const errors: string[] = [];
@@ -41,12 +46,18 @@ export async function configureTarget(
   const listing = await client.list();
   signal.throwIfAborted();
   await store.update((tx) => {
-    const { verification, lastRehearsal, fault: _fault, ...config } = tx.get('BACKUP_CONFIG', backupConfigId) ?? before;
+    const {
+      verification,
+      lastRehearsal,
+      fault: _f,
+      protection: _p,
+      ...config
+    } = tx.get('BACKUP_CONFIG', backupConfigId) ?? before;
     const kept = repositoryId === before.repositoryId && {
       ...(verification && { verification }),
       ...(lastRehearsal && { lastRehearsal }),
     };
-    tx.put('BACKUP_CONFIG', { ...config, ...kept, ...repository, repositoryId });
+    tx.put('BACKUP_CONFIG', { ...config, ...kept, ...repository, ...tested, repositoryId });
     applySettings(tx, { ...request, isPaused: request.isPaused ?? false });
   }, actor);
   await client.sync(listing);
@@ -55,10 +66,15 @@ export async function configureTarget(
     .map(({ description }) => `node ${description.hostname} is not ready, so its access was not checked`);
   if (before.target !== undefined && repositoryId !== before.repositoryId)
     warnings.push(`the backups at ${describeTarget(before.target)} are no longer listed; keep their recovery key`);
+  if (deletedAtMs !== undefined)
+    warnings.push(
+      `a repository here was deleted at ${new Date(deletedAtMs).toISOString()}, and the new one is empty; \`tsctl backup restore\` reads the old one with --as-of and an earlier time`,
+    );
   if (listing.unlistedRuns > 0) warnings.push(describeUnlisted(listing.unlistedRuns));
   return {
     recoveryKey: before.target === undefined && request.recoveryKey === undefined ? repository.recoveryKey : '',
-    isCreated,
+    isCreated: opened.found === 'created',
+    ...tested,
     checked: ready.map(({ description }) => description.hostname),
     warnings: [...(located?.warnings ?? []), ...warnings],
   };
@@ -69,7 +85,7 @@ export async function configureTarget(
  * created with it, so that a failure in between cannot leave a repository that nobody can open.
  */
 async function storedConfig({ store }: BackupPorts): Promise<BackupConfig> {
-  const recoveryKey = `TSKEY-1-${randomBytes(24).toString('hex')}`;
+  const recoveryKey = newRecoveryKey();
   const blank = { id: backupConfigId, recoveryKey, schedule: defaultSchedule, retention: defaultRetention };
   await store.update((tx) => tx.get('BACKUP_CONFIG', backupConfigId) ?? tx.create('BACKUP_CONFIG', blank));
   return store.view().get('BACKUP_CONFIG', backupConfigId) ?? assert.fail('the backup settings were not stored');
@@ -81,18 +97,23 @@ async function open(
   before: BackupConfig,
   hasOwnKey: boolean,
   signal: AbortSignal,
-): Promise<{ repositoryId: string; isCreated: boolean }> {
+): Promise<BackupReply & { readonly repositoryId: string }> {
   const place = describeTarget(repository.target);
   // Do not recreate the repository that is already in use. If it is missing, its disk is more likely unmounted than lost.
   const mayCreate = before.target === undefined || before.paused !== '' || describeTarget(before.target) !== place;
   const client = new RepositoryClient(ports, repository, '', signal);
-  const { found, repositoryId } = await client.onAny({ action: 'init', mayCreate });
-  if (repositoryId !== undefined) return { repositoryId, isCreated: found === 'created' };
+  const isBucket = repository.target.s3 !== undefined;
+  const opening = client.onAny({ action: 'init', mayCreate, ...(isBucket && { checksProtection: true }) });
+  const isExpected = hasOwnKey || !mayCreate;
+  const reply = await (isExpected ? withHistoryAdvice(opening, repository) : opening);
+  const { found, repositoryId } = reply;
+  if (repositoryId !== undefined) return { ...reply, repositoryId };
+  const remedy = isBucket ? 'use another location' : 'mount its disk';
   const reason =
     found === 'missing'
-      ? `the configured repository is not at ${place}; mount its disk or, to start a new one, run \`tsctl backup configure --off\` first`
+      ? `the configured repository is not at ${place}; ${remedy} or, to start a new one, run \`tsctl backup configure --off\` first`
       : hasOwnKey
         ? `the recovery key does not open the repository at ${place}`
         : `${place} holds a repository with another key; give that with --key-file, or use another location`;
-  throw new AppError('failedPrecondition', reason);
+  throw new AppError('failedPrecondition', reason + (isExpected ? historyAdvice(repository) : ''));
 }

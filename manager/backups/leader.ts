@@ -24,7 +24,9 @@ import { JobSet, untilStored, type KeyedJob } from '../store/jobs.ts';
 import { isCheckDue } from './check-schedule.ts';
 import { configureTarget } from './configure.ts';
 import { followRejoinedHost, rejoinedHostOf } from './directory.ts';
+import { historyAdvice, withHistoryAdvice } from './history-advice.ts';
 import { hasStackData } from './plan.ts';
+import { protectionPeriodMs, recordProtection, untested } from './protection.ts';
 import { RepositoryClient } from './repository.ts';
 import {
   applySettings,
@@ -55,6 +57,8 @@ export class BackupLeader implements Running {
   /** The last run that has given way to a restore, and how often it has. */
   #yielded: { readonly id: string; readonly count: number } | undefined;
   #checkedAtMs = 0;
+  /** When this leader last tested the protection of the bucket. */
+  #testedAtMs = -Infinity;
 
   constructor(options: RunPorts) {
     const { store, clock, log } = options;
@@ -151,19 +155,33 @@ export class BackupLeader implements Running {
     return this.#exclusive(signal, (either) => verifyRepository(this.#options, this.#client(either), readPercent));
   }
 
-  /** Opens the repository on one node, and throws if that fails. This takes no lock and writes nothing, so it needs no place in the queue. */
+  /**
+   * Opens the repository on one node, and throws if that fails. Now and then, it also tests the protection of a bucket. This takes no lock
+   * and changes none of restic's files, so it needs no place in the queue.
+   */
   async open(): Promise<void> {
-    const { store } = this.#options;
+    const { store, clock } = this.#options;
     const { target, repositoryId: expected } = requireConfig(store.view());
-    const { found, repositoryId } = await this.#client(this.#term.signal).onAny({ action: 'init', mayCreate: false });
-    if (repositoryId === expected) return;
+    const isDue = target.s3 !== undefined && Math.abs(clock.now() - this.#testedAtMs) >= protectionPeriodMs;
+    const action = { action: 'init', mayCreate: false, ...(isDue && { checksProtection: true }) } as const;
+    const opening = this.#client(this.#term.signal).onAny(action);
+    const { found, repositoryId, protection = untested } = await withHistoryAdvice(opening, { target });
+    if (repositoryId === expected) {
+      if (!isDue) return;
+      await store.update((tx) => recordProtection(tx, target, protection));
+      this.#testedAtMs = clock.now();
+      return;
+    }
     const host = store.view().get('NODE', target.directory?.nodeId ?? '')?.description.hostname;
     const place =
       target.directory === undefined ? describeTarget(target) : target.directory.path + (host ? ` on ${host}` : '');
-    const advice = target.directory === undefined ? '' : '; check that its disk is mounted';
+    const advice = target.directory === undefined ? historyAdvice({ target }) : '; check that its disk is mounted';
     throw found === 'missing'
       ? new AppError('notFound', `there is no repository at ${place}${advice}`)
-      : new AppError('failedPrecondition', `${place} holds another repository than the configured one`);
+      : new AppError(
+          'failedPrecondition',
+          `${place} holds another repository than the configured one${historyAdvice({ target })}`,
+        );
   }
 
   #exclusive<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -77,7 +77,8 @@ export function checkSettings(request: ConfigureBackupsRequest, nowMs: number): 
  * Throws if the request has settings that the cluster cannot store yet.
  */
 export function withCheckDefaults(view: View, request: ConfigureBackupsRequest): ConfigureBackupsRequest {
-  const isFirst = view.get('BACKUP_CONFIG', backupConfigId)?.target === undefined;
+  const config = view.get('BACKUP_CONFIG', backupConfigId);
+  const isFirst = config?.target === undefined && config?.verifySchedule === undefined;
   if (clusterVersion(view) >= 5) return isFirst ? { verifySchedule: defaultVerifySchedule, ...request } : request;
   const { verifySchedule, rehearseSchedule, rehearseStacks, startsRehearsal } = request;
   if ((verifySchedule ?? rehearseSchedule ?? rehearseStacks ?? startsRehearsal) === undefined) return request;
@@ -152,6 +153,7 @@ export function overviewOf(view: View): BackupOverview {
     ...(rehearsal && { rehearsal }),
     ...(lastRehearsal && { lastRehearsal }),
     ...(rehearsalCopy && { rehearsalCopy }),
+    ...(config?.protection && { protection: config.protection }),
     runs: newestFirst(view.list('BACKUP_RUN')),
     unlistedRuns: config?.unlistedRuns ?? 0,
   };

@@ -67,6 +67,7 @@ export const riskKinds = {
   'single-host': 'All replicas of a service run on one node, and `tsctl service rebalance` could spread them.',
   'members-share-host': 'Two members of a clustered application, such as etcd, keep their data on one node.',
   'no-backup': 'A service has data that is in no backup.',
+  'backup-unprotected': 'Any node could destroy the backups in the bucket, including their earlier versions.',
   'backup-on-same-host': 'The backups are in a directory of the node that has the data.',
   'failover-unready': 'A replicated volume would not fail over as its labels ask.',
   'host-unfit': 'A node fails one of the checks of `tsctl doctor`.',

@@ -17,6 +17,7 @@ const featureNames: Readonly<Record<string, string>> = {
   generic: 'generic resources',
   inboundBitsPerSecond: 'bandwidth limits',
   outboundBitsPerSecond: 'bandwidth limits',
+  asOfMs: '--as-of',
   ROTATE: 'rotation',
 };
 

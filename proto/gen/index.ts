@@ -38,6 +38,7 @@ import type * as BackupTarget_ from './tallship/v1/BackupTarget.ts';
 import type * as BackupVerification_ from './tallship/v1/BackupVerification.ts';
 import type * as BadAnswer_ from './tallship/v1/BadAnswer.ts';
 import type * as BindPaths_ from './tallship/v1/BindPaths.ts';
+import type * as BucketProtection_ from './tallship/v1/BucketProtection.ts';
 import type * as BypassGrant_ from './tallship/v1/BypassGrant.ts';
 import type * as BypassSignal_ from './tallship/v1/BypassSignal.ts';
 import type * as CanaryPolicy_ from './tallship/v1/CanaryPolicy.ts';
@@ -529,6 +530,7 @@ export interface MessageTypes {
   BackupVerification: { input: BackupVerification_.BackupVerificationInput; output: BackupVerification_.BackupVerification };
   BadAnswer: { input: BadAnswer_.BadAnswerInput; output: BadAnswer_.BadAnswer };
   BindPaths: { input: BindPaths_.BindPathsInput; output: BindPaths_.BindPaths };
+  BucketProtection: { input: BucketProtection_.BucketProtectionInput; output: BucketProtection_.BucketProtection };
   BypassGrant: { input: BypassGrant_.BypassGrantInput; output: BypassGrant_.BypassGrant };
   BypassSignal: { input: BypassSignal_.BypassSignalInput; output: BypassSignal_.BypassSignal };
   CanaryPolicy: { input: CanaryPolicy_.CanaryPolicyInput; output: CanaryPolicy_.CanaryPolicy };

@@ -1,6 +1,7 @@
 import { Command, Option } from 'commander';
 import type { BackupCheckSchedule } from '../../../proto/gen/tallship/v1/BackupCheckSchedule.ts';
 import type { BackupOverview } from '../../../proto/gen/tallship/v1/BackupOverview.ts';
+import type { BucketProtection } from '../../../proto/gen/tallship/v1/BucketProtection.ts';
 import { targetForms } from '../../../proto/model/backups/backup-target.ts';
 import type { BackupRetention } from '../../../proto/model/backups/backups.ts';
 import { checksUnsupported, describeRehearsal } from '../../../proto/model/backups/rehearsal.ts';
@@ -78,7 +79,9 @@ async function configure(context: Context, address: string | undefined, flags: C
       io,
       `${response?.isCreated ? 'Created' : 'Opened'} the repository, and checked it from ${response?.checked.join(', ')}.`,
     );
-  const { runs: _, ...settings } = await overview();
+  const { runs: _, ...stored } = await overview();
+  // A cluster whose upgrade is not finished does not store the result of the bucket's test.
+  const settings = { ...stored, ...(response?.protection && { protection: response.protection }) };
   const key = response?.recoveryKey ?? '';
   if (flags.output === 'json')
     print(io, JSON.stringify({ ...settings, ...(key && { recoveryKey: key }) }, undefined, 2));
@@ -107,6 +110,14 @@ function describeSchedule(schedule: BackupCheckSchedule | undefined): string {
   return `${schedule.cron} (UTC)${schedule.error === undefined ? '' : `; the last attempt failed: ${schedule.error}`}`;
 }
 
+function describeProtection(protection: BucketProtection | undefined): string {
+  if (protection === undefined) return 'cannot tell: the bucket has not been tested';
+  const { state, reason, historyDays: days } = protection;
+  if (state !== 'BUCKET_PROTECTED') return `${state === 'BUCKET_UNKNOWN' ? 'cannot tell' : 'not protected'}: ${reason}`;
+  const time = days === undefined ? 'without a time limit' : `for ${days} ${days === 1 ? 'day' : 'days'}`;
+  return `protected: it keeps deleted and overwritten files ${time}`;
+}
+
 function printSettings(io: Io, settings: Omit<BackupOverview, 'runs'>, key: string): void {
   const { repository, servedBy, schedule, retention, paused, nextRunAtMs, verification } = settings;
   if (repository === '') return print(io, 'Backups are not configured.');
@@ -118,6 +129,7 @@ function printSettings(io: Io, settings: Omit<BackupOverview, 'runs'>, key: stri
     : servedBy;
   const lines = {
     Repository: repository + (server && ` on ${server}`),
+    Bucket: repository.startsWith('s3:') ? describeProtection(settings.protection) : '',
     Schedule: `${schedule} (UTC)`,
     Keep: kept.join(', '),
     'Next backup': paused === '' ? formatTime(nextRunAtMs) : `none: backups are off (${paused})`,

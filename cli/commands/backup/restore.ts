@@ -17,7 +17,7 @@ import { take } from '../shared/flags.ts';
 import { followOperation } from '../shared/follow-operation.ts';
 import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
 import { parseUtcTimestamp } from '../shared/timestamp.ts';
-import { clusterVersionOf } from '../shared/cluster-version.ts';
+import { clusterVersionOf, requireSupported } from '../shared/cluster-version.ts';
 import { waitForRestarted } from '../volume/move.ts';
 import { waitForPreparation } from '../volume/preparation.ts';
 import { keptLines, planLines } from './restore-text.ts';
@@ -31,6 +31,7 @@ interface RestoreFlags extends TargetFlags {
   readonly wait?: boolean;
   readonly cancel?: boolean;
   readonly time?: string;
+  readonly asOf?: string;
   readonly backup?: string;
   readonly as?: string;
   readonly to?: string;
@@ -48,7 +49,7 @@ const firstNodePollPeriodMs = 200;
 const firstNodePollsMax = 150;
 
 export function restoreCommand(context: Context): Command {
-  const choosing = ['time', 'backup', 'as', 'to', 'from', 'load', 'skip', 'withRelated'];
+  const choosing = ['time', 'asOf', 'backup', 'as', 'to', 'from', 'load', 'skip', 'withRelated'];
   const collect = (text: string, earlier: string[] = []): string[] => [...earlier, text];
   const command = new Command('restore')
     .description('Restore a volume, a stack or the whole cluster, and keep what that replaces')
@@ -62,6 +63,10 @@ export function restoreCommand(context: Context): Command {
     )
     .option('--to <node>', 'put the data on this node (default: where it is, or a suitable node if that one is lost)')
     .option('--from <repository>', "read this repository instead of the cluster's own")
+    .option(
+      '--as-of <time>',
+      'S3: read the bucket as it was at this time, before its files were deleted or overwritten',
+    )
     .option(
       '--load <service[=command]>',
       "load the service's dump instead of its files, with the saved command or this one (repeatable)",
@@ -86,7 +91,8 @@ export function restoreCommand(context: Context): Command {
       throw new AppError('invalid', 'give one of VOLUME, --stack, --cluster, --undo, --wait and --cancel');
     // Reject empty values. With an unset shell variable, `--as "$NAME"` would otherwise restore over the original data.
     const [empty] = Object.entries({ ...flags, source }).find(([, value]) => value === '') ?? [];
-    if (empty !== undefined) throw new AppError('invalid', `${empty === 'source' ? 'VOLUME' : `--${empty}`} is empty`);
+    const flag = command.options.find((option) => option.attributeName() === empty)?.long;
+    if (empty !== undefined) throw new AppError('invalid', `${flag ?? 'VOLUME'} is empty`);
     // A slash alone does not show a relative path here, because the name of a backup's item may have one.
     if (source?.startsWith('.')) await refuseProjectPath(context, source);
     const repository = await repositoryOf(context, flags);
@@ -136,11 +142,13 @@ async function start(
     skip: flags.skip ?? [],
     loadCommands: loadCommandsOf(flags),
     ...(flags.withRelated && { withRelated: true }),
+    ...(flags.asOf !== undefined && { asOfMs: pastTimeOf(flags.asOf, io.clock.now()) }),
   };
   const time = flags.time === undefined ? {} : { atMs: take('--time', parseUtcTimestamp(flags.time, io.clock.now())) };
   if (flags.from !== undefined && !context.hasManager) await createCluster(context, flags);
   if (flags.withRelated && (await clusterVersionOf(context)) < 5)
     throw new AppError('unsupported', 'the managers are too old for --with-related; upgrade all of them');
+  if (flags.asOf !== undefined) await requireSupported(context, 'StartRestoreRequest', request);
   const plan = await call(context, (api, options) =>
     api.startRestore({ ...request, ...time, backup, dryRun: true }, options),
   );
@@ -168,6 +176,13 @@ async function confirm({ io }: Context, { leftBehind }: RestoreStatus): Promise<
     const advice = 'choose another backup, restore on the same node, or add --force to start with an empty one';
     throw new AppError('failedPrecondition', `nothing was restored, because the backup lacks ${names}; ${advice}`);
   }
+}
+
+/** Parses `--as-of`. A time in the future is refused, because the bucket could still change between the steps of the restore. */
+function pastTimeOf(text: string, nowMs: number): number {
+  const atMs = Math.floor(take('--as-of', parseUtcTimestamp(text, nowMs)));
+  if (atMs > nowMs || atMs <= 0) throw new AppError('invalid', `--as-of: '${text}' is not a time in the past`);
+  return atMs;
 }
 
 function loadCommandsOf({ load = [] }: RestoreFlags): Record<string, string> {

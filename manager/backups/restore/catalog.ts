@@ -13,6 +13,7 @@ import type { Node } from '../../../proto/model/index.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { historyAdvice } from '../history-advice.ts';
 import { readyNodes } from '../repository.ts';
 import { candidatesOf, describeScope, explainPassedOver, itemsIn, type Choice, type Scope } from './choose.ts';
 import { covers, describeNewerStackRuns, runsCovering } from './stack-runs.ts';
@@ -90,8 +91,10 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
     return { ...chosen, repository, allRuns: isListed ? async () => ({ runs }) : withOthers };
   }
   // Prefer the backups of other clusters if there are any, because a new cluster may have backed up its own empty state before the restore.
+  // That does not apply to an earlier time, which is from before the loss: a cluster that has backups of that time wants its own.
   const isForeign = ({ clusterId }: BackupRun): boolean => clusterId !== view.cluster()?.id;
-  const isEligible = (run: BackupRun): boolean => isForeign(run) === runs.some(isForeign);
+  const prefersForeign = repository.asOfMs === undefined ? runs.some(isForeign) : runs.every(isForeign);
+  const isEligible = (run: BackupRun): boolean => isForeign(run) === prefersForeign;
   const eligible = runs.filter(isEligible);
   const { run, warnings, ...chosen } = await choose(eligible, async () => (await withOthers()).runs.filter(isEligible));
   const others = newestFirst(eligible)
@@ -208,6 +211,12 @@ async function chooseOwn(
   return { ...chosen, warnings: [...chosen.warnings, `an unlisted backup fits too: ${describe(other.run)} to use it`] };
 }
 
+export function ownRepository(view: View): Repository {
+  const { target, recoveryKey = '' } = { ...view.get('BACKUP_CONFIG', backupConfigId) };
+  if (target !== undefined) return { target, recoveryKey };
+  throw new AppError('failedPrecondition', 'this cluster has no backups; name a repository with --from');
+}
+
 async function open(
   options: CatalogOptions,
   readerId: string,
@@ -217,22 +226,19 @@ async function open(
 }> {
   const { store, request, signal } = options;
   const view = store.view();
-  if (request.repository === undefined) {
-    const { target, recoveryKey = '' } = { ...view.get('BACKUP_CONFIG', backupConfigId) };
-    if (target === undefined)
-      throw new AppError('failedPrecondition', 'this cluster has no backups; name a repository with --from');
-    return { repository: { target, recoveryKey }, runs: view.list('BACKUP_RUN') };
-  }
-  const { target, recoveryKey } = request.repository;
+  if (request.repository === undefined) return { repository: ownRepository(view), runs: view.list('BACKUP_RUN') };
+  const { target, asOfMs } = request.repository;
   const problem = problemOfTarget(target);
   if (problem !== undefined) throw new AppError('invalid', problem);
+  if (asOfMs !== undefined && target.s3 === undefined)
+    throw new AppError('invalid', '--as-of needs an S3 repository, because only a bucket keeps earlier versions');
   const { directory } = target;
   // For a directory repository, try each node in turn. The first node that has the directory serves it to the others.
   const holders = directory?.nodeId ? [find(view, 'NODE', directory.nodeId)] : usableNodes(view);
   const tried = directory === undefined ? [''] : holders.map(({ id }) => id);
   const errors: Error[] = [];
   for (const nodeId of tried) {
-    const repository = { recoveryKey, target: directory ? { directory: { ...directory, nodeId } } : target };
+    const repository = { ...request.repository, target: directory ? { directory: { ...directory, nodeId } } : target };
     try {
       return {
         repository,
@@ -277,7 +283,7 @@ export async function checkUnread(
       const advice = directory === undefined ? '' : ` on ${host}; check that its disk is mounted`;
       throw new AppError(
         'failedPrecondition',
-        `there is no repository at ${describeTarget(repository.target)}${advice}`,
+        `there is no repository at ${describeTarget(repository.target)}${advice}${historyAdvice(repository)}`,
       );
     }
   }

@@ -117,12 +117,12 @@ export function loadCommand(dump: BackupItem, source: string, run: BackupRun, sc
     '--load',
     dump.services[0] ?? '',
   );
-  return scope.repository === undefined ? line : `${line} with the same --from and keys`;
+  return line + sameRepository(scope);
 }
 
 /** The `tsctl` command that repeats a restore from the same backup, and includes the data that is written together with its data. */
 export function relatedCommand(run: BackupRun, scope: Scope, node: string | undefined): string {
-  const { source, listedName = source, stack, loadCommands, repository } = scope;
+  const { source, listedName = source, stack, loadCommands } = scope;
   const line = command(
     'backup',
     'restore',
@@ -133,7 +133,14 @@ export function relatedCommand(run: BackupRun, scope: Scope, node: string | unde
     ...Object.entries(loadCommands).flatMap(([name, load]) => ['--load', load === '' ? name : `${name}=${load}`]),
     '--with-related',
   );
-  return repository === undefined ? line : `${line} with the same --from and keys`;
+  return line + sameRepository(scope);
+}
+
+function sameRepository({ repository }: Scope): string {
+  if (repository === undefined) return '';
+  return repository.asOfMs === undefined
+    ? ' with the same --from and keys'
+    : ' with the same --as-of, repository and keys';
 }
 
 export function adviseLoad(files: BackupItem, run: BackupRun, scope: Scope): string {

@@ -5,6 +5,7 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../../proto/model/backups/backups.ts';
 import { fieldOfStoredKind, isEqual } from '../../../proto/model/index.ts';
+import { newRecoveryKey } from '../../../proto/rpc/backups/backup-keys.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { changeOf, type Writer } from './create.ts';
@@ -79,10 +80,28 @@ export function clusterChanges(
   const present = view.get('BACKUP_CONFIG', backupConfigId);
   if (config === undefined || (present?.target !== undefined && present.repositoryId !== config.repositoryId))
     return changes;
+  const {
+    verification: _v,
+    fault: _f,
+    protection: _t,
+    rehearsal: _h,
+    lastRehearsal: _l,
+    rehearsalCopy: _c,
+    ...kept
+  } = config;
+  if (repository.asOfMs !== undefined) {
+    if (present?.target !== undefined) return changes;
+    // Take over only the schedules and the retention. The repository is damaged as it is now, and whoever did that may know its key.
+    const { target: _target, needsVerification: _n, ...schedules } = kept;
+    const unused = { repositoryId: '', paused: '', nextRunAtMs: 0, unlistedRuns: 0 };
+    const recoveryKey = present?.recoveryKey ?? newRecoveryKey();
+    builds.push((tx) => tx.put('BACKUP_CONFIG', { ...schedules, ...unused, recoveryKey }));
+    warnings.push('no backups are made until you give `tsctl backup configure` a new, empty location');
+    return changes;
+  }
   if (present?.target === undefined) {
     // Restore the backup settings as paused, because the original cluster may still be running and writing to the repository.
     const paused = 'the cluster was restored from a backup';
-    const { verification: _v, fault: _f, rehearsal: _h, lastRehearsal: _l, rehearsalCopy: _c, ...kept } = config;
     builds.push((tx) => tx.put('BACKUP_CONFIG', { ...kept, ...repository, paused }));
     warnings.push('backups stay paused until you run `tsctl backup configure --resume`');
   }

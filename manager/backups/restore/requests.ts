@@ -12,7 +12,7 @@ import { explainAbsence, writersAmong } from '../../deployments/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { requireNoOtherWriter, type LatestReports } from '../../volumes/recovery/other-writer.ts';
 import { currentCopies, Volumes } from '../../volumes/volumes.ts';
-import { checkUnread, contentItemsOf, findBackup, readerOf, type CatalogOptions } from './catalog.ts';
+import { checkUnread, contentItemsOf, findBackup, ownRepository, readerOf, type CatalogOptions } from './catalog.ts';
 import { describeScope, skipping } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
 import {
@@ -26,6 +26,7 @@ import {
 import { hasStack, namesOf } from './objects.ts';
 import { planRestore, type RestorePlan } from './plan.ts';
 import { recordRestore, requireFree, requireNone } from './record.ts';
+import { requireReadableOn } from './repository.ts';
 import { retriedBy, warnOfFailedRelease } from './retry.ts';
 import type { RestorerOptions } from './run.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
@@ -98,7 +99,12 @@ export class RestoreRequests {
 
   async #draft(given: StartRestoreRequest, signal: AbortSignal, hooks: CopyHooks | undefined): Promise<Draft> {
     const { store, writer } = this.#options;
-    const asked = { ...given, startsEmpty: (files: BackupItem) => startsEmpty(files, given, store.view()) };
+    const { asOfMs } = given;
+    // The cluster's records describe the repository as it is now, so its past is read like the repository of another cluster.
+    const past = asOfMs !== undefined && {
+      repository: { ...(given.repository ?? ownRepository(store.view())), asOfMs },
+    };
+    const asked = { ...given, ...past, startsEmpty: (files: BackupItem) => startsEmpty(files, given, store.view()) };
     const { repository, run, state, allRuns, ...found } = await findBackup({
       ...this.#options,
       request: asked,
@@ -117,6 +123,7 @@ export class RestoreRequests {
     const { items, dumps, objects, jobs, settings, nodeLabels, warnings, leftBehind, unrestored } =
       hooks?.adapt(plan) ?? plan;
     const nodeIds = items.map(({ nodeId }) => nodeId);
+    for (const id of nodeIds) requireReadableOn(view.get('NODE', id), repository);
     const unread = await checkUnread(this.#options, { ...found, repository, run }, nodeIds, signal);
     const digests = objects.services.flatMap(({ task }) => contentOf(task.container));
     const needsAll = request.cluster || contentItemsOf([run], digests).missing.length > 0;
@@ -234,6 +241,7 @@ function problemOf({ id, source, stack, cluster, undo, name, ...request }: Start
     name,
     request.repository,
     request.atMs !== undefined,
+    request.asOfMs !== undefined,
     ...Object.keys(request.loadCommands),
   ];
   if (undo !== '' && choices.some(Boolean)) return 'an undo takes no backup, time, name, node, command or repository';

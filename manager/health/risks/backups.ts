@@ -31,6 +31,24 @@ export const backupPaused: Check = {
   },
 };
 
+export const backupUnprotected: Check = {
+  kind: 'backup-unprotected',
+  ...riskDelays,
+  subjects: () => [backupConfigId],
+  affected: ({ kind }) => (kind === 'BACKUP_CONFIG' ? [backupConfigId] : []),
+  judge(view, object) {
+    const { protection, paused } = view.get('BACKUP_CONFIG', object) ?? {};
+    if (protection?.state === 'BUCKET_PROTECTED') return { state: 'ok', cause: 'the bucket is protected' };
+    // A bucket is not tested while backups are off.
+    if (protection?.state !== 'BUCKET_UNPROTECTED' || paused !== '')
+      return { state: 'removed', cause: 'the backups are off, or have another repository or key' };
+    const advice =
+      'set up the bucket and its key as the backup reference describes, and configure the repository again';
+    const cause = `${protection.reason}; ${advice}`;
+    return risk({ object, title: 'root on any node can destroy the backups', cause, command: configureHelp });
+  },
+};
+
 const unreachable = { object: backupConfigId, title: 'the backups cannot be reached' };
 const alertDelayMs = (view: View): number => Math.max(5 * minuteMs, nodeFlapMs(view));
 const effect = 'so no backup can be made or restored';

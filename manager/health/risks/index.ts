@@ -2,7 +2,7 @@ import type { Check } from '../check.ts';
 import { withHostAdvice } from '../checks/host-advice.ts';
 import type { HostProbes } from '../host-probes.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
-import { backupOnSameHost, backupPaused, backupUnreachable, noBackup } from './backups.ts';
+import { backupOnSameHost, backupPaused, backupUnprotected, backupUnreachable, noBackup } from './backups.ts';
 import { clockSkew } from './clocks.ts';
 import { caExpiring, credentialExpiring, nodeCertificateExpiring } from './expiry.ts';
 import { dataLeftBehind } from './left-data.ts';
@@ -31,6 +31,7 @@ export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined, h
     nodeCertificateExpiring(),
     credentialExpiring,
     noBackup,
+    backupUnprotected,
     backupOnSameHost,
     failoverUnready,
     membersShareHost,

@@ -12,7 +12,7 @@ export type CaptureRequest = Fields<Capture, 'item' | 'freezeTimeoutMs' | 'paren
 type Action<Type, Name extends keyof Request = never> = { readonly action: Type } & Fields<Request, Name>;
 
 export type RepositoryAction =
-  | Action<'init', 'mayCreate'>
+  | (Action<'init', 'mayCreate'> & Partial<Fields<Request, 'checksProtection'>>)
   /** Tests that this node can write to the backup repository. */
   | Action<'check'>
   /** Removes the repository locks that this node has left behind, and reports which content among `digests` the node holds. */

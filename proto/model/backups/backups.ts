@@ -20,6 +20,8 @@ export const backupEntryName = 'data';
 export interface Repository {
   readonly target: BackupTarget;
   readonly recoveryKey: string;
+  /** The earlier time as of which a restore reads the repository's bucket. */
+  readonly asOfMs?: number;
 }
 
 /** The target as the user writes it, without credentials. */

@@ -1,5 +1,5 @@
 /** The keys that derive from the recovery key, and which node gets which. */
-import { hkdfSync } from 'node:crypto';
+import { hkdfSync, randomBytes } from 'node:crypto';
 import type { Repository, RepositoryKeys } from '../../model/backups/backups.ts';
 import type { Node } from '../../model/index.ts';
 
@@ -11,6 +11,10 @@ export function deriveKey(recoveryKey: string, purpose: 'restic' | 'state'): str
   return Buffer.from(hkdfSync('sha256', recoveryKey, '', purpose, 32))
     .toString('hex')
     .toUpperCase();
+}
+
+export function newRecoveryKey(): string {
+  return `TSKEY-1-${randomBytes(24).toString('hex')}`;
 }
 
 /**
@@ -26,7 +30,15 @@ export function problemOfKey(text: string): string | undefined {
  * The repository keys to send to a node. The recovery key itself never leaves the managers' store. Only managers get the state key, which
  * tells them nothing new, because their store has the recovery key.
  */
-export function keysFor(node: Pick<Node, 'manager'> | undefined, { target, recoveryKey }: Repository): RepositoryKeys {
+export function keysFor(
+  node: Pick<Node, 'manager'> | undefined,
+  { target, recoveryKey, asOfMs }: Repository,
+): RepositoryKeys {
   const password = deriveKey(recoveryKey, 'restic');
-  return { target, password, ...(node?.manager && { stateKey: deriveKey(recoveryKey, 'state') }) };
+  return {
+    target,
+    password,
+    ...(asOfMs !== undefined && { asOfMs }),
+    ...(node?.manager && { stateKey: deriveKey(recoveryKey, 'state') }),
+  };
 }

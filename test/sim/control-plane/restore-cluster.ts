@@ -33,7 +33,7 @@ export class FakeRepository {
 
 export const repository = { target: { directory: { path: '/backups', nodeId: '' } }, recoveryKey: 'key' };
 export const raft = {
-  status: (): RaftStatus => ({}) as RaftStatus,
+  status: (): RaftStatus => ({ members: [] }) as unknown as RaftStatus,
   linearizableRead: async (): Promise<undefined> => undefined,
 };
 

@@ -91,7 +91,7 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
 /** The kinds that are never a problem, and so change no colour. */
 const risks =
   `host-unfit lost-writes separate-volume disk-filling pool-filling memory-low memory-limit clock-skew ca-expiring
-  node-certificate-expiring credential-expiring no-backup backup-on-same-host failover-unready members-share-host single-host
+  node-certificate-expiring credential-expiring no-backup backup-unprotected backup-on-same-host failover-unready members-share-host single-host
   data-left-behind service-stopped node-drained versions-mixed network-unencrypted`.split(/\s+/);
 
 function describe(scope: Partial<Description>): Description {

@@ -9,6 +9,7 @@ import type { BackupCheckScheduleInput as _tallship_v1_BackupCheckScheduleInput,
 import type { RehearsalStacksInput as _tallship_v1_RehearsalStacksInput, RehearsalStacks as _tallship_v1_RehearsalStacks } from '../../tallship/v1/RehearsalStacks.ts';
 import type { RehearsalInput as _tallship_v1_RehearsalInput, Rehearsal as _tallship_v1_Rehearsal } from '../../tallship/v1/Rehearsal.ts';
 import type { RehearsalCopyInput as _tallship_v1_RehearsalCopyInput, RehearsalCopy as _tallship_v1_RehearsalCopy } from '../../tallship/v1/RehearsalCopy.ts';
+import type { BucketProtectionInput as _tallship_v1_BucketProtectionInput, BucketProtection as _tallship_v1_BucketProtection } from '../../tallship/v1/BucketProtection.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -80,6 +81,10 @@ export interface BackupConfigInput {
    * Set before the first object of a rehearsal's copy is created, and until the last one is removed.
    */
   'rehearsalCopy'?: (_tallship_v1_RehearsalCopyInput);
+  /**
+   * The result of the last test of an S3 repository's bucket. Absent for other repositories.
+   */
+  'protection'?: (_tallship_v1_BucketProtectionInput);
 }
 
 /**
@@ -151,4 +156,8 @@ export interface BackupConfig {
    * Set before the first object of a rehearsal's copy is created, and until the last one is removed.
    */
   'rehearsalCopy'?: (_tallship_v1_RehearsalCopy);
+  /**
+   * The result of the last test of an S3 repository's bucket. Absent for other repositories.
+   */
+  'protection'?: (_tallship_v1_BucketProtection);
 }

@@ -8,6 +8,7 @@ import type { BackupCheckScheduleInput as _tallship_v1_BackupCheckScheduleInput,
 import type { RehearsalStacksInput as _tallship_v1_RehearsalStacksInput, RehearsalStacks as _tallship_v1_RehearsalStacks } from '../../tallship/v1/RehearsalStacks.ts';
 import type { RehearsalInput as _tallship_v1_RehearsalInput, Rehearsal as _tallship_v1_Rehearsal } from '../../tallship/v1/Rehearsal.ts';
 import type { RehearsalCopyInput as _tallship_v1_RehearsalCopyInput, RehearsalCopy as _tallship_v1_RehearsalCopy } from '../../tallship/v1/RehearsalCopy.ts';
+import type { BucketProtectionInput as _tallship_v1_BucketProtectionInput, BucketProtection as _tallship_v1_BucketProtection } from '../../tallship/v1/BucketProtection.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -48,6 +49,7 @@ export interface BackupOverviewInput {
    * True if the node that had the repository's directory was removed. `served_by` is then its ID.
    */
   'isServerRemoved'?: (boolean);
+  'protection'?: (_tallship_v1_BucketProtectionInput);
 }
 
 /**
@@ -88,4 +90,5 @@ export interface BackupOverview {
    * True if the node that had the repository's directory was removed. `served_by` is then its ID.
    */
   'isServerRemoved'?: (boolean);
+  'protection'?: (_tallship_v1_BucketProtection);
 }

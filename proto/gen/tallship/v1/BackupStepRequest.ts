@@ -38,6 +38,10 @@ export interface BackupStepRequestInput {
    * For `repair` and `verify`: the pack files that the last verification found altered.
    */
   'alteredPackIds'?: (string)[];
+  /**
+   * For `init` on an S3 repository: whether to test the protection of the bucket too.
+   */
+  'checksProtection'?: (boolean);
 }
 
 export interface BackupStepRequest {
@@ -72,4 +76,8 @@ export interface BackupStepRequest {
    * For `repair` and `verify`: the pack files that the last verification found altered.
    */
   'alteredPackIds': (string)[];
+  /**
+   * For `init` on an S3 repository: whether to test the protection of the bucket too.
+   */
+  'checksProtection'?: (boolean);
 }

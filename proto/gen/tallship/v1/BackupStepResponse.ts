@@ -3,6 +3,8 @@
 
 import type { BackupItemInput as _tallship_v1_BackupItemInput, BackupItem as _tallship_v1_BackupItem } from '../../tallship/v1/BackupItem.ts';
 import type { BackupRunInput as _tallship_v1_BackupRunInput, BackupRun as _tallship_v1_BackupRun } from '../../tallship/v1/BackupRun.ts';
+import type { BucketProtectionInput as _tallship_v1_BucketProtectionInput, BucketProtection as _tallship_v1_BucketProtection } from '../../tallship/v1/BucketProtection.ts';
+import type { Long } from '@grpc/proto-loader';
 
 export interface BackupStepResponseInput {
   /**
@@ -54,6 +56,14 @@ export interface BackupStepResponseInput {
    * The result of `verify`: the runs whose manifest is lost.
    */
   'unreadableRunIds'?: (string)[];
+  /**
+   * The result of `init` with `checks_protection`, if the repository was opened or created.
+   */
+  'protection'?: (_tallship_v1_BucketProtectionInput);
+  /**
+   * Set by `init` if it has created the repository in the place of a deleted one that the bucket's history still has.
+   */
+  'deletedAtMs'?: (number | string | Long);
 }
 
 export interface BackupStepResponse {
@@ -106,4 +116,12 @@ export interface BackupStepResponse {
    * The result of `verify`: the runs whose manifest is lost.
    */
   'unreadableRunIds': (string)[];
+  /**
+   * The result of `init` with `checks_protection`, if the repository was opened or created.
+   */
+  'protection'?: (_tallship_v1_BucketProtection);
+  /**
+   * Set by `init` if it has created the repository in the place of a deleted one that the bucket's history still has.
+   */
+  'deletedAtMs'?: (number);
 }

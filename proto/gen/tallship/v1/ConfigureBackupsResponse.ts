@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: backups.proto
 
+import type { BucketProtectionInput as _tallship_v1_BucketProtectionInput, BucketProtection as _tallship_v1_BucketProtection } from '../../tallship/v1/BucketProtection.ts';
 
 export interface ConfigureBackupsResponseInput {
   /**
@@ -13,6 +14,10 @@ export interface ConfigureBackupsResponseInput {
    */
   'checked'?: (string)[];
   'warnings'?: (string)[];
+  /**
+   * Set if the request has named an S3 repository.
+   */
+  'protection'?: (_tallship_v1_BucketProtectionInput);
 }
 
 export interface ConfigureBackupsResponse {
@@ -26,4 +31,8 @@ export interface ConfigureBackupsResponse {
    */
   'checked': (string)[];
   'warnings': (string)[];
+  /**
+   * Set if the request has named an S3 repository.
+   */
+  'protection'?: (_tallship_v1_BucketProtection);
 }

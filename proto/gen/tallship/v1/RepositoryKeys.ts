@@ -2,6 +2,7 @@
 // Original file: node-steps.proto
 
 import type { BackupTargetInput as _tallship_v1_BackupTargetInput, BackupTarget as _tallship_v1_BackupTarget } from '../../tallship/v1/BackupTarget.ts';
+import type { Long } from '@grpc/proto-loader';
 
 /**
  * The backup repository and the keys that a node gets for one step. See proto/rpc/backups/backup-keys.ts.
@@ -13,6 +14,10 @@ export interface RepositoryKeysInput {
    * The key that encrypts the cluster's state and the backup manifests. Only managers get it.
    */
   'stateKey'?: (string);
+  /**
+   * See RestoreRepository.as_of_ms.
+   */
+  'asOfMs'?: (number | string | Long);
 }
 
 /**
@@ -25,4 +30,8 @@ export interface RepositoryKeys {
    * The key that encrypts the cluster's state and the backup manifests. Only managers get it.
    */
   'stateKey'?: (string);
+  /**
+   * See RestoreRepository.as_of_ms.
+   */
+  'asOfMs'?: (number);
 }

@@ -53,6 +53,10 @@ export interface StartRestoreRequestInput {
    * Whether to restore also the volumes and directories that are written together with the requested data.
    */
   'withRelated'?: (boolean);
+  /**
+   * Sets RestoreRepository.as_of_ms, for `repository` or for the cluster's own repository.
+   */
+  'asOfMs'?: (number | string | Long);
 }
 
 export interface StartRestoreRequest {
@@ -104,4 +108,8 @@ export interface StartRestoreRequest {
    * Whether to restore also the volumes and directories that are written together with the requested data.
    */
   'withRelated'?: (boolean);
+  /**
+   * Sets RestoreRepository.as_of_ms, for `repository` or for the cluster's own repository.
+   */
+  'asOfMs'?: (number);
 }
