@@ -17,8 +17,8 @@ interface Host {
   /** The project files of a deployer's stack. */
   readonly shop: string;
   readonly volumes: VolumeStore;
-  sh(script: string): void;
-  restart(driver?: StorageDriver): Promise<VolumeStore>;
+  readonly sh: (script: string) => void;
+  readonly restart: (driver?: StorageDriver) => Promise<VolumeStore>;
 }
 
 /** `layout` is a script with which an administrator has prepared the host. */
