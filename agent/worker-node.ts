@@ -136,7 +136,7 @@ export class WorkerNode {
     await this.worker.start();
     this.#distrust([], this.worker.tasks());
     this.storage.start();
-    await this.foundPaths.start();
+    this.foundPaths.start();
     this.session.start();
   }
 

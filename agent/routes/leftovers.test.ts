@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { createLog, VirtualClock } from '../../proto/base/index.ts';
+import { VirtualClock } from '../../proto/base/index.ts';
 import type { Container } from '../runtime/index.ts';
 import { directoryDriver } from '../volume/directory-driver.ts';
 import { openVolumeStore } from '../volume/index.ts';
@@ -22,6 +22,8 @@ interface Host {
   fill(name: string): string;
   /** Has the node take a directory or volume as a task's data. */
   use(source: string): Promise<void>;
+  /** Prepares a task that mounts a directory. */
+  mount(source: string): Promise<void>;
   /** Records what an import in place does. */
   takeOver(source: string): Promise<void>;
   restart(): Promise<void>;
@@ -43,18 +45,12 @@ async function openHost(t: TestContext): Promise<Host> {
   let storage = start();
   const content = { files: { projectsDirectory: join(root, 'projects'), preview: () => assert.fail() } };
   const node = { nodeId: 'first', hostname: 'h1' };
-  const startFound = async (): Promise<FoundPaths> => {
-    const found = new FoundPaths({
-      stateDirectory,
-      volumes,
-      storage,
-      node,
-      content,
-      log: createLog({ component: 'test' }),
-    });
-    return found.start().then(() => found);
+  const startFound = (): FoundPaths => {
+    const found = new FoundPaths({ stateDirectory, volumes, storage, node, content });
+    found.start();
+    return found;
   };
-  let foundPaths = await startFound();
+  let foundPaths = startFound();
   t.after(() => storage.stop().then(() => rmSync(root, { recursive: true })));
   const containers: Container[] = [];
   return {
@@ -69,11 +65,17 @@ async function openHost(t: TestContext): Promise<Host> {
       return join(root, name);
     },
     use: (source) => storage.receive({ id: '', sources: [source], anonymous: {}, replaceable: [] }),
+    async mount(source) {
+      const mounts = [{ type: 'BIND', source, target: '/data', volumeOptions: {}, volumeLabels: {} }];
+      await foundPaths.examine({ labels: {}, spec: { container: { mounts } } } as never);
+      mkdirSync(source, { recursive: true });
+      await storage.receive({ id: '', sources: [source], anonymous: {}, replaceable: [] });
+    },
     takeOver: (source) => foundPaths.add([source]),
     async restart() {
       await storage.stop();
       storage = start();
-      foundPaths = await startFound();
+      foundPaths = startFound();
     },
     reported: () =>
       storage
@@ -81,6 +83,14 @@ async function openHost(t: TestContext): Promise<Host> {
         .entries.filter(({ isSetAside, state }) => isSetAside ?? state === 'STORAGE_REMOVED')
         .map(({ source, state }) => `${source.slice(root.length + 1)} ${state.replace('STORAGE_', '')}`),
   };
+}
+
+/** Removes directories, and returns the owners that the node has reported for them. */
+async function removeAll({ parts }: Host, paths: readonly string[]): Promise<unknown[]> {
+  const usages = await Promise.all(paths.map((path) => describeLeftover(parts, path)));
+  for (const path of paths) await removeDirectory(parts, path);
+  assert.deepEqual(paths.filter(existsSync), []);
+  return usages.map(({ owner }) => owner);
 }
 
 function containerOn(source: string, status = 'running'): Container {
@@ -147,22 +157,37 @@ test('a node removes no directory that is mounted, or that is not only the data 
   await refuses(db, /volume bound keeps its data there/);
 });
 
-test('a node removes nothing that an import has taken over in place, or that an older agent has used', async (t) => {
+test('a node removes nothing that an import has taken over in place', async (t) => {
   const host = await openHost(t);
-  const old = host.fill('old');
-  const managed = host.fill('projects/shop/uploads');
-  for (const path of [old, managed]) await host.use(path);
-  await host.restart();
   const related = ['srv', 'srv/media', 'srv/media/thumbs'].map((name) => host.fill(name));
+  for (const path of related) await host.use(path);
   await host.takeOver(join(host.root, 'srv/media'));
-  for (const path of [old, ...related]) {
-    await host.use(path);
-    assert.equal((await describeLeftover(host.parts, path)).isFound, true);
+  await host.restart();
+  for (const path of related) {
+    assert.equal((await describeLeftover(host.parts, path)).owner, 'host');
     await assert.rejects(removeDirectory(host.parts, path), /no record of creating it/);
     assert.ok(existsSync(join(path, 'row')));
   }
-  await removeDirectory(host.parts, managed);
-  assert.ok(!existsSync(managed));
+});
+
+test('a node still removes a directory that an older agent has used, but does not claim it', async (t) => {
+  const host = await openHost(t);
+  const [old, managed] = [host.fill('old'), host.fill('projects/shop/uploads')];
+  for (const path of [old, managed]) await host.use(path);
+  await host.restart();
+  await host.mount(old);
+  assert.deepEqual(await removeAll(host, [old, managed]), ['unknown', 'cluster']);
+});
+
+test('what the cluster has created stays removable if a task mounts a directory above or below it', async (t) => {
+  const host = await openHost(t);
+  const app = join(host.root, 'srv/app');
+  await host.mount(app);
+  const uploads = host.fill('srv/app/uploads');
+  for (const path of [uploads, host.fill('srv')]) await host.mount(path);
+  await host.restart();
+  assert.deepEqual(await removeAll(host, [uploads, app]), ['unknown', 'cluster']);
+  await assert.rejects(removeDirectory(host.parts, join(host.root, 'srv')), /no record of creating it/);
 });
 
 test('what an interrupted removal leaves is reported, and not under the name of the data', async (t) => {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { boundDirectoryOf } from '../../proto/model/data/bound-directory.ts';
-import { leftoverPath, notCreated, type LeftoverUsage } from '../../proto/model/data/set-aside.ts';
+import { leftoverPath, notCreated, type LeftoverUsage, type PathOwner } from '../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../proto/model/images/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -16,7 +16,7 @@ export interface LeftoverParts {
   readonly stateDirectory: string;
   readonly volumes: VolumeStore;
   readonly runtime: Pick<Runtime, 'list'>;
-  readonly node: () => { readonly storage: Storage; readonly foundPaths: Pick<FoundPaths, 'covers'> } | undefined;
+  readonly node: () => { readonly storage: Storage; readonly foundPaths: Pick<FoundPaths, 'ownerOf'> } | undefined;
 }
 
 /** The routes of `volume ls --leftover` and `volume rm --leftover`. They reach only the data that the node reports to the cluster. */
@@ -34,15 +34,15 @@ export function leftoverRoutes(parts: LeftoverParts): AgentRoute[] {
 
 export async function describeLeftover(parts: LeftoverParts, source: string): Promise<LeftoverUsage> {
   const { volumes } = parts;
-  const { storage, keptFrom, isFound } = reportOf(parts, source);
-  if (isFound) return { containers: [], isFound };
+  const { storage, keptFrom, owner } = reportOf(parts, source);
+  if (owner === 'host') return { containers: [], owner };
   const sizeBytes = isBindSource(source)
     ? await withData(volumes, source, 'place', ({ path }) => volumes.driver.sizeBytes(path))
     : await volumes.size(source);
   const usedAtMs = storage.usedAtMsOf(source);
   return {
     containers: containersOn(parts, source, keptFrom !== undefined),
-    isFound,
+    owner,
     ...(sizeBytes >= 0 && { sizeBytes }),
     ...(usedAtMs !== undefined && { usedAtMs }),
   };
@@ -77,14 +77,14 @@ export async function removeDirectory(parts: LeftoverParts, source: string): Pro
 function reportOf(
   { node }: LeftoverParts,
   source: string,
-): { readonly storage: Storage; readonly keptFrom: string | undefined; readonly isFound: boolean } {
-  const storage = node()?.storage;
-  const entry = storage?.inventory().entries.find((one) => one.source === source);
+): { readonly storage: Storage; readonly keptFrom: string | undefined; readonly owner: PathOwner } {
+  const own = node();
+  const entry = own?.storage.inventory().entries.find((one) => one.source === source);
   // A path that the leader has only asked about is found or empty too, but it is not the cluster's data.
   const isData = entry?.state === 'STORAGE_USED' || entry?.keptFrom !== undefined || !isBindSource(source);
-  if (storage === undefined || entry === undefined || !isData || entry.state === 'STORAGE_UNMOUNTED')
+  if (own === undefined || entry === undefined || !isData || entry.state === 'STORAGE_UNMOUNTED')
     throw new AppError('failedPrecondition', `this node has no data in ${describeSource(source)}`);
-  return { storage, keptFrom: entry.keptFrom, isFound: node()?.foundPaths.covers(entry) === true };
+  return { storage: own.storage, keptFrom: entry.keptFrom, owner: own.foundPaths.ownerOf(entry) };
 }
 
 function obstacleTo(parts: LeftoverParts, source: string, isSetAside: boolean): string | undefined {
@@ -93,7 +93,7 @@ function obstacleTo(parts: LeftoverParts, source: string, isSetAside: boolean): 
   const path = driver.resolve(source);
   const isInside = (other: string | undefined): boolean => other !== undefined && isWithin(driver.resolve(other), path);
   const [container] = containersOn(parts, source, isSetAside);
-  if (reportOf(parts, source).isFound) return notCreated;
+  if (reportOf(parts, source).owner === 'host') return notCreated;
   if (container !== undefined) return `container ${container} mounts it`;
   if (isHostPath(path)) return 'it is a directory of the operating system';
   if (isInside(stateDirectory)) return "it contains the agent's own state";

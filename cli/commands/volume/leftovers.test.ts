@@ -18,6 +18,7 @@ async function start(
   const engine = await FakeEngine.start({
     'GET /tallship/leftover': { sizeBytes: 2000, containers },
     'DELETE /volumes/old': {},
+    'DELETE /tallship/leftover': {},
   });
   const manager = await FakeManager.start({
     onTunnel: (stream) => serveTunnel(stream, { h1: engine, n1: engine }),
@@ -25,7 +26,8 @@ async function start(
   });
   t.after(() => Promise.all([manager.stop(), engine.stop()]));
   manager.put('NODE', { id: 'n1', description: { hostname: 'h1' }, status: { state: 'READY' } });
-  return { env: manager.env, isRemoved: () => engine.received('DELETE /volumes/old') !== undefined };
+  const removals = ['DELETE /volumes/old', 'DELETE /tallship/leftover'];
+  return { env: manager.env, isRemoved: () => removals.some((request) => engine.received(request) !== undefined) };
 }
 
 test('a volume that a standalone container mounts is neither listed nor removed as a leftover', async (t) => {
@@ -36,13 +38,16 @@ test('a volume that a standalone container mounts is neither listed nor removed 
   assert.equal(isRemoved(), false);
 });
 
-test('a directory is kept if its node is too old to tell who has created it', async (t) => {
-  const { env } = await start(t, [{ ...used, source: '/srv/media', leftover: { kind: 'stale' } }]);
+test('a directory of an older agent is removed only by name, and with a warning', async (t) => {
+  const { env, isRemoved } = await start(t, [{ ...used, source: '/srv/media', leftover: { kind: 'stale' } }]);
+  assert.match((await runTsctl('volume ls --leftover -o json', { env })).out, /no record of creating it/);
   assert.match(
     (await runTsctl('volume rm --leftover --yes', { env })).err,
-    /keeping .*h1 is too old[^]*nothing to remove/,
+    /keeping .*no record of creating it[^]*nothing to remove/,
   );
-  assert.match((await runTsctl('volume rm --yes /srv/media', { env })).err, /cannot remove .*h1 is too old/);
+  assert.equal(isRemoved(), false);
+  assert.match((await runTsctl('volume rm --yes /srv/media', { env })).err, /warning: .*no record of creating it/);
+  assert.equal(isRemoved(), true);
 });
 
 test('a leftover is kept if something has begun to need it since it was shown', async (t) => {

@@ -38,11 +38,20 @@ function listingOf(clock: Clock): Listing<Row> {
       { title: 'ORIGIN', detail: true, value: ({ leftover }) => leftover.origin },
       { title: 'SINCE', value: (row) => ageText(sinceOf(row)) },
       { title: 'SIZE', value: ({ sizeBytes }) => (sizeBytes === undefined ? '' : decimalSize(sizeBytes)) },
-      { title: 'NOTE', detail: true, value: ({ leftover }) => leftover.warnings.join('; ') },
+      { title: 'NOTE', detail: true, value: (row) => warningsOf(row).join('; ') },
     ],
     raw(row) {
       const { source, nodeId, hostname, stack, leftover, sizeBytes } = row;
-      return { source, nodeId, hostname, stack, ...leftover, sinceMs: sinceOf(row), sizeBytes };
+      return {
+        source,
+        nodeId,
+        hostname,
+        stack,
+        ...leftover,
+        warnings: warningsOf(row),
+        sinceMs: sinceOf(row),
+        sizeBytes,
+      };
     },
     filters: {
       name: ({ source }, value) => source.includes(value),
@@ -112,32 +121,32 @@ async function withUsage(context: Context, copies: readonly LeftoverCopy[]): Pro
 }
 
 /** Why a leftover cannot be removed now. */
-function obstacleTo({
-  source,
-  hostname,
-  leftover,
-  error,
-  isFound,
-  containers: [container] = [],
-}: Row): string | undefined {
+function obstacleTo({ hostname, error, owner, containers: [container] = [] }: Row): string | undefined {
   if (error !== undefined) return error;
   if (container !== undefined) return `container ${container} on ${hostname} mounts it`;
-  if (isFound === undefined && isBindSource(source) && leftover.kind !== 'set-aside')
-    return `${hostname} is too old to tell whether Tallship has created it; upgrade it`;
-  return isFound ? notCreated : undefined;
+  return owner === 'host' ? notCreated : undefined;
 }
 
-/** Whether `volume rm --leftover` would remove a copy. */
+/** Whether a leftover is a directory whose node cannot tell who has created it. */
+function isInDoubt({ source, leftover, error, owner = 'unknown' }: Row): boolean {
+  return error === undefined && owner === 'unknown' && isBindSource(source) && leftover.kind !== 'set-aside';
+}
+
+function warningsOf(row: Row): readonly string[] {
+  return [...row.leftover.warnings, ...(isInDoubt(row) ? [notCreated] : [])];
+}
+
+/** Whether `volume rm --leftover` may be suggested for a copy. */
 export async function isRemovable(context: Context, copy: VolumeCopy): Promise<boolean> {
   const [row] = copy.leftover ? await withUsage(context, [{ ...copy, leftover: copy.leftover }]) : [];
-  return row !== undefined && obstacleTo(row) === undefined;
+  return row !== undefined && obstacleTo(row) === undefined && !isInDoubt(row);
 }
 
 /** The leftovers of all nodes, or of the node that `--node` selects, without the host's own paths and what a standalone container mounts. */
 async function findLeftovers(context: Context): Promise<Row[]> {
   if (context.node !== undefined) await (await context.control()).get('NODE', context.node);
   const rows = await withUsage(context, leftoversAmong(context, await listCopies(context)));
-  return rows.filter(({ containers = [], isFound }) => containers.length === 0 && !isFound);
+  return rows.filter(({ containers = [], owner }) => containers.length === 0 && owner !== 'host');
 }
 
 export async function printLeftovers(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
@@ -155,9 +164,9 @@ export async function warnOfLeftovers(context: Context, names: readonly string[]
   for (const copy of names.flatMap((name) => leftoversNamed(context, name, all))) noteWarnings(context, copy);
 }
 
-function noteWarnings({ io }: Context, { source, hostname, leftover }: LeftoverCopy): void {
-  for (const warning of leftover.warnings)
-    note(io, printableCell(`warning: ${describeSource(source)} on ${hostname}: ${warning}`));
+function noteWarnings({ io }: Context, row: Row): void {
+  for (const warning of warningsOf(row))
+    note(io, printableCell(`warning: ${describeSource(row.source)} on ${row.hostname}: ${warning}`));
 }
 
 /**
@@ -195,13 +204,14 @@ export async function removeLeftovers(
   });
 }
 
-/** All leftovers that can be removed now. A directory that is only unused must be named, because programs of its host may use it. */
+/** All leftovers that can be removed now. A directory that is unused or in doubt must be named, because programs of its host may use it. */
 async function chooseAll(context: Context): Promise<Row[]> {
   return (await findLeftovers(context)).filter((row) => {
     const { source, hostname, leftover } = row;
     const isOfHost = isBindSource(source) && leftover.kind === 'unused';
     const reason =
       obstacleTo(row) ??
+      (isInDoubt(row) ? notCreated : undefined) ??
       (isOfHost ? `to remove it, run ${command('--node', hostname, 'volume', 'rm', '--leftover', source)}` : undefined);
     if (reason !== undefined)
       note(context.io, printableCell(`keeping ${describeSource(source)} on ${hostname}: ${reason}`));

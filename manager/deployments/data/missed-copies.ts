@@ -76,7 +76,7 @@ function describeMissed(
   const obstacle = obstacleOfLayout(copy, next);
   if (obstacle !== '') return `${problem}; otherwise copy the data yourself, because ${obstacle}`;
   if (isFoundPath(view, next.source))
-    return `${problem}; otherwise copy the data yourself, because Tallship has not created ${subject}`;
+    return `${problem}; otherwise copy the data yourself, because Tallship has no record of creating ${subject}`;
   if (copy.obstacle !== '')
     return `${problem}; otherwise repeat this deploy when the original can be read again: ${copy.obstacle}`;
   const holders = currentCopies(view.get('VOLUME', next.source) ?? { copies: [] });

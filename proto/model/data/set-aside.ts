@@ -66,11 +66,17 @@ export interface LeftoverUsage {
   readonly usedAtMs?: number;
   /** The names of the containers that mount it, except those of ended tasks. */
   readonly containers: readonly string[];
-  /** See `StorageEntry.is_found`. An agent of format version 5 does not know. */
-  readonly isFound?: boolean;
+  /** An agent of format version 5 omits it. */
+  readonly owner?: PathOwner;
 }
 
-/** Why a directory that `isFound` is not deleted. */
+/**
+ * Who has first filled a bind-mounted path. Tallship offers to delete only the cluster's paths, and never deletes the host's. It deletes one
+ * with an unknown owner only if the user names it.
+ */
+export type PathOwner = 'cluster' | 'host' | 'unknown';
+
+/** Why a directory whose owner is not the cluster is kept. */
 export const notCreated = 'Tallship has no record of creating it, and other programs of its host may use it';
 
 /** `GET` describes the volume or directory in the parameter `source`, and `DELETE` deletes a directory. */

@@ -51,7 +51,7 @@ export interface StorageEntryInput {
    */
   'keptFrom'?: (string);
   /**
-   * True for a host path that had its files before the cluster used it. The node refuses to delete it.
+   * True for a host path that had, or may have had, its files before the cluster used it. No advice may lead to its deletion.
    */
   'isFound'?: (boolean);
 }
@@ -99,7 +99,7 @@ export interface StorageEntry {
    */
   'keptFrom'?: (string);
   /**
-   * True for a host path that had its files before the cluster used it. The node refuses to delete it.
+   * True for a host path that had, or may have had, its files before the cluster used it. No advice may lead to its deletion.
    */
   'isFound'?: (boolean);
 }
