@@ -1,7 +1,7 @@
 /** Runs the bus on this host's nats-server, and on one of the series that Tallship supplies. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
@@ -13,14 +13,14 @@ import { decode, encode, serverName } from '../../proto/rpc/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/tls/certificates.ts';
 import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
-import { skipUnless } from '../../proto/testing/requirements.ts';
+import { installOnDemand } from '../../proto/testing/requirements.ts';
 import { createMemoryStore } from '../store/index.ts';
 import { Bus } from './index.ts';
 
 const { PATH = '' } = process.env;
 const newer = '/var/cache/tallship-test/newer/nats-server';
 const paths = { packaged: PATH, supplied: `${newer}:${PATH}` };
-const skip = skipUnless(existsSync(newer), 'run test/install-programs');
+const skip = installOnDemand('nats-server');
 const clusterId = 'c1';
 const root = await createRoot(clusterId, Date.now());
 

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
@@ -13,4 +14,10 @@ export function findProgram(name: string): string | undefined {
 /** The value for a test's `skip` option: false when the requirement is met, otherwise the reason, which `test/run` reports. */
 export function skipUnless(requirement: unknown, reason: string): string | false {
   return requirement ? false : `SKIPPED: ${reason}`;
+}
+
+/** Installs a program that no test of the gate needs, if it is missing. Returns the value for a test's `skip` option. */
+export function installOnDemand(name: 'postgis' | 'haproxy-forky' | 'nats-server'): string | false {
+  const { status, stderr } = spawnSync('bash', [join(import.meta.dirname, '../../test/install-programs'), name]);
+  return skipUnless(status === 0, `\`test/install-programs ${name}\` has failed: ${String(stderr)}`);
 }

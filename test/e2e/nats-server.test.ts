@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { natsInstallScript, natsStateScript } from '../../cli/distribution/nats-server.ts';
 import { run } from '../../deploy/lab/run.ts';
 import { natsDirectory, natsLink, natsRelease } from '../../proto/rpc/nats-server.ts';
 import { releases } from '../../proto/testing/releases.ts';
-import { skipUnless } from '../../proto/testing/requirements.ts';
+import { installOnDemand } from '../../proto/testing/requirements.ts';
 import { releasePrograms } from './bundles.ts';
 
 const newer = '/var/cache/tallship-test/newer';
-const skip = skipUnless(existsSync(newer), 'run test/install-programs');
+const skip = installOnDemand('nats-server');
 
 test("an upgrade renews the supplied nats-server, and the release's installer keeps it", { skip }, async () => {
   const programs = await releasePrograms(releases.at(-1) ?? assert.fail());

@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { systemClock, type Clock } from '../../../proto/base/index.ts';
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
-import { skipUnless } from '../../../proto/testing/requirements.ts';
+import { installOnDemand, skipUnless } from '../../../proto/testing/requirements.ts';
 import { pollUntil } from '../../host/index.ts';
 import { describeWorker } from './runtime-api.ts';
 import { configOf, serviceOf } from './testing/configs.ts';
@@ -87,12 +87,16 @@ function testReloads(directory: string | undefined): void {
   });
 }
 
+// Install it before the tests move to a namespace without a network.
+const withoutForky = skip || installOnDemand('haproxy-forky');
+
 if (inOwnMounts(import.meta.filename)) {
   const timeout = 120_000;
   describe("this host's HAProxy", { skip, timeout }, () => testReloads(undefined));
   for (const suite of ['trixie', 'forky']) {
     const directory = `/var/cache/tallship-test/haproxy-${suite}/bin`;
-    const skipSuite = skip || skipUnless(existsSync(directory), 'run test/install-programs');
+    const skipSuite =
+      (suite === 'forky' ? withoutForky : skip) || skipUnless(existsSync(directory), 'run test/install-programs');
     describe(`HAProxy of Debian ${suite}`, { skip: skipSuite, timeout }, () => testReloads(directory));
   }
 }

@@ -1,5 +1,4 @@
 /** Substitutes for the official images of PostgreSQL and MariaDB, made of what test/install-postgres and test/install-mariadb install. */
-import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageRecipe } from '../../../deploy/stacks/make-image.ts';
@@ -14,12 +13,6 @@ export const withoutPostgres = skipUnless(
   [15, 17, 18].every((major) => existsSync(`${postgresPrefix(major)}/bin/postgres`)),
   'needs PostgreSQL 15, 17 and 18, which test/install-postgres installs',
 );
-
-/** Installs PostgreSQL 13 and 17 with PostGIS if they are missing, and returns the value for a test's `skip` option. */
-export function installPostgis(): string | false {
-  const { status, stderr } = spawnSync('bash', [join(import.meta.dirname, '../../install-programs'), 'postgis']);
-  return skipUnless(status === 0, `\`test/install-programs postgis\` has failed: ${String(stderr)}`);
-}
 
 export const withoutMariadb = skipUnless(
   ['10.11', '11.8'].every((tag) => existsSync(mariadbRoot(tag))),

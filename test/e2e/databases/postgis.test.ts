@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import * as lab from '../../../deploy/lab/index.ts';
 import { pushImage } from '../../../deploy/stacks/push-image.ts';
+import { installOnDemand } from '../../../proto/testing/requirements.ts';
 import { openOwnCluster, tolerateStalls } from '../cluster.ts';
-import { installPostgis, postgisImage } from './images.ts';
+import { postgisImage } from './images.ts';
 import { postgres, Project } from './project.ts';
 
-it('an application works after the upgrade of PostGIS from PostgreSQL 13', { skip: installPostgis() }, async (t) => {
+const skip = installOnDemand('postgis');
+
+it('an application works after the upgrade of PostGIS from PostgreSQL 13', { skip }, async (t) => {
   const cluster = await openOwnCluster('postgis', { hostCount: 1, managerCount: 1 });
   t.after(() => lab.down(cluster.lab));
   await tolerateStalls(cluster);

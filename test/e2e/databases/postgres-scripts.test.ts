@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { postgres } from '../../../proto/model/data/postgres-scripts.ts';
 import { obstaclesTo } from '../../../proto/model/data/upgrade-obstacles.ts';
-import { installPostgis, postgisPrefix, postgresPrefix, withoutPostgres } from './images.ts';
+import { installOnDemand } from '../../../proto/testing/requirements.ts';
+import { postgisPrefix, postgresPrefix, withoutPostgres } from './images.ts';
 import { Server } from './server.ts';
 
 const app = { role: 'app', password: 'own' };
@@ -11,7 +12,7 @@ const recommended = { dump: 'pg_dump -U postgres -Fc shop', load: 'pg_restore -U
 const start = (image: string, variables?: Record<string, string>): Promise<Server> =>
   new Server(image, variables).start();
 
-describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installPostgis() }, () => {
+describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installOnDemand('postgis') }, () => {
   it('from 13 leaves each role its login and its privileges, and gives it no others', async () => {
     await using old = await start('postgres:13');
     await using next = await start('postgres:17');
