@@ -1,5 +1,6 @@
 /** Covers the answers that Amazon S3 and MinIO give, but SeaweedFS does not. `history.test.ts` uses a real server. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -69,6 +70,7 @@ const cases: readonly (readonly [string, RegExp, Answer, string])[] = [
     [200, `<LifecycleConfiguration>${countRule}</LifecycleConfiguration>`],
     'BUCKET_UNPROTECTED',
   ],
+  ['a bucket policy that the key might delete', /^GET .*policy/, [200, '{}'], 'BUCKET_UNKNOWN'],
   ['a 403 that is not about rights', /^DELETE .*versionId/, failure(403, 'RequestTimeTooSkewed'), 'BUCKET_UNKNOWN'],
   ["a proxy's 403", /^PUT .*versioning/, [403, 'Forbidden'], 'BUCKET_UNKNOWN'],
   ['versions that cannot be listed', /^GET .*versions=/, failure(403, 'AccessDenied'), 'BUCKET_UNKNOWN'],
@@ -79,6 +81,20 @@ for (const [name, pattern, answer, state] of cases)
     using bucket = await bucketWith(t, (line) => (pattern.test(line) ? answer : undefined));
     assert.equal((await checkProtection(bucket)).state, state);
   });
+
+test('the versioning is written back only if it is enabled, and exactly as the server has it', async (t) => {
+  const withMfa = '<Status>Enabled</Status><MfaDelete>Enabled</MfaDelete>';
+  for (const setting of ['', '<Status>Suspended</Status>', withMfa]) {
+    const document = `<VersioningConfiguration>${setting}</VersioningConfiguration>`;
+    const written: unknown[] = [];
+    using bucket = await bucketWith(t, (line, { headers }) => {
+      if (/^PUT .*versioning=/.test(line)) written.push(headers['x-amz-content-sha256']);
+      return /^GET .*versioning=/.test(line) ? [200, document] : undefined;
+    });
+    await checkProtection(bucket);
+    assert.deepEqual(written, setting === withMfa ? [hash('sha256', document)] : []);
+  }
+});
 
 test("a listing follows the server to the bucket's region, and through full pages", async (t) => {
   const page = Array.from({ length: 1000 }, (_, index) => entry('a&amp;b', `${index}`)).join('');

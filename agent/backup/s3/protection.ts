@@ -24,7 +24,7 @@ export async function checkProtection(bucket: Bucket): Promise<BucketProtection>
       findings.push(unknown(toAppError(error).message));
       return undefined;
     });
-  for (const check of [checkVersions, checkVersioning, checkSettings]) {
+  for (const check of [checkVersions, checkVersioning, checkSettings, checkPolicy]) {
     findings.push(...((await attempt(() => check(bucket))) ?? []));
     const proof = findings.find(({ state }) => state === 'BUCKET_UNPROTECTED');
     if (proof !== undefined) return proof;
@@ -90,7 +90,10 @@ function deletionsOf(bucket: Bucket, file: string, versionId: string): S3Request
   ];
 }
 
-/** Tests the right to suspend versioning by writing back the setting that enables it. */
+/**
+ * Tests the right to suspend versioning by writing back the setting that enables it. The server's own document is sent, and only if
+ * versioning is on, so the request neither turns versioning on nor changes MFA delete.
+ */
 async function checkVersioning(bucket: Bucket): Promise<Finding[]> {
   const query = { versioning: '' };
   const { error, text } = await bucket.ask({ method: 'GET', query });
@@ -112,6 +115,15 @@ async function checkSettings(bucket: Bucket): Promise<Finding[]> {
     if (!isRefused(answer)) findings.push(unknown(`the access key was not denied a change of the bucket's ${name}`));
   }
   return findings;
+}
+
+/**
+ * A key with wide rights may be held back only by the bucket's policy, and be free to delete that policy. No harmless request tests that
+ * right, so a policy that the key can read leaves the question open.
+ */
+async function checkPolicy(bucket: Bucket): Promise<Finding[]> {
+  const { error } = await bucket.ask({ method: 'GET', query: { policy: '' } });
+  return error === '' ? [unknown("the access key may read the bucket's policy, and perhaps delete it")] : [];
 }
 
 async function readHistoryDays(bucket: Bucket): Promise<number> {
