@@ -50,6 +50,18 @@ test('a failed backup starts a probe at once, and a saved backup ends the entry 
   assert.equal(store.view().get('BACKUP_CONFIG', backupConfigId)?.fault, undefined);
 });
 
+test('frequent backups do not put off the probe, which also tests the protection of a bucket', async (t) => {
+  const notified = await start(t);
+  const open = t.mock.fn(async () => undefined);
+  notified.openRepository = open;
+  for (const id of ['r1', 'r2', 'r3']) {
+    await notified.store.update((tx) => tx.put('BACKUP_RUN', { id, state: 'BACKUP_RUNNING' }));
+    await notified.store.update((tx) => tx.patch('BACKUP_RUN', id, { state: 'BACKUP_COMPLETE', manifestId: id }));
+    await notified.clock.advance(60_000);
+  }
+  assert.equal(open.mock.callCount(), 1);
+});
+
 for (const isLost of [true, false])
   test(`the alert of a failed restore waits for a probe that ${isLost ? 'fails' : 'succeeds'}`, async (t) => {
     const notified = await start(t);

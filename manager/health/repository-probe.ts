@@ -114,6 +114,8 @@ export class RepositoryProbe {
     const error = await this.#options.open().then(() => undefined, toAppError);
     // A probe that the end of the term has aborted says nothing about the repository.
     if (this.#running !== probe || error instanceof NotLeaderError) return;
+    // Only a probe puts off the next one. Frequent backups would otherwise keep a bucket's protection from being tested again.
+    this.#endedAtMs = this.#options.clock.now();
     if (error === undefined) this.#end(0, '');
     else this.#end(probe.followsFailure ? failuresMin : (this.#failures ?? 0) + 1, error.message);
   }
@@ -123,7 +125,7 @@ export class RepositoryProbe {
     const [before, wasInDoubt] = [this.#fault, this.isInDoubt];
     const isFaulty = failures >= (before === undefined ? failuresMin : 1);
     this.#fault = isFaulty ? { error, sinceMs: before?.sinceMs ?? Math.floor(clock.now()) } : undefined;
-    [this.#failures, this.#running, this.#endedAtMs] = [failures, undefined, clock.now()];
+    [this.#failures, this.#running] = [failures, undefined];
     this.#save().catch((err: unknown) => log.warn({ err }, 'cannot store the state of the backup repository'));
     if (wasInDoubt || isFaulty !== (before !== undefined)) onChange();
   }
