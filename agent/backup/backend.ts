@@ -8,7 +8,6 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { readTextIfReadable, type ByteStreams } from '../host/index.ts';
 import { connectDirectory } from './directory-client.ts';
 import type { RestPort } from './rest-port.ts';
-import { openPastRepository } from './s3/past-repository.ts';
 
 /** How restic reaches a target. Secrets are in the environment or in files, never in the arguments. */
 export interface Backend {
@@ -30,10 +29,11 @@ export async function openBackend(
   // Validate the target first. Without both S3 keys, restic would ask the cloud's metadata service for the host's own credentials.
   const problem = problemOfTarget(target);
   if (problem !== undefined) throw new AppError('invalid', problem);
-  if (target.s3 !== undefined)
-    return asOfMs === undefined
-      ? s3Backend(target.s3, keys)
-      : restBackend(await openPastRepository(target.s3, asOfMs, signal));
+  if (target.s3 !== undefined) {
+    if (asOfMs === undefined) return s3Backend(target.s3, keys);
+    const { openPastRepository } = await import('./s3/past-repository.ts');
+    return restBackend(await openPastRepository(target.s3, asOfMs, signal));
+  }
   if (target.sftp !== undefined) return sftpBackend(target.sftp, keys);
   if (link === undefined) return { ...plain, env: { RESTIC_REPOSITORY: `local:${target.directory?.path}` } };
   return restBackend(await connectDirectory(link));

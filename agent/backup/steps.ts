@@ -15,9 +15,6 @@ import { forget, repairIndex, verify } from './maintenance.ts';
 import { probeDirectory } from './probe.ts';
 import { listSurvivingRuns, listSnapshots, saveManifest } from './repository.ts';
 import { withRestic, type Restic } from './restic.ts';
-import { Bucket } from './s3/bucket.ts';
-import { checkProtection } from './s3/protection.ts';
-import { lastDeletionOf } from './s3/versions.ts';
 import { saveItems, type SaveParts } from './save.ts';
 
 export interface BackupParts extends SaveParts {
@@ -49,10 +46,8 @@ async function inRepository(
     const reply = await init(restic, step.mayCreate);
     const { s3 } = step.repository.target;
     if (s3 === undefined || step.checksProtection !== true || reply.repositoryId === undefined) return reply;
-    using bucket = new Bucket(s3, signal);
-    // Ignore a failure to read the history, because backups need no right to do that.
-    const deletedAtMs = reply.found === 'created' ? await lastDeletionOf(bucket).catch(() => undefined) : undefined;
-    return { ...reply, protection: await checkProtection(bucket), ...(deletedAtMs !== undefined && { deletedAtMs }) };
+    const { inspectBucket } = await import('./s3/inspect.ts');
+    return { ...reply, ...(await inspectBucket(s3, { isCreated: reply.found === 'created', signal })) };
   }
   // Check that the repository is the configured one. The later steps of a run skip the check, because its `prepare` step has made it.
   if (!['repair', 'save', 'commit'].includes(step.action)) await requireRepository(restic, step);
