@@ -160,7 +160,7 @@ async function pinImages(context: Context, request: ImageRequest): Promise<strin
       container.labels[buildInputsLabel] = markOf(inputs, container);
     if (holdRequest.isBuilt || name.includes('@')) return [];
     const heldLines = hold && (await applyHold(context, spec, hold, holdRequest));
-    return heldLines ?? checkUpgrade(context, spec, deployed, { resolvePolicy: 'always' }, listCopies);
+    return heldLines ?? checkUpgrade(spec, deployed, listCopies);
   };
   return (await allLookups(services.map(prepare), flags.noLookupFlag)).flat();
 }
