@@ -27,7 +27,7 @@ import { markImporting } from './imports.ts';
 import { describeReruns, restoredSpecs } from './job-wait.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
-import { forgetPreview } from './preview-removal.ts';
+import { forgetPreview, keptVariablesWarnings } from './preview-removal.ts';
 import { assess, isAtFullStrength } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { removeObjects } from './removal.ts';
@@ -552,7 +552,10 @@ export class DeploymentUpdate {
     const { recorded, status } = this.#deployment;
     if (recorded === 'healthy' && status.rollback === undefined)
       this.#writer.conclude(this.#tx, status.stack, status.revision, status.error?.message ?? '');
-    if (status.isRemoval && state === 'DEPLOYMENT_SUCCEEDED') forgetPreview(this.#tx, status);
+    if (status.isRemoval && state === 'DEPLOYMENT_SUCCEEDED') {
+      forgetPreview(this.#tx, status);
+      this.#warn(keptVariablesWarnings(this.#tx, status.stack));
+    }
     for (const id of this.#deployment.pausedIds) resume(this.#tx, id);
     this.#set({ steps: [], services: [], pausedIds: [] });
     this.#setStatus({ state });

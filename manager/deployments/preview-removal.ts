@@ -1,4 +1,6 @@
 /** Updates a preview's record during its removal. */
+import { command } from '../../proto/base/text/command-line.ts';
+import { withoutNewerFields } from '../../proto/gate/marks.ts';
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -6,8 +8,8 @@ import { certificateId } from '../../proto/model/routes/certificates.ts';
 import { foreignImagesOf, ownsImage } from '../../proto/model/rights/image-rights.ts';
 import { optionsOf, type Service } from '../../proto/model/index.ts';
 import { previewImageOf } from '../../proto/model/stacks/preview-names.ts';
-import type { Transaction, View } from '../store/index.ts';
-import { noVariables, updateStack } from './stack.ts';
+import { clusterVersion, type Transaction, type View } from '../store/index.ts';
+import { updateStack } from './stack.ts';
 
 /**
  * The stack's preview record, or undefined if the cluster was restored since the preview's last deploy. The volumes with that stack's name
@@ -34,14 +36,16 @@ export function markRemoving(preview: Preview, services: readonly Service[]): Pr
   return withServices({ ...preview, isRemoving: true, removedServiceIds }, specs);
 }
 
-/** The warning that a removal deletes a preview's stored variables, without which its next deploy runs with the original's values. */
-export function lostVariablesWarnings(view: View, stack: string): string[] {
-  const { preview, variables = {}, envFiles = [] } = { ...view.get('STACK', stack) };
-  const names = new Set([variables, ...envFiles.map((file) => file.variables)].flatMap((one) => Object.keys(one)));
-  if (preview === undefined || names.size === 0) return [];
-  return [
-    `the preview's own variables are removed with it: ${[...names].join(', ')}; set them again before its next deploy, which otherwise gets the values of stack ${preview.settings.original}`,
-  ];
+/** Says until when the variables of a removed preview stay, and how to delete them now. */
+export function keptVariablesWarnings(tx: Transaction, stack: string): string[] {
+  const written = tx.get('STACK', stack);
+  // Name no time that the store cannot keep yet.
+  const record = written && withoutNewerFields('Stack', written, clusterVersion(tx.view));
+  if (record?.variablesExpireAtMs === undefined) return [];
+  const names = new Set([record, ...record.envFiles].flatMap(({ variables }) => Object.keys(variables)));
+  const time = new Date(record.variablesExpireAtMs).toISOString().slice(0, 19);
+  const unset = command('stack', 'env', 'unset', '-p', stack, '--', ...names);
+  return [`the preview's own variables stay for its next deploy until ${time}Z; to delete them now, run ${unset}`];
 }
 
 /** The names under which the preview may have built images, except those that another stack owns or uses. */
@@ -54,7 +58,7 @@ export function builtImagesOf(view: View, stack: string): string[] {
 
 /**
  * Removes the records that remain once a preview's objects and data are gone. The preview's last deployment is kept, because a client may
- * still be watching it.
+ * still be watching it. Its variables are kept until they expire, because its next deploy would otherwise get the original's values.
  */
 export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStatus): void {
   const { view } = tx;
@@ -69,7 +73,6 @@ export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStat
   for (const { id, status } of view.lookup('DEPLOYMENT', 'stack', stack))
     if (status.number !== number) tx.remove('DEPLOYMENT', id);
   updateStack(tx, stack, () => ({
-    ...noVariables,
     externalVolumes: [],
     unfinishedClones: [],
     inputs: undefined,

@@ -14,7 +14,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../volumes/index.ts';
 import { currentPreviewOf, markRemoving } from './preview-removal.ts';
-import { noVariables, updateStack } from './stack.ts';
+import { updateStack } from './stack.ts';
 import { completeChange, completeStep, waitSteps } from './steps.ts';
 import { storedStack } from './stored-stack.ts';
 import type { StackWriter } from './writer.ts';
@@ -159,9 +159,7 @@ export function beginRemoval(
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
   // The variables of a failed import may be its cause, so the next attempt must not inherit them.
   const keepsInputs = keepsData && !services.some(({ importing }) => importing);
-  updateStack(tx, stack, ({ inputs, preview: recorded }) => ({
-    // A preview from before a cluster restore loses its record here, and not at the end of its removal.
-    ...(recorded && !preview && noVariables),
+  updateStack(tx, stack, ({ inputs }) => ({
     externalVolumes: external,
     preview: preview && markRemoving(preview, services),
     inputs:

@@ -29,15 +29,17 @@ const empty: Content = {
   variablesExpireAtMs: undefined,
 };
 
-/** The change that removes all that `stack env` has stored. */
-export const noVariables: Partial<Content> = {
-  variables: {},
-  envFiles: [],
-  lockedVariables: [],
-  variablesExpireAtMs: undefined,
-};
+const previewVariablesTtlMs = 7 * 24 * 3600_000;
 
-/** Creates or changes a stack's record, and removes it once it is empty. Does nothing in a cluster before format version 4. */
+/** When the variables of a preview that does not exist are removed, unless a deploy creates it first. */
+export function previewVariablesExpiry({ nowMs }: Transaction): number {
+  return Math.ceil(nowMs + previewVariablesTtlMs);
+}
+
+/**
+ * Creates or changes a stack's record, and removes it once it is empty. A change that ends a preview starts the expiry of its variables.
+ * Does nothing in a cluster before format version 4.
+ */
 export function updateStack(tx: Transaction, id: string, change: (current: Content) => Partial<Content>): void {
   if (clusterVersion(tx.view) < 4) return;
   const stored = tx.get('STACK', id);
@@ -55,6 +57,8 @@ export function updateStack(tx: Transaction, id: string, change: (current: Conte
     variablesExpireAtMs: stored?.variablesExpireAtMs,
   };
   const next = { ...current, ...change(current) };
+  if (current.preview && !next.preview) next.variablesExpireAtMs = previewVariablesExpiry(tx);
+  if (Object.keys(next.variables).length + next.envFiles.length === 0) next.variablesExpireAtMs = undefined;
   if (isEqual(next, current)) return;
   const { inputs: nextInputs, preview: nextPreview, variablesExpireAtMs, ...rest } = next;
   if (isEqual(next, empty)) tx.remove('STACK', id);

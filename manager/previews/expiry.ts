@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { noVariables, updateStack } from '../deployments/index.ts';
+import { updateStack } from '../deployments/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { listPreviews } from './admission.ts';
 
@@ -20,7 +20,7 @@ const retryMs = { first: 10_000, max: 600_000 };
 const sleepMsMax = 24 * 3600_000;
 
 /**
- * Removes the previews that have expired, and the variables of those that were never created. Retries the removals that have failed. Runs on
+ * Removes the previews that have expired, and the variables of those that have not existed for a while. Retries the removals that have failed. Runs on
  * the leader, for one term.
  */
 export function startPreviewExpiry(options: PreviewExpiryOptions): Running {
@@ -65,7 +65,11 @@ async function remove({ store, clock, submit }: PreviewExpiryOptions, stack: str
   // removed, deploys are refused.
   await store.update((tx) => {
     updateStack(tx, stack, ({ preview, variablesExpireAtMs = Infinity }) => {
-      if (variablesExpireAtMs <= clock.now()) return noVariables;
+      if (variablesExpireAtMs <= clock.now()) {
+        // An ordinary stack can take the name without a deploy, as through a restore, and then needs the variables.
+        const isTaken = tx.view.lookup('SERVICE', 'stack', stack).length > 0;
+        return isTaken ? { variablesExpireAtMs: undefined } : { variables: {}, envFiles: [], lockedVariables: [] };
+      }
       return preview && preview.expiresAtMs <= clock.now() ? { preview: { ...preview, isRemoving: true } } : {};
     });
   }, actor);

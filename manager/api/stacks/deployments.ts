@@ -21,7 +21,6 @@ import {
   deploySteps,
   expectationOf,
   lifecycleSteps,
-  lostVariablesWarnings,
   needsOwnRevision,
   recordInputs,
   copyConflictOf,
@@ -276,14 +275,13 @@ function startRemoval(
 ): void {
   const { stack, removal, options } = request;
   const writer = stackWriter(raft);
-  const warnings = lostVariablesWarnings(tx.view, stack);
   const steps = beginRemoval(tx, stack, removal, options.detach);
   const last = deploymentsOf(tx.view, stack).at(-1);
   // End the running deployment without recording a revision, because the history is deleted with the stack.
   if (last?.status.state === 'DEPLOYMENT_RUNNING')
     new DeploymentUpdate(tx, writer, last).supersede(`stack ${stack} was removed by ${actor}`, true, 0);
   const common = newDeployment(tx, request, actor);
-  const status = { ...common.status, warnings, isRemoval: true };
+  const status = { ...common.status, isRemoval: true };
   const deployment = tx.create('DEPLOYMENT', { ...common, status, dependencies: [], steps, recorded: 'exempt' });
   for (const step of steps.slice(0, 1)) new DeploymentUpdate(tx, writer, deployment).apply({ type: 'perform', step });
 }

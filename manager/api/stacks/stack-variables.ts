@@ -1,4 +1,3 @@
-import { command } from '../../../proto/base/text/command-line.ts';
 import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariables.ts';
 import type { UpdateStackVariablesRequest } from '../../../proto/gen/tallship/v1/UpdateStackVariablesRequest.ts';
 import type { Secret } from '../../../proto/model/index.ts';
@@ -14,7 +13,7 @@ import {
 } from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { digestOf } from '../../../proto/rpc/objects/data-digest.ts';
-import { updateStack } from '../../deployments/index.ts';
+import { previewVariablesExpiry, updateStack } from '../../deployments/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { refuse } from '../objects/object-change.ts';
 
@@ -126,7 +125,7 @@ function maskedDigestOf(secret: Secret, variables: readonly (readonly [string, s
 
 /** Sets, unsets and locks a stack's variables. Idempotent. Error messages never quote a value. */
 export function updateVariables(tx: Transaction, request: UpdateStackVariablesRequest): void {
-  const { stack, set, unset, envFile, imported, lock, unlock, previewTtlMs } = request;
+  const { stack, set, unset, envFile, imported, lock, unlock, isPreview = false } = request;
   const version = clusterVersion(tx.view);
   if (version < 4)
     throw new AppError('unsupported', "the managers are too old to store a stack's variables; upgrade all of them");
@@ -135,7 +134,6 @@ export function updateVariables(tx: Transaction, request: UpdateStackVariablesRe
   const isName = (text: string): boolean => text !== '' && !/\p{Cc}/u.test(text);
   refuse([
     ...(isName(stack) ? [] : ['variables need a stack name without control characters']),
-    ...((previewTtlMs ?? 1) > 0 ? [] : ["a preview's time to live must be more than 0"]),
     ...([envFile, imported?.path].every((path) => path === undefined || isName(path))
       ? []
       : ['an env file needs a path without control characters']),
@@ -145,11 +143,6 @@ export function updateVariables(tx: Transaction, request: UpdateStackVariablesRe
     }),
   ]);
   updateStack(tx, stack, (current) => {
-    if (current.preview?.isRemoving && (Object.keys(set).length > 0 || imported !== undefined))
-      throw new AppError(
-        'failedPrecondition',
-        `the preview ${stack} is being removed with its variables; ${command('stack', 'rm', stack)} waits for that`,
-      );
     const next = changedValues(current, request);
     const { variables, envFiles } = next;
     const unknown = lock.find((name) => !isStored(next, name));
@@ -173,12 +166,12 @@ export function updateVariables(tx: Transaction, request: UpdateStackVariablesRe
         names: names.filter((name) => path !== envFile || !unset.includes(name)),
       })),
     };
+    const changed = { variables, envFiles, lockedVariables, inputs };
+    if (Object.keys(set).length === 0 && imported === undefined) return changed;
     // Never let variables expire that were stored without the name of a preview, because an ordinary stack may need them.
     const isNew = tx.view.get('STACK', stack) === undefined && tx.view.lookup('SERVICE', 'stack', stack).length === 0;
-    const isWaiting = (isNew || current.variablesExpireAtMs !== undefined) && previewTtlMs !== undefined;
-    const hasValues = Object.keys(variables).length + envFiles.length > 0;
-    const variablesExpireAtMs = isWaiting && hasValues ? Math.ceil(tx.nowMs + previewTtlMs) : undefined;
-    return { variables, envFiles, lockedVariables, inputs, variablesExpireAtMs };
+    const expires = isPreview && (isNew || current.variablesExpireAtMs !== undefined);
+    return { ...changed, variablesExpireAtMs: expires ? previewVariablesExpiry(tx) : undefined };
   });
 }
 

@@ -11,7 +11,7 @@ import { certificateId } from '../../../proto/model/routes/certificates.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { optionsOf } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { attachCli } from './cli-cluster.ts';
+import { attachCli, suggestion } from './cli-cluster.ts';
 import { startDomainCluster, type DomainCluster } from './domain-cluster.ts';
 import { Terminal } from './terminal.ts';
 
@@ -67,6 +67,23 @@ async function startShop(t: TestContext): Promise<Shop> {
     ...volumes().filter((name) => name.startsWith(stack)),
   ];
   return { ...domains, up, volumes, traces };
+}
+
+/** The stacks whose variables expire, each with the days until then. */
+function expiringIn({ store, clock }: Shop['cluster']): [string, number][] {
+  return store
+    .view()
+    .lookup('STACK', 'expiring-variables')
+    .map(({ id, variablesExpireAtMs = 0 }) => [
+      id,
+      Math.round((variablesExpireAtMs - clock.now()) / (24 * 60 * minuteMs)),
+    ]);
+}
+
+/** Brings the expiry forward and waits for it, because simulating seven days takes too long. */
+async function expireVariables({ store, clock }: Shop['cluster'], id: string): Promise<void> {
+  await store.update((tx) => void tx.patch('STACK', id, { variablesExpireAtMs: Math.ceil(clock.now()) + 1000 }));
+  await clock.advance(2000);
 }
 
 describe('a preview', { concurrency: true }, () => {
@@ -230,7 +247,6 @@ describe('a preview', { concurrency: true }, () => {
   it('is removed on expiry by another leader, also from a node that was down', async (t) => {
     const { cluster, run, up, service, volumes, traces } = await startShop(t);
     assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
-    assert.match(await run(setOwn), /^0 /);
     await cluster.store.update((tx) => tx.put('CERTIFICATE', { id: certificateId('acme', `${stack}.example.org`) }));
     const [{ nodeId } = assert.fail()] = cluster.tasks(service(`${stack}_db`).id);
     const host = cluster.agents.find((one) => one.nodeId === nodeId) ?? assert.fail();
@@ -240,11 +256,38 @@ describe('a preview', { concurrency: true }, () => {
     await cluster.clock.advance(9 * minuteMs);
     assert.deepEqual(cluster.store.view().lookup('SERVICE', 'stack', stack), []);
     assert.match(await up('shop --preview pr-42'), /^[1-9].*is being removed/s);
-    assert.match(await run(setOwn), /^[1-9].*is being removed with its variables/s);
+    assert.match(await run(setOwn), /^0 /);
     assert.match(await run(`stack rm ${stack}`), /^[1-9].*is down; the removal finishes by itself/s);
     host.powerOn();
     await cluster.clock.advance(minuteMs);
+    assert.deepEqual(expiringIn(cluster), [[stack, 7]]);
+    await expireVariables(cluster, stack);
     assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
+  });
+
+  it('says until when its variables stay, and how to delete them now', async (t) => {
+    const { cluster, run, up, traces } = await startShop(t);
+    assert.match(await run(`${setOwn} OTHER=1`), /^0 /);
+    assert.match(await run('stack env set -p shop --preview pr-42 --for web.env TOKEN=1'), /^0 /);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    const output = await run(`stack rm ${stack}`);
+    const time = new Date(cluster.store.view().get('STACK', stack)?.variablesExpireAtMs ?? 0).toISOString();
+    assert.match(output, new RegExp(`^0 .*variables stay for its next deploy until ${time.slice(0, 19)}Z`, 's'));
+    assert.match(await run(`stack env set -p shop --preview pr-42 EXTRA=1`), /^0 /);
+    assert.match(await run(`stack env unset -p ${stack} EXTRA`), /^0 /);
+    assert.deepEqual(expiringIn(cluster), [[stack, 7]]);
+    assert.match(await run(suggestion(output, 'stack env unset')), /^0 /);
+    assert.deepEqual(traces(), []);
+  });
+
+  it('keeps its variables, and names no time, while an upgrade is unfinished', async (t) => {
+    const { cluster, run, up } = await startShop(t);
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+    assert.match(await run(setOwn), /^0 /);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    assert.match(await run(`stack rm ${stack}`), /^0 (?!.*until)/s);
+    const { variables } = cluster.store.view().get('STACK', stack) ?? assert.fail();
+    assert.deepEqual([variables['MODE'], expiringIn(cluster)], ['own', []]);
   });
 
   it('that is never created loses its variables, and no other stack does', async (t) => {
@@ -253,23 +296,25 @@ describe('a preview', { concurrency: true }, () => {
     for (const one of flags) assert.match(await run(`stack env set -p ${one} MODE=own`), /^0 /);
     assert.match(await up('shop --preview pr-42 --data-from shopp'), /^[1-9]/);
     assert.match(await up('shop --preview live'), /^0 /);
-    const expiring = cluster.store.view().lookup('STACK', 'expiring-variables');
-    const daysOf = (atMs = 0): number => Math.round((atMs - cluster.clock.now()) / (24 * 60 * minuteMs));
-    assert.deepEqual(
-      expiring.map(({ id, variablesExpireAtMs }) => [id, daysOf(variablesExpireAtMs)]),
-      [[stack, 7]],
-    );
-    const variablesExpireAtMs = Math.ceil(cluster.clock.now()) + minuteMs;
-    await cluster.store.update((tx) => void tx.patch('STACK', stack, { variablesExpireAtMs }));
+    assert.deepEqual(expiringIn(cluster), [[stack, 7]]);
     assert.deepEqual(traces(), ['STACK']);
-    await cluster.clock.advance(2 * minuteMs);
+    await expireVariables(cluster, stack);
+    assert.match(await run('stack env set -p shop --preview taken MODE=own'), /^0 /);
+    assert.match(
+      await run(
+        'service create -d --no-resolve-image -l com.docker.stack.namespace=shop-taken --name shop-taken_db db',
+      ),
+      /^0 /,
+    );
+    await expireVariables(cluster, 'shop-taken');
     const owners = cluster.store
       .view()
       .list('STACK')
       .filter(({ variables }) => variables['MODE'] === 'own');
-    assert.deepEqual([traces(), owners.map(({ id }) => id).toSorted()], [[], ['shop-both', 'shop-live', 'shop-next']]);
-    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
-    assert.match(await run(setOwn), /^0 /);
+    assert.deepEqual(
+      [traces(), owners.map(({ id }) => id).toSorted()],
+      [[], ['shop-both', 'shop-live', 'shop-next', 'shop-taken']],
+    );
   });
 
   it('is removed like an ordinary stack in a restored cluster, and never expires there', async (t) => {
@@ -283,7 +328,8 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await run('stack ls'), new RegExp(`${stack} +2 +shop +never`));
     assert.match(await up('shop --preview pr-42 --ttl 2m'), /^[1-9] .*`tsctl stack rm --volumes shop-pr-42`/s);
     assert.match(await run(`stack rm ${stack}`), /^0 /);
-    assert.deepEqual(cluster.store.view().get('STACK', stack)?.variables ?? {}, {});
+    assert.deepEqual(expiringIn(cluster), [[stack, 7]]);
+    await expireVariables(cluster, stack);
     await cluster.clock.advance(3 * minuteMs);
     assert.deepEqual(volumes(), before);
     assert.match(await run(`stack rm --volumes ${stack}`), /^0 /);
@@ -331,7 +377,11 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await up('shop'), /^0 /);
     const env = [`${stack}_web`, 'shop_web'].flatMap((name) => service(name).spec.task.container.env);
     assert.deepEqual(env, ['MODE=own', 'MODE=stored']);
-    assert.match(await run(`stack rm ${stack}`), /^0 .*own variables are removed with it: MODE; .* of stack shop/s);
+    assert.match(await run(`stack rm ${stack}`), /^0 /);
+    assert.match(await up('shop --preview pr-42 --password-secret team'), /^0 /);
+    assert.deepEqual(service(`${stack}_web`).spec.task.container.env, ['MODE=own']);
+    assert.deepEqual(expiringIn(cluster), []);
+    for (const line of [`stack rm ${stack}`, `stack env unset -p ${stack} MODE`]) assert.match(await run(line), /^0 /);
     const secrets = cluster.store.view().list('SECRET');
     assert.deepEqual([traces(), secrets.map(({ spec }) => spec.name)], [[], ['team']]);
   });

@@ -27,9 +27,6 @@ export interface Target {
   readonly isPreview: boolean;
 }
 
-/** How long the variables of a preview wait for its first deploy. */
-const previewTtlMs = 7 * 24 * 3600_000;
-
 export async function targetOf(context: Context, flags: EnvFlags): Promise<Target> {
   if (flags.for === '' || flags.for === '-') throw new AppError('invalid', '--for needs the path of an env file');
   const stack = await resolveStack(context, flags, undefined, { mayBeNew: true });
@@ -66,10 +63,10 @@ export async function update(
   { stack, envFile, isPreview }: Target,
   change: UpdateStackVariablesRequestInput,
 ): Promise<void> {
-  // A cluster that cannot store the expiry yet keeps the variables until the preview is deployed and removed.
-  const expiry =
-    isPreview && withoutNewerFields('UpdateStackVariablesRequest', { previewTtlMs }, await clusterVersionOf(context));
-  const request = { stack, ...(envFile !== undefined && { envFile }), ...expiry, ...change };
+  // A cluster that cannot store the expiry yet keeps the variables until they are unset.
+  const preview =
+    isPreview && withoutNewerFields('UpdateStackVariablesRequest', { isPreview }, await clusterVersionOf(context));
+  const request = { stack, ...(envFile !== undefined && { envFile }), ...preview, ...change };
   await callOrRefuse(await context.control(), 'updateStackVariables', request);
 }
 

@@ -41,7 +41,7 @@ export interface StackInput {
    */
   'checkpoints'?: (_tallship_v1_CheckpointInput)[];
   /**
-   * When the variables are removed. Present only if they were stored for a preview that no deploy has created yet.
+   * When the variables are removed. Present only if they belong to a preview that does not exist.
    */
   'variablesExpireAtMs'?: (number | string | Long);
 }
@@ -79,7 +79,7 @@ export interface Stack {
    */
   'checkpoints': (_tallship_v1_Checkpoint)[];
   /**
-   * When the variables are removed. Present only if they were stored for a preview that no deploy has created yet.
+   * When the variables are removed. Present only if they belong to a preview that does not exist.
    */
   'variablesExpireAtMs'?: (number);
 }

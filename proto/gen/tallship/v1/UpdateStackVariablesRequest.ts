@@ -2,7 +2,6 @@
 // Original file: stacks.proto
 
 import type { StoredEnvFileInput as _tallship_v1_StoredEnvFileInput, StoredEnvFile as _tallship_v1_StoredEnvFile } from '../../tallship/v1/StoredEnvFile.ts';
-import type { Long } from '@grpc/proto-loader';
 
 export interface UpdateStackVariablesRequestInput {
   'stack'?: (string);
@@ -19,9 +18,9 @@ export interface UpdateStackVariablesRequestInput {
   'lock'?: (string)[];
   'unlock'?: (string)[];
   /**
-   * Set if the user has named the stack as a preview: how long the variables wait for its first deploy.
+   * True if the user has named the stack as a preview, whose variables expire while it does not exist.
    */
-  'previewTtlMs'?: (number | string | Long);
+  'isPreview'?: (boolean);
 }
 
 export interface UpdateStackVariablesRequest {
@@ -39,7 +38,7 @@ export interface UpdateStackVariablesRequest {
   'lock': (string)[];
   'unlock': (string)[];
   /**
-   * Set if the user has named the stack as a preview: how long the variables wait for its first deploy.
+   * True if the user has named the stack as a preview, whose variables expire while it does not exist.
    */
-  'previewTtlMs'?: (number);
+  'isPreview'?: (boolean);
 }
