@@ -38,7 +38,7 @@ export function withVisibleUsers(
   scope: CredentialScope,
   { stack, ...copy }: VolumeCopyInput,
 ): VolumeCopyInput {
-  const { source = '', services = [], images = {}, protection, leftover } = copy;
+  const { source = '', services = [], images = {}, heldByImport, protection, leftover } = copy;
   const isVisible = (name: string): boolean => {
     const service = view.byName('SERVICE', name);
     if (service !== undefined) return isObjectVisible(view, scope, 'SERVICE', service);
@@ -50,6 +50,7 @@ export function withVisibleUsers(
     ...(stack !== undefined && hasStack(scope, stack) && { stack }),
     services: services.filter(isVisible),
     images: Object.fromEntries(Object.entries(images).filter(([name]) => isVisible(name))),
+    ...(heldByImport && { heldByImport: { names: heldByImport.names?.filter(isVisible) ?? [] } }),
     ...(protection && { protection: conceal(view, scope, protection) }),
     ...(leftover && { leftover: conceal(view, scope, leftover) }),
   };

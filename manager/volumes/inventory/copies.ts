@@ -72,9 +72,10 @@ export function copiesOf(source: string, volumes: Volumes): VolumeCopy[] {
   );
   const nodeIds = new Set([...volume.copies.map(({ nodeId }) => nodeId), ...reported.map(({ id }) => id)]);
   const accessMode = accessModeNames[volume.accessMode];
+  const held = volume.claims.flatMap(({ service, isHeldByImport }) => (isHeldByImport ? service : []));
   const details = {
     images: Object.fromEntries(volume.claims.flatMap(({ service, image }) => (image ? [[service, image]] : []))),
-    ...(volume.claims.some(({ isHeldByImport }) => isHeldByImport) && { isHeldByImport: true }),
+    ...(held.length > 0 && { heldByImport: { names: [...new Set(held)] } }),
     ...(volume.version > 0 && { generation: volume.generation }),
     ...(accessMode && { accessMode }),
     ...(volume.database && { isDatabase: true }),

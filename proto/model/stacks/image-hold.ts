@@ -13,8 +13,13 @@ export function hasData(spec: ServiceSpec): boolean {
     writableMountsOf(owner).some(({ access }) => access !== 'shared') ||
     spec.task.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '') ||
     // A database image declares a `VOLUME`, so the service has data without a mount.
-    isDatabase(spec)
+    serverOf(processOf(spec)) !== undefined
   );
+}
+
+/** Whether a service's `pull_policy` lets it hold an image. */
+export function allowsHold({ task }: ServiceSpec): boolean {
+  return ['', 'missing'].includes(task.container.pullPolicy);
 }
 
 /** Gives an imported service with data the hold that it had under Docker, unless its file decides. The spec is changed in place. */
@@ -24,13 +29,5 @@ export function holdImported(spec: ServiceSpec): void {
 
 /** Whether a service holds its image because it was imported, although its Compose file does not ask for that. */
 export function isHeldByImport(spec: ServiceSpec): boolean {
-  const value = readLabel(spec.labels, label.holdImage);
-  if (value !== undefined) return value === 'imported';
-  // An import by release 0.4.0 has recorded only hostnames. Hold only its databases, because a pipeline may rely on deploys that follow the
-  // tag of an application with data.
-  return label.importedHostnames.key in spec.labels && isDatabase(spec);
-}
-
-function isDatabase(spec: ServiceSpec): boolean {
-  return serverOf(processOf(spec)) !== undefined;
+  return readLabel(spec.labels, label.holdImage) === 'imported';
 }

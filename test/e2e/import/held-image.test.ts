@@ -13,7 +13,10 @@ test('an imported service with data keeps its image until the command in the pla
   await hosts.writeProject('shop', { 'compose.yaml': JSON.stringify(file) });
   await hosts.onOld('compose up -d');
   await pushImage(hosts.cluster.lab, { ...notesImage, environment: ['RELEASE=2'] });
-  await hosts.shell(importCommand);
+  assert.match(
+    await hosts.shell(importCommand),
+    /shop_db has data, so deploys keep its image until you change the tag/,
+  );
   const release = (): Promise<string> => hosts.shell(`tsctl stack exec db sh -c 'echo $RELEASE' 2>/dev/null`);
   const plan = await hosts.shell('tsctl stack deploy');
   assert.equal(await release(), '1\n');

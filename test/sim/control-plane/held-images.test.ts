@@ -214,13 +214,29 @@ describe('an imported service', { concurrency: true }, () => {
     assert.match(await run('stack diff --exit-code'), newer);
   });
 
-  it('of release 0.4.0 keeps its image if it is a database, also before the upgrade is finished', async (t) => {
-    const { cluster, registry, write, run, releases } = await openSite(t, 5);
-    const mark = { deploy: { labels: { 'tallship.imported-hostnames': '0123456789ab' } } };
-    const uploads = { volumes: ['files:/uploads'] };
-    await write(mark, { ...mark, ...uploads });
+  it('passes its hold neither to a service that shares its volume, nor to a preview with another tag', async (t) => {
+    const { registry, write, run, releases } = await openSite(t);
+    const files = { volumes: ['files:/uploads'] };
+    await write({ ...imported, volumes: ['data:/var/lib/postgresql/data', 'files:/uploads'] }, files);
     await run('stack deploy');
-    await write({}, uploads);
+    await run('stack rm shop');
+    await write({ volumes: ['data:/var/lib/postgresql/data', 'files:/uploads'] }, files);
+    registry.release = 2;
+    await run('stack deploy');
+    assert.equal(releases(), '1 2');
+    await write({ image: 'postgres:17.9' });
+    await run('stack deploy --preview pr-1');
+    registry.release = 3;
+    await run('stack deploy --preview pr-1');
+    assert.equal(releases('shop-pr-1'), '3 3');
+  });
+
+  it('keeps its image before the upgrade is finished, unless release 0.4.0 has imported it', async (t) => {
+    const { cluster, registry, write, run, releases } = await openSite(t, 5);
+    const older = { image: 'postgres:17', deploy: { labels: { 'tallship.imported-hostnames': '0123456789ab' } } };
+    await write(imported, older);
+    await run('stack deploy');
+    await write({}, { image: older.image });
     await run('stack diff --exit-code');
     registry.release = 2;
     assert.match(await run('stack deploy'), newer);

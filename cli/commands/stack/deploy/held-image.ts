@@ -8,7 +8,7 @@ import type { TaskSpec } from '../../../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { VolumeCopy } from '../../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { Service } from '../../../../proto/model/index.ts';
 import { label, readLabel } from '../../../../proto/model/labels/table.ts';
-import { hasData, isHeldByImport } from '../../../../proto/model/stacks/image-hold.ts';
+import { allowsHold, hasData, isHeldByImport } from '../../../../proto/model/stacks/image-hold.ts';
 import { nameInPreview } from '../../../../proto/model/stacks/preview-names.ts';
 import { imageLabel, inStack } from '../../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
@@ -16,7 +16,7 @@ import { note } from '../../../base/io.ts';
 import type { Project } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
 import { withoutDigest } from '../../image/names.ts';
-import { isSameTag } from '../../service/failed-lookup.ts';
+import { hasTagOf, isSameTag } from '../../service/failed-lookup.ts';
 import type { ResolveFlags } from './resolve-image.ts';
 import { newerImageCommand, type RepeatedFlags } from './newer-image-command.ts';
 
@@ -52,17 +52,15 @@ interface Earlier {
  */
 export async function findHold(context: Context, spec: ServiceSpec, request: HoldRequest): Promise<Hold | undefined> {
   const { deployed, flags, isBuilt } = request;
-  const { image, pullPolicy } = spec.task.container;
+  const { image } = spec.task.container;
   const asked = readLabel(spec.labels, label.holdImage);
-  const obstacle = isBuilt ? 'build' : ['', 'missing'].includes(pullPolicy) ? undefined : 'this pull_policy';
+  const obstacle = isBuilt ? 'build' : allowsHold(spec) ? undefined : 'this pull_policy';
   if (asked === true && obstacle !== undefined)
     throw new AppError('invalid', `service ${spec.name}: label ${label.holdImage.key} cannot be used with ${obstacle}`);
   if (asked === false || (asked === undefined && deployed === undefined && !hasData(spec))) return undefined;
   const earlier = await findEarlier(context, spec, request);
   const isImported = earlier?.isImported === true;
-  // Add no label to a service that release 0.4.0 has imported, because the plan would show it as a change.
-  if (isImported && (deployed === undefined || label.holdImage.key in deployed.spec.labels))
-    spec.labels[label.holdImage.key] ??= 'imported';
+  if (isImported) spec.labels[label.holdImage.key] ??= 'imported';
   const isLasting = asked !== undefined || isImported;
   if (obstacle !== undefined || image.includes('@') || !(isLasting || (isComposeUp(flags) && hasData(spec))))
     return undefined;
@@ -78,10 +76,11 @@ function isComposeUp({ resolvePolicy }: ResolveFlags): boolean {
 
 async function findEarlier(
   context: Context,
-  { name }: ServiceSpec,
+  spec: ServiceSpec,
   { project, deployed, listCopies }: HoldRequest,
 ): Promise<Earlier | undefined> {
-  const service = deployed ?? (await findOriginal(context, project, name));
+  const { name } = spec;
+  const service = deployed ?? (await findOriginal(context, project, spec));
   if (service !== undefined) {
     const { task } = service.spec;
     return { image: task.container.image, task, nodeIds: [], isImported: isHeldByImport(service.spec) };
@@ -90,18 +89,25 @@ async function findEarlier(
   const copies = (await listCopies()).filter(({ status, images }) => status !== 'stale' && name in images);
   const image = copies[0]?.images[name];
   if (image === undefined) return undefined;
-  return { image, nodeIds: copies.map(({ nodeId }) => nodeId), isImported: copies.some((one) => one.isHeldByImport) };
+  const isImported = copies.some(({ heldByImport }) => heldByImport?.names.includes(name));
+  return { image, nodeIds: copies.map(({ nodeId }) => nodeId), isImported };
 }
 
-/** The service of which a new preview gets a copy. The copy starts with its image, which is the one that has written the cloned data. */
+/**
+ * The service of which a new preview gets a copy with the same tag. The copy starts with its image, which is the one that has written the
+ * cloned data. A copy with another tag, such as its branch's, must follow that tag.
+ */
 async function findOriginal(
   context: Context,
   { name: stack, preview }: Project,
-  name: string,
+  { name, task }: ServiceSpec,
 ): Promise<Service | undefined> {
   if (preview === undefined) return undefined;
   const services = await (await context.control()).list('SERVICE', inStack(preview.original));
-  return services.find(({ spec }) => nameInPreview(preview.original, stack, spec.name) === name);
+  return services.find(
+    ({ spec }) =>
+      nameInPreview(preview.original, stack, spec.name) === name && hasTagOf(spec.task.container, task.container.image),
+  );
 }
 
 /**

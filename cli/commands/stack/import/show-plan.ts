@@ -1,4 +1,6 @@
 import { decimalSize } from '../../../../proto/base/text/size.ts';
+import { label } from '../../../../proto/model/labels/table.ts';
+import { allowsHold, isHeldByImport } from '../../../../proto/model/stacks/image-hold.ts';
 import { printMessage } from '../../../base/io.ts';
 import { nameOf } from './docker-types.ts';
 import type { Import } from './node-steps.ts';
@@ -14,11 +16,14 @@ export function showPlan({ context, host, stack }: Import, plan: ImportPlan): vo
         (one) => `${nameOf(one)}: ${one.State.Running ? 'running' : 'stopped'}; becomes ${spec.name}`,
       ),
     ),
-    images: [...images.values()].map(({ name, digest, image }) =>
-      digest === undefined
-        ? `${name}: ${decimalSize(image.Size)}; copied from ${host.name}, because no registry serves it to the cluster`
-        : `${name}: the running version is pulled from its registry`,
-    ),
+    images: [
+      ...[...images.values()].map(({ name, digest, image }) =>
+        digest === undefined
+          ? `${name}: ${decimalSize(image.Size)}; copied from ${host.name}, because no registry serves it to the cluster`
+          : `${name}: the running version is pulled from its registry`,
+      ),
+      ...describeHolds(plan),
+    ],
     data: [
       ...items.map(describeItem),
       ...[...deploy.sent.keys()].map(({ name, type }) => `${type} ${name}: sent from this computer`),
@@ -31,6 +36,16 @@ export function showPlan({ context, host, stack }: Import, plan: ImportPlan): vo
   );
   for (const [title, lines] of Object.entries(sections).filter(([, { length }]) => length > 0))
     printMessage(context.io, [`${title}:`, ...new Set(lines)].join('\n  '));
+}
+
+/** Names the services that will not follow their tags, although the Compose file does not say so. */
+function describeHolds({ deploy, images, written }: ImportPlan): string[] {
+  return deploy.specs.services.flatMap((spec) => {
+    const running = images.get(spec.name);
+    const isPinned = written.some(({ name, task }) => name === spec.name && task.container.image.includes('@'));
+    if (!isHeldByImport(spec) || !allowsHold(spec) || isPinned || running?.isBuilt || running?.isNamedByHand) return [];
+    return `${spec.name} has data, so deploys keep its image until you change the tag; to follow the tag, set the label ${label.holdImage.key} to false`;
+  });
 }
 
 function describeItem({ name, action, node, size, source }: PlacedItem): string {

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Original file: objects.proto
+// Original file: specs.proto
 
 
 export interface ServiceNamesInput {

@@ -3,6 +3,7 @@
 
 import type { VolumeProtectionInput as _tallship_v1_VolumeProtectionInput, VolumeProtection as _tallship_v1_VolumeProtection } from '../../tallship/v1/VolumeProtection.ts';
 import type { LeftoverInput as _tallship_v1_LeftoverInput, Leftover as _tallship_v1_Leftover } from '../../tallship/v1/Leftover.ts';
+import type { ServiceNamesInput as _tallship_v1_ServiceNamesInput, ServiceNames as _tallship_v1_ServiceNames } from '../../tallship/v1/ServiceNames.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -58,9 +59,9 @@ export interface VolumeCopyInput {
    */
   'replica'?: (string);
   /**
-   * True if an imported service holds one of `images`; see Claim.is_held_by_import.
+   * The services that hold their entry in `images` because they were imported; see Claim.is_held_by_import. Absent if there are none.
    */
-  'isHeldByImport'?: (boolean);
+  'heldByImport'?: (_tallship_v1_ServiceNamesInput);
 }
 
 /**
@@ -116,7 +117,7 @@ export interface VolumeCopy {
    */
   'replica'?: (string);
   /**
-   * True if an imported service holds one of `images`; see Claim.is_held_by_import.
+   * The services that hold their entry in `images` because they were imported; see Claim.is_held_by_import. Absent if there are none.
    */
-  'isHeldByImport'?: (boolean);
+  'heldByImport'?: (_tallship_v1_ServiceNames);
 }
