@@ -13,10 +13,15 @@ interface Volumes {
   readonly next?: readonly string[];
   /** PostgreSQL's data directory in the old volume. */
   readonly data?: string;
+  /** A script that runs first, in the directory that has the volumes `old` and `next`. */
+  readonly prepare?: string;
+  /** A script that runs there last, and must succeed. */
+  readonly check?: string;
 }
 
-/** Carries the files over, and returns those of the new volume that come from the old one. Another mount is at `tls/certs`. */
-function carry(t: TestContext, tools: string, { image, old, next = [], data = '' }: Volumes): string[] {
+/** Carries the files over, and returns those of the new volume that come from the old one. Another mount is at `tls/certs`, and a secret at `password`. */
+function carry(t: TestContext, tools: string, volumes: Volumes): string[] {
+  const { image, old, next = [], data = '', prepare = '', check = '' } = volumes;
   const root = mkdtempSync(join(tmpdir(), 'tallship-files-'));
   t.after(() => rmSync(root, { recursive: true }));
   const [from, to, bin] = [join(root, 'old'), join(root, 'next'), join(root, 'bin')];
@@ -30,13 +35,15 @@ function carry(t: TestContext, tools: string, { image, old, next = [], data = ''
       writeFileSync(join(volume, path), volume);
     }
   if (tools === 'BusyBox') execFileSync('busybox', ['--install', '-s', bin]);
-  const env = { PATH: `${bin}:${process.env['PATH']}`, PGDATA: join(from, data) };
+  const env = { PATH: `${bin}:${process.env['PATH']}`, PGDATA: join(from, data), LANG: 'C.UTF-8' };
   const sh = (script: string, input?: Buffer): Buffer =>
-    execFileSync('sh', ['-c', script], { env, input, stdio: 'pipe' });
-  const container = { image, mounts: [{ target: `${from}/tls/certs` }] };
+    execFileSync('sh', ['-c', script], { cwd: root, env, input, stdio: 'pipe' });
+  const container = { image, mounts: [{ target: `${from}/tls/certs` }], secrets: [{ target: `${from}/password` }] };
   const spec = decode('ServiceSpec', encode('ServiceSpec', { task: { container } }));
   const scripts = otherFilesScripts(spec, { from, to }) ?? assert.fail();
+  sh(prepare);
   if (Number(sh(scripts.count)) > 0) sh(scripts.load, sh(scripts.dump));
+  sh(check);
   const isOld = (path: string): boolean =>
     statSync(join(to, path)).isFile() && readFileSync(join(to, path), 'utf8') === from;
   return globSync(['**', '.*'], { cwd: to }).filter(isOld).toSorted();
@@ -57,7 +64,7 @@ for (const tools of ['GNU', 'BusyBox'])
         'pg_dump.sql',
         'tls/key',
       ];
-      const old = [...postgres, ...others, 'tls/certs/ca', 'lost+found/1'];
+      const old = [...postgres, ...others, 'tls/certs/ca', 'password', 'lost+found/1'];
       assert.deepEqual(carry(t, tools, { image: 'postgres', old, next: [...postgres, 'notes'] }), others);
       assert.deepEqual(carry(t, tools, { image: 'postgres', old: postgres }), []);
       const nested = [...postgres.map((path) => `18/docker/${path}`), '18/docker/key', '18/notes', 'base/1'];
@@ -84,6 +91,19 @@ for (const tools of ['GNU', 'BusyBox'])
         'keyfile',
       ];
       assert.deepEqual(carry(t, tools, { image: 'mongo', old: mongo }), mongo.slice(-2));
+    });
+
+    it('include a name that is not UTF-8', (t) => {
+      const name = String.raw`"$(printf 'caf\351')"`;
+      const scripts = { prepare: `touch old/${name}`, check: `rm next/${name}` };
+      assert.deepEqual(carry(t, tools, { image: 'postgres', old: [...postgres, 'notes'], ...scripts }), ['notes']);
+    });
+
+    it('are not moved through a link of the new volume', (t) => {
+      const volumes = { image: 'postgres', old: [...postgres, 'data/key', 'key'], prepare: 'ln -s . next/data' };
+      assert.throws(() => carry(t, tools, volumes), /both versions have .\/data in/);
+      const both = { prepare: 'ln -s . old/data; ln -s . next/data', check: 'rm next/data' };
+      assert.deepEqual(carry(t, tools, { image: 'postgres', old: [...postgres, 'key'], ...both }), ['key']);
     });
 
     it('never replace a file of the new server', (t) => {

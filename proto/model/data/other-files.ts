@@ -59,11 +59,14 @@ export function otherFilesScripts(
   const { directories = [] } = { ...serverOf(processOf(spec)) };
   const candidates = [...(directories.length === 1 ? [] : ['"$PGDATA"']), ...[...directories, from].map(quoteForShell)];
   const own = files.own.join('|');
-  const targets = spec.task.container.mounts.map(({ target }) => normalizeSource(target));
+  const { mounts, secrets, configs } = spec.task.container;
+  const targets = [...mounts, ...secrets, ...configs].map(({ target }) => normalizeSource(target));
   const inner = targets.flatMap((target) => (target.startsWith(`${from}/`) ? `.${target.slice(from.length)}` : []));
   const skipped = ['./lost+found', ...inner].map(quoteForShell);
   // `data` is the data directory, relative to the mount. `others` prints the topmost paths that hold nothing of the server or of another mount.
-  const others = `cd ${quoteForShell(from)} || exit
+  // In a UTF-8 locale, GNU grep would leave out a name that has another encoding.
+  const others = `export LC_ALL=C
+cd ${quoteForShell(from)} || exit
 data=
 for one in ${candidates.join(' ')}; do
   case $one/ in "$PWD"/*) [ -n "$data" ] || [ ! -e "$one/${files.marker}" ] || data=.\${one#"$PWD"} ;; esac
@@ -85,15 +88,21 @@ others() {
     printf '%s\\n' "\${path%/}"
   done
 }`;
-  // BusyBox's tar ignores the variable, and never unquotes names. The files are unpacked aside, so that none replaces one of the new server.
+  // BusyBox's tar ignores the variable, and never unquotes names. The files are unpacked aside, so that none replaces one of the new server,
+  // and none is moved through a link of the new volume.
   return {
     count: `${others}\nothers | wc -l`,
-    dump: `${others}\nlist=$(others); set -f; IFS='\n'; TAR_OPTIONS=--no-unquote tar -cf - $list`,
+    dump: `${others}\nlist=$(others); set -f; IFS='\n'; TAR_OPTIONS=--no-unquote tar -cf - -- $list`,
     load: String.raw`cd ${quoteForShell(to)} && mkdir .tallship-files && tar -xp --numeric-owner -C .tallship-files -f - || exit
 paths=$(cd .tallship-files && find .) || exit
 printf '%s\n' "$paths" | while IFS= read -r path; do
   staged=.tallship-files/$path
-  { [ -e "$staged" ] || [ -L "$staged" ]; } && ! { [ -d "$path" ] && [ -d "$staged" ] && [ ! -L "$staged" ]; } || continue
+  [ -e "$staged" ] || [ -L "$staged" ] || continue
+  if [ -L "$path" ]; then
+    [ "$(readlink "$path")" != "$(readlink "$staged")" ] || continue
+  elif [ -d "$path" ] && [ -d "$staged" ] && [ ! -L "$staged" ]; then
+    continue
+  fi
   if [ -d "$path" ] || { [ -e "$path" ] && printf '%s\n' "$path" | grep -Eq ${quoteForShell(`/(${own})$`)}; }; then
     echo "both versions have $path in their volume" >&2
     exit 1
