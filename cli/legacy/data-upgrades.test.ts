@@ -7,15 +7,15 @@ const lines = [
   '  ~ data of notes_app: dump with the old image, and load into a new volume notes_d; the old files are kept',
 ];
 
-function clusterWith(role: 'MANAGER' | 'WORKER', ...capabilities: string[]): Parameters<typeof refuseOldUpgrade>[0] {
-  const node = decode('Node', encode('Node', { spec: { role }, description: { hostname: 'h1', capabilities } }));
+function clusterWith(leader: boolean, ...capabilities: string[]): Parameters<typeof refuseOldUpgrade>[0] {
+  const node = decode('Node', encode('Node', { manager: { leader }, description: { hostname: 'h1', capabilities } }));
   return { list: async () => [node] };
 }
 
-it('lets no manager of 0.4.0 upgrade data', async () => {
-  await assert.rejects(refuseOldUpgrade(clusterWith('MANAGER', 'format-5'), lines), /data of notes_app .*; upgrade h1/);
-  await refuseOldUpgrade(clusterWith('MANAGER', 'format-5'), []);
-  await refuseOldUpgrade(clusterWith('MANAGER', 'format-5', 'upgrade-trial'), lines);
-  await refuseOldUpgrade(clusterWith('MANAGER', 'format-6'), lines);
-  await refuseOldUpgrade(clusterWith('WORKER', 'format-5'), lines);
+it('lets no leader of 0.4.0 upgrade data', async () => {
+  await assert.rejects(refuseOldUpgrade(clusterWith(true, 'format-5'), lines), /h1 is too old .* data of notes_app /);
+  await refuseOldUpgrade(clusterWith(true, 'format-5'), []);
+  await refuseOldUpgrade(clusterWith(true, 'format-5', 'upgrade-trial'), lines);
+  await refuseOldUpgrade(clusterWith(true, 'format-6'), lines);
+  await refuseOldUpgrade(clusterWith(false, 'format-5'), lines);
 });

@@ -1,9 +1,8 @@
 /** Moves a database from a temporary copy of its old version to one of its new version. Neither has a network, so no client can write. */
-import { isDeepStrictEqual } from 'node:util';
 import type { DataUpgrade } from '../../../proto/gen/tallship/v1/DataUpgrade.ts';
 import { backupLabelsOf } from '../../../proto/model/backups/backup-labels.ts';
 import type { CommandAction, RestoreReply } from '../../../proto/model/backups/restore.ts';
-import { scriptsOf } from '../../../proto/model/data/database-upgrades.ts';
+import { commandsOf, scriptsOf } from '../../../proto/model/data/database-upgrades.ts';
 import { otherFilesScripts } from '../../../proto/model/data/other-files.ts';
 import type { Transfer } from '../../../proto/model/data/server-scripts.ts';
 import { obstaclesTo } from '../../../proto/model/data/upgrade-obstacles.ts';
@@ -24,6 +23,8 @@ export async function dumpAndLoad(upgrade: DataUpgrade, { start, run }: UpgradeP
   const { from, to } = upgrade;
   const { dump: ownDump, dumpTimeoutMs: timeoutMs } = backupLabelsOf(to.spec.labels);
   const [old, next] = [scriptsOf(from.spec), scriptsOf(to.spec)];
+  const commands = commandsOf(from.spec, to.spec);
+  if (commands === undefined) throw new AppError('internal', 'the upgrade has no dump command');
   const outputOf = async (taskId: string, script: string): Promise<string> =>
     (await run({ type: 'probe', dump: { taskId, command: shell(script), timeoutMs } })).output ?? '';
   // The scripts are written for the official images. In any other image they may fail, which leaves the upgrade to its labels.
@@ -52,13 +53,21 @@ export async function dumpAndLoad(upgrade: DataUpgrade, { start, run }: UpgradeP
 
   // A server that has answered the survey, or that the built-in commands dump, is never switched without the comparison.
   const scripts = old === next ? old : undefined;
-  const isOfficial = survey !== undefined || isDeepStrictEqual(from.command, shell(scripts?.dump ?? ''));
+  const isOfficial = survey !== undefined || ownDump === undefined;
   const before = scripts && (await (isOfficial ? outputOf : tryScript)(oldId, scripts.list));
   if (before) await transfer(scripts?.before);
-  await pipe(from.command, to.command);
+  await pipe(commands.dump, commands.load);
   if (before && scripts) {
     await transfer(scripts.after);
-    requireSame(before, await outputOf(newId, scripts.list), ownDump !== undefined);
+    const advice =
+      ownDump === undefined
+        ? `the built-in commands cannot carry that over, so give it to the new version in its configuration, or set ${label.dump.key} and ${label.restore.key}`
+        : `make ${label.dump.key} cover the whole server, or remove both labels to use the built-in commands`;
+    requireSame(before, await outputOf(newId, scripts.list), advice);
+    await transfer(scripts.privileges).catch((error: unknown) => {
+      const { code, message } = toAppError(error);
+      throw code === 'failedPrecondition' ? new AppError(code, `${message}; ${advice}`, error) : error;
+    });
   }
   for (const { source, target } of from.mounts) {
     const targets = { from: target, to: to.mounts.find((one) => one.source === source)?.target ?? target };
@@ -72,7 +81,7 @@ function shell(script: string): string[] {
 }
 
 /** Throws unless the new server lists all that the old one does. It may have more, because its image and its init scripts create objects. */
-function requireSame(before: string, after: string, hasLabels: boolean): void {
+function requireSame(before: string, after: string, advice: string): void {
   const counts = countsOf(after);
   const lost = [...countsOf(before)]
     .filter(([phrase, count]) => (counts.get(phrase) ?? -1) < count)
@@ -83,9 +92,6 @@ function requireSame(before: string, after: string, hasLabels: boolean): void {
     .filter((phrase) => /^(role|user|database) /.test(phrase))
     .map((phrase) => (counts.has(phrase) ? `rows of ${phrase}` : phrase));
   const [subject, listed] = whole.length > 0 ? ['the dump', whole] : ['the new server', lost];
-  const advice = hasLabels
-    ? `make ${label.dump.key} cover the whole server, or remove both labels to use the built-in commands`
-    : `the built-in commands cannot carry that over, so give it to the new version in its configuration, or set ${label.dump.key} and ${label.restore.key}`;
   throw new AppError(
     'failedPrecondition',
     `${subject} lacks ${listed.toSorted().slice(0, listedMax).join(', ')}; ${advice}`,

@@ -31,6 +31,7 @@ import {
   planUpgrade,
   rebuildWarningOf,
   refuseDowngrade,
+  refuseUndecided,
   unbuiltDatabases,
   warningOf,
 } from './upgrade.ts';
@@ -74,10 +75,10 @@ export function planDeployData(
   const graph = graphOf(view, stack, desired.dependencies);
   const candidates = outdatedDatabases(view, stack, upgradesData ? specs : written, named);
   const upgraded = candidates.filter((one) => isUpgraded(one, desired));
-  const outdated = candidates.filter(
-    (one) => !upgraded.includes(one) && written.some(({ name }) => name === one.next.name),
-  );
+  const unchosen = candidates.filter((one) => !upgraded.includes(one));
+  const outdated = unchosen.filter(({ next }) => written.some(({ name }) => name === next.name));
   for (const one of outdated) refuseDowngrade(view, stack, one);
+  if (desired.upgradesData) for (const one of unchosen) refuseUndecided(view, one);
   const upgrades = upgraded.map((one) => planUpgrade(view, one, named.includes(one.next.name)));
   const unreadable = outdated.filter((one) => warningOf(one) !== undefined);
   const changed = changedMounts(view, written).filter(
@@ -132,7 +133,7 @@ export function planDeployData(
     }),
     ...(desired.upgradesData ? outdated : []).map(
       ({ old, next }) =>
-        `  ! data of ${next.name}: not upgraded, because its tags do not show a known database that gets another major version; to dump and load it, deploy with ${upgradeFlagFor(old, next)}`,
+        `  ! data of ${next.name}: not upgraded, because it is not a known database; to dump and load it, deploy with ${upgradeFlagFor(old, next)}`,
     ),
     ...named
       .filter((name) => !isPlanned(name) && !unbuilt.includes(name))

@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { backupLabelsOf } from '../../../proto/model/backups/backup-labels.ts';
 import { isDatabasePath, processOf, serverOf } from '../../../proto/model/data/database-servers.ts';
 import {
+  commandsOf,
   engineOf,
   exactImageOf as imageOf,
   hidesPassword,
@@ -15,7 +16,6 @@ import {
   isSameMajor,
   majorVersionOf,
   returnsTo,
-  scriptsOf,
   upgradeFlagFor,
 } from '../../../proto/model/data/database-upgrades.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
@@ -52,6 +52,12 @@ export interface Outdated {
 }
 
 const postgresPath = '/var/lib/postgresql';
+
+/**
+ * The stored command of both ends, which only a leader of 0.4.0 runs. If it took over an upgrade, it would drop the volume's other files and
+ * the users' rights, so this makes it fail before the switch.
+ */
+const tooOldCommand = ['sh', '-c', 'echo "the leader is too old to upgrade data; upgrade all managers" >&2; exit 1'];
 
 const targetOf = ({ mount }: DataMount): string => normalizeSource(mount.target);
 
@@ -132,15 +138,33 @@ function databaseCopies(view: View, service: Service): LocalCopy[] {
   const [served] = all
     .filter(({ uses }) => uses.some(({ target }) => directories.some((one) => isWithin(one, target))))
     .toSorted((a, b) => (b.uses[0]?.target.length ?? 0) - (a.uses[0]?.target.length ?? 0));
-  const known = all.filter(({ nodeId, data }) => {
-    const node = view.get('NODE', nodeId);
-    return node !== undefined && entryOn(view, node, data.source)?.database === 'DATABASE_SERVER';
-  });
+  const known = all.filter((copy) => hasServerFiles(view, copy));
   const named = all.filter(({ data }) => data.anonymous === undefined);
   return (
     [served !== undefined && (known.length === 0 || known.includes(served)) ? [served] : [], known, named, all].find(
       ({ length }) => length > 0,
     ) ?? []
+  );
+}
+
+function hasServerFiles(view: View, { nodeId, data }: LocalCopy): boolean {
+  const node = view.get('NODE', nodeId);
+  return node !== undefined && entryOn(view, node, data.source)?.database === 'DATABASE_SERVER';
+}
+
+/**
+ * Throws if a service that `--upgrade-data` has not chosen is a database server, whether by its image, its mount or its files. The deploy
+ * might otherwise start another major version on those files, and report success.
+ */
+export function refuseUndecided(view: View, { old, next, copies }: Outdated): void {
+  const isServer =
+    [old, next].some((spec) => engineOf(spec) !== undefined) ||
+    copies.some((copy) => hasServerFiles(view, copy) || copy.uses.some(({ target }) => isDatabasePath(target)));
+  if (!isServer) return;
+  throw new AppError(
+    'failedPrecondition',
+    `--upgrade-data cannot tell whether the new image of service ${next.name} reads its present files; ` +
+      `to dump and load the data, add --upgrade-service ${next.name}; to keep the files, deploy without --upgrade-data`,
   );
 }
 
@@ -230,8 +254,7 @@ export function planUpgrade(
     throw refusal(
       'its root password is random or hashed; set MARIADB_AUTO_UPGRADE=1 and deploy without --upgrade-data, to convert its files in place',
     );
-  const { dump, load } = commandsOf(old, next);
-  if (dump === undefined || load === undefined)
+  if (commandsOf(old, next) === undefined)
     throw refusal(`give it the labels ${label.dump.key} and ${label.restore.key}`);
   const [before, after] = [old, next].map((spec) => mountsOf({ id: service.id, spec }, 1));
   const moves = copies.map((copy) => {
@@ -261,18 +284,9 @@ export function planUpgrade(
   if (other !== undefined) throw refusal('its data is on several nodes');
   const mountsAt = (end: 'from' | 'to'): DataUpgrade['from']['mounts'] =>
     moves.map((move) => ({ source: move.item.data.source, subpath: '', target: move[end] }));
-  const from = { spec: old, mounts: mountsAt('from'), command: [...dump] };
-  const to = { spec: next, mounts: mountsAt('to'), command: [...load] };
+  const from = { spec: old, mounts: mountsAt('from'), command: tooOldCommand };
+  const to = { spec: next, mounts: mountsAt('to'), command: tooOldCommand };
   return { upgrade: { nodeId, from, to }, items: moves.map(({ item }) => item) };
-}
-
-/** The commands of the new spec's labels, or else the built-in ones, or else those of the old spec's labels. */
-function commandsOf(old: ServiceSpec, next: ServiceSpec): Record<'dump' | 'load', readonly string[] | undefined> {
-  const [own, scripts] = [backupLabelsOf(next.labels), scriptsOf(next)];
-  if (own.dump === undefined && scripts !== undefined && scripts === scriptsOf(old))
-    return { dump: ['sh', '-c', scripts.dump], load: ['sh', '-c', scripts.load] };
-  const { dump, restore } = own.dump === undefined ? backupLabelsOf(old.labels) : own;
-  return { dump, load: restore };
 }
 
 /** The mount in which the new spec keeps what `copy` has. */

@@ -1,6 +1,7 @@
 /** What a major upgrade needs to know about a database server: its version, and the commands that work in its official image. */
 import type { DesiredStack } from '../../gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
+import { backupLabelsOf } from '../backups/backup-labels.ts';
 import { imageContentOf } from '../images/content.ts';
 import { processOf, serverOf } from './database-servers.ts';
 import { mariadb } from './mariadb-scripts.ts';
@@ -17,6 +18,18 @@ export function scriptsOf(spec: ServiceSpec): ServerScripts | undefined {
   const engine = engineOf(spec);
   if (engine === 'PostgreSQL') return postgres;
   return engine === 'MySQL' && /mariadb/.test([image, ...argv].join(' ')) ? mariadb : undefined;
+}
+
+/** The commands of the new spec's labels, or else the built-in ones, or else those of the old spec's labels. */
+export function commandsOf(
+  old: ServiceSpec,
+  next: ServiceSpec,
+): Record<'dump' | 'load', readonly string[]> | undefined {
+  const [own, scripts] = [backupLabelsOf(next.labels), scriptsOf(next)];
+  if (own.dump === undefined && scripts !== undefined && scripts === scriptsOf(old))
+    return { dump: ['sh', '-c', scripts.dump], load: ['sh', '-c', scripts.load] };
+  const { dump, restore } = own.dump === undefined ? backupLabelsOf(old.labels) : own;
+  return dump && restore && { dump, load: restore };
 }
 
 export function isMariadb(spec: ServiceSpec): boolean {

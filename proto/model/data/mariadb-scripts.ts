@@ -19,12 +19,12 @@ SELECT CONCAT('user ', user, '@', host) FROM mysql.user WHERE user NOT IN ('heal
 SELECT CONCAT('the password method ', plugin, ' of ', user, '@', host) FROM mysql.user
   WHERE user NOT IN ('healthcheck', 'mysql', 'mariadb.sys') AND authentication_string != ''//
 SELECT CONCAT('the role ', role, ' of ', user, '@', host) FROM mysql.roles_mapping WHERE admin_option = 'N'//
-SELECT CONCAT(privilege_type, ' on ', object, ' for ', grantee), COUNT(*) FROM (
+SELECT CONCAT(privilege_type, ' on ', object, ' for ', grantee) FROM (
   SELECT grantee, privilege_type, 'the server' AS object FROM information_schema.user_privileges
   UNION ALL SELECT grantee, privilege_type, CONCAT('database ', table_schema) FROM information_schema.schema_privileges
-  UNION ALL SELECT grantee, privilege_type, CONCAT('tables of ', table_schema) FROM information_schema.table_privileges
-  UNION ALL SELECT grantee, privilege_type, CONCAT('columns of ', table_schema) FROM information_schema.column_privileges
-) AS granted WHERE grantee NOT RLIKE '^.(healthcheck|mysql|mariadb.sys).@' AND privilege_type RLIKE '${applicationPrivileges}' GROUP BY 1//
+  UNION ALL SELECT grantee, privilege_type, CONCAT('table ', table_schema, '.', table_name) FROM information_schema.table_privileges
+  UNION ALL SELECT grantee, privilege_type, CONCAT('column ', table_schema, '.', table_name, '.', column_name) FROM information_schema.column_privileges
+) AS granted WHERE grantee NOT RLIKE '^.(healthcheck|mysql|mariadb.sys).@' AND privilege_type RLIKE '${applicationPrivileges}'//
 FOR db IN (SELECT schema_name AS name FROM information_schema.schemata
   WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'lost+found', '#mysql50#lost+found')) DO
   SET @total = 0;

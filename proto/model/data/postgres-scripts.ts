@@ -58,35 +58,48 @@ const containers = `SELECT 'database' AS kind, datname AS name, datdba AS owner,
 
 const granteeName = `CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END`;
 
-// Objects are counted by kind, which keeps the list short. A superuser needs no privileges, and only version 17 and later have MAINTAIN.
 const databaseFacts = `DO $$ DECLARE one regclass; counted bigint; total bigint := 0; BEGIN
   FOR one IN SELECT oid FROM pg_class o WHERE relkind = 'r' AND relpersistence != 't' AND ${isOwn('pg_class')}
   LOOP EXECUTE format('SELECT count(*) FROM ONLY %s', one) INTO counted; total := total + counted; END LOOP;
   PERFORM set_config('upgrade.total', total::text, false);
 END $$;
 SELECT 'database ' || current_database() || chr(9) || current_setting('upgrade.total');
-SELECT format('extension %s%s in database %s', extname, CASE extname WHEN 'timescaledb' THEN ' ' || extversion END, current_database()) FROM pg_extension;
-WITH objects(kind, owner, acl) AS (
-  SELECT CASE kind WHEN 'schema' THEN 'schema public' ELSE 'the database itself' END, owner, acl FROM (${containers}) AS container
-  UNION ALL SELECT 'schemas', nspowner, coalesce(nspacl, acldefault('n', nspowner)) FROM pg_namespace o
+SELECT format('extension %s%s in database %s', extname, CASE extname WHEN 'timescaledb' THEN ' ' || extversion END, current_database()) FROM pg_extension`;
+
+const identity = (catalog: string, column = '0'): string =>
+  `(pg_identify_object('${catalog}'::regclass, o.oid, ${column})).identity`;
+
+// An owner or a superuser needs no privileges, and only version 17 and later have MAINTAIN.
+const privileges = `SET client_encoding = 'UTF8';
+WITH objects(kind, name, owner, acl) AS (
+  SELECT kind, quote_ident(name), owner, acl FROM (${containers}) AS container
+  UNION ALL SELECT 'schema', quote_ident(nspname), nspowner, coalesce(nspacl, acldefault('n', nspowner)) FROM pg_namespace o
     WHERE nspname !~ '^(pg_|public$|information_schema$)' AND ${isOwn('pg_namespace')}
-  UNION ALL SELECT CASE relkind WHEN 'S' THEN 'sequences' ELSE 'tables' END, relowner,
-    coalesce(relacl, acldefault(CASE relkind WHEN 'S' THEN 's' ELSE 'r' END::"char", relowner)) FROM pg_class o
+  UNION ALL SELECT CASE relkind WHEN 'S' THEN 'sequence' ELSE 'table' END, ${identity('pg_class')}, relowner, relacl FROM pg_class o
     WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relpersistence != 't' AND ${isOwn('pg_class')}
-  UNION ALL SELECT 'columns', NULL, attacl FROM pg_attribute JOIN pg_class o ON o.oid = attrelid
+  UNION ALL SELECT 'column', ${identity('pg_class', 'attnum')}, NULL, attacl FROM pg_attribute JOIN pg_class o ON o.oid = attrelid
     WHERE attacl IS NOT NULL AND NOT attisdropped AND ${isOwn('pg_class')}
-  UNION ALL SELECT 'functions', proowner, coalesce(proacl, acldefault('f', proowner)) FROM pg_proc o
+  UNION ALL SELECT 'function', ${identity('pg_proc')}, proowner, coalesce(proacl, acldefault('f', proowner)) FROM pg_proc o
     WHERE pronamespace::regnamespace::text !~ '^pg_' AND ${isOwn('pg_proc')}
     AND o.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'i')
-  UNION ALL SELECT 'types', typowner, coalesce(typacl, acldefault('T', typowner)) FROM pg_type o WHERE typtype IN ('d', 'e') AND ${isOwn('pg_type')}
-  UNION ALL SELECT 'large objects', lomowner, coalesce(lomacl, acldefault('L', lomowner)) FROM pg_largeobject_metadata
-  UNION ALL SELECT 'future objects', NULL, defaclacl FROM pg_default_acl
-), rights(kind, grantee, privilege) AS (
-  SELECT kind, owner, 'ownership of' FROM objects WHERE owner IS NOT NULL
-  UNION ALL SELECT kind, grantee, privilege_type || ' on' FROM objects, aclexplode(nullif(acl, '{}')) WHERE privilege_type != 'MAINTAIN'
+  UNION ALL SELECT 'type', ${identity('pg_type')}, typowner, coalesce(typacl, acldefault('T', typowner)) FROM pg_type o
+    WHERE typtype IN ('d', 'e') AND ${isOwn('pg_type')}
+  UNION ALL SELECT 'large object', oid::text, lomowner, lomacl FROM pg_largeobject_metadata
+  UNION ALL SELECT 'future objects', format('(%s)', ${identity('pg_default_acl')}), NULL, defaclacl FROM pg_default_acl o
+), rights(kind, name, grantee, privilege) AS (
+  SELECT kind, name, owner, 'ownership of' FROM objects WHERE owner IS NOT NULL
+  UNION SELECT kind, name, grantee, concat(privilege_type, CASE WHEN is_grantable THEN ' with grant option' END, ' on')
+    FROM objects, aclexplode(nullif(acl, '{}')) WHERE privilege_type != 'MAINTAIN' AND grantee IS DISTINCT FROM owner
 )
-SELECT format('%s %s for %s in database %s', privilege, kind, ${granteeName}, current_database()) || chr(9) || count(*) FROM rights
-  WHERE grantee NOT IN (SELECT oid FROM pg_roles WHERE rolsuper) GROUP BY privilege, kind, grantee`;
+SELECT format('%s %s %s for %s in database %s', privilege, kind, name, ${granteeName}, current_database()) FROM rights
+  WHERE grantee NOT IN (SELECT oid FROM pg_roles WHERE rolsuper)`;
+
+// Each line of the new server is doubled, so a unique line is one that only the old server has. `~` sorts last, and shows that all ran.
+const comparePrivileges = String.raw`export LC_ALL=C
+lost=$({ ${each(privileges)} | sed p; cat; } | sort | uniq -u | head -n 3)
+[ "$lost" != '~' ] || exit 0
+printf 'the new server lacks %s\n' "$lost" | sed '/^~$/d' | sed '$!s/$/,/' >&2
+exit 1`;
 
 /**
  * Prints a script for the new server that runs each `statement` of the query there, in the database of the same name, if `guard` holds.
@@ -123,6 +136,7 @@ const acceptMd5 = String.raw`{ [ -n "$POSTGRES_HOST_AUTH_METHOD" ] || {
 export const postgres: ServerScripts = {
   ready: 'pg_isready -q -h 127.0.0.1',
   list: script(ask(serverFacts), each(databaseFacts)),
+  privileges: { dump: script(each(privileges), "echo '~'"), load: script(comparePrivileges) },
   survey: script(
     ask(`${withRules} SELECT 'md5 ' || rolname FROM ${logins} AND method = 'md5'
       UNION ALL SELECT 'closed ' || datname FROM pg_database WHERE NOT datallowconn AND datname != 'template0'
@@ -146,11 +160,12 @@ export const postgres: ServerScripts = {
   dump: script('pg_dumpall --clean --if-exists'),
   // Roles come before the first database. Those that the image or an init script has created are altered instead of dropped, because they
   // own objects. From version 16, a grantor needs a right that it did not need before, so the memberships of older dumps get no grantor.
-  // The releases of `psql` before August 2025 do not know `\restrict`, which later dumps contain.
+  // The releases of `psql` before August 2025 do not know `\restrict`, which later dumps contain. Rows pass unchanged.
   load: String.raw`${prelude}
 unknown='/^\\(un)?restrict [A-Za-z0-9]{63}$/d'
 ! ask '\restrict key' 2>/dev/null || unknown=
-sed -E "$unknown"'
+sed -E '/^COPY .* FROM stdin;$/,/^\\\.$/b
+'"$unknown"'
 1,/^\\connect /{
   /^DROP ROLE /d
   s/^CREATE ROLE .*;$/DO $role$ BEGIN & EXCEPTION WHEN duplicate_object THEN END $role$;/

@@ -13,6 +13,8 @@ export interface ServerScripts extends Transfer {
    * `database NAME`. The new version must print every phrase of the old one, with no lower count.
    */
   readonly list: string;
+  /** Fails unless the new server grants each privilege of the old one. It is for a server that may have too many for the output of `list`. */
+  readonly privileges?: Transfer;
   /** Prints the facts that `obstaclesTo` reads, as `KIND NAME`. It reads no table of an application, so it can run on a server in use. */
   readonly survey?: string;
   /** What must happen before and after the load, whether the dump is the built-in one or that of the labels. */

@@ -54,9 +54,13 @@ describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installOnDemand(
 
     const again = (options = ''): Promise<void> =>
       old.upgradeTo(next, { ...recommended, load: `${recommended.load} --clean ${options}` });
-    await t.test('fails if the labels drop a privilege', () =>
-      assert.rejects(again('--no-acl'), /the new server lacks SELECT on tables for app in database shop; make/),
-    );
+    await t.test('fails if the labels drop a privilege, although the role has it on another table', async () => {
+      next.sql('CREATE TABLE seeded (); GRANT SELECT ON seeded TO app');
+      await assert.rejects(
+        again('--no-acl'),
+        /the new server lacks SELECT on table public.orders for app in database shop\s*; make/,
+      );
+    });
     await t.test('fails if they drop an owner, an attribute, a membership or a setting', async () => {
       old.sql(
         `ALTER TABLE orders OWNER TO app; ALTER ROLE app CREATEDB; GRANT pg_monitor TO app; ALTER DATABASE shop SET work_mem = 999`,
@@ -66,7 +70,7 @@ describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installOnDemand(
         /lacks CREATEDB for app, the role pg_monitor for app, the setting work_mem in database shop;/,
       );
       old.sql('ALTER ROLE app NOCREATEDB; REVOKE pg_monitor FROM app; ALTER DATABASE shop RESET ALL');
-      await assert.rejects(again('--no-owner'), /ownership of tables for app in database shop/);
+      await assert.rejects(again('--no-owner'), /ownership of table public.orders for app in database shop/);
     });
   });
 
@@ -130,12 +134,16 @@ describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installOnDemand(
   it('loads a dump with a psql that is older than \\restrict, and changes neither rows nor the password method', async () => {
     await using old = await start('postgres:15');
     await using next = await start('postgres:17');
-    old.sql(String.raw`CREATE TABLE lines AS SELECT E'\restrict key' AS line`);
+    const statement = 'CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA public;';
+    old.sql(
+      String.raw`CREATE TABLE lines AS SELECT E'\restrict key' AS line; CREATE TABLE history AS SELECT '${statement}'`,
+    );
     assert.match(old.sh(postgres.dump), /^\\restrict /m);
     const load = `PATH=${postgisPrefix(13)}/bin:${postgresPrefix(17)}/bin:$PATH; ${postgres.load}`;
     assert.throws(() => next.sh(`${postgisPrefix(13)}/bin/psql -U postgres -c '\\restrict key'`), /invalid command/);
     await old.upgradeTo(next, { dump: postgres.dump, load });
     assert.equal(next.sql(String.raw`SELECT line = E'\restrict key' FROM lines`), 't');
+    assert.equal(next.sql('TABLE history'), statement);
     assert.equal(next.sh('tail -n 1 $PGDATA/pg_hba.conf'), 'host all all all scram-sha-256');
   });
 

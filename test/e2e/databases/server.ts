@@ -5,7 +5,6 @@ import { chmodSync, chownSync, copyFileSync, mkdirSync, mkdtempSync, readFileSyn
 import { join } from 'node:path';
 import { dumpAndLoad } from '../../../manager/backups/restore/upgrade.ts';
 import type { DumpEnd } from '../../../proto/gen/tallship/v1/DumpEnd.ts';
-import { postgres } from '../../../proto/model/data/postgres-scripts.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { postgisInitScript, postgisPrefix, postgresPrefix } from './images.ts';
 
@@ -93,21 +92,17 @@ export class Server {
   }
 
   /** This server as one end of an upgrade. */
-  end(script = '', labels: Record<string, string> = {}): DumpEnd {
+  end(labels: Record<string, string> = {}): DumpEnd {
     const env = Object.entries(this.#env).map((entry) => entry.join('='));
     const spec = { name: 'db', labels, task: { container: { image: this.#image, env } } };
-    return decode(
-      'DumpEnd',
-      encode('DumpEnd', { spec, mounts: [{ source: 'data', target: this.volume }], command: ['sh', '-c', script] }),
-    );
+    return decode('DumpEnd', encode('DumpEnd', { spec, mounts: [{ source: 'data', target: this.volume }] }));
   }
 
   /** Runs the managers' upgrade from this server to another, with the built-in commands or with those of labels. */
   upgradeTo(next: Server, commands?: Readonly<Record<'dump' | 'load', string>>): Promise<void> {
-    const { dump, load } = commands ?? postgres;
-    const labels = commands && { 'tallship.backup.dump': dump, 'tallship.backup.restore': load };
+    const labels = commands && { 'tallship.backup.dump': commands.dump, 'tallship.backup.restore': commands.load };
     return dumpAndLoad(
-      { nodeId: '', from: this.end(dump), to: next.end(load, labels) },
+      { nodeId: '', from: this.end(), to: next.end(labels) },
       {
         start: async (end) => end,
         run: async (step) => {

@@ -1,6 +1,8 @@
 /** Which data `--upgrade-data` and `--upgrade-service` replace. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { it } from 'node:test';
+import { outdatedDatabases, planUpgrade } from '../../../manager/deployments/data/upgrade.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
 import { stateDirectory } from './disk.ts';
 
@@ -27,6 +29,22 @@ for (const formatVersion of [5, 6])
     assert.deepEqual([shop.images(), shop.read('shop_files')], [['notes:1.30.1', 'postgres:17'], 'attachment']);
   });
 
+it('an upgrade fails if a leader of 0.4.0 takes over, which runs the stored commands', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  await shop.deploy(db('postgres:15'));
+  shop.write('shop_data', 'row');
+  await shop.sim.clock.advance(20_000);
+  const view = shop.sim.store.view();
+  const spec = view.byName('SERVICE', 'shop_db')?.spec ?? assert.fail();
+  const task = { ...spec.task, container: { ...spec.task.container, image: 'postgres:17' } };
+  const [outdated = assert.fail()] = outdatedDatabases(view, 'shop', [{ ...spec, task }]);
+  const { from, to } = planUpgrade(view, outdated, false).upgrade;
+  for (const [program = '', ...args] of [from.command, to.command]) {
+    const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
+    assert.deepEqual([status, stderr], [1, 'the leader is too old to upgrade data; upgrade all managers\n']);
+  }
+});
+
 it('a plan upgrades a known database across major versions, and anything else only by name', async (t) => {
   const shop = await CheckpointCluster.start(t);
   const both = (image: string): object => ({ ...db(image), ...notes('notes:1') });
@@ -38,7 +56,6 @@ it('a plan upgrades a known database across major versions, and anything else on
   const upgraded = async (services: object, flags: string): Promise<string> =>
     [...(await plan(services, flags)).matchAll(/~ data of shop_(\w+): dump/g)].map(([, name]) => name).join();
   assert.equal(await upgraded(both('postgres:15.2'), '--upgrade-data'), '');
-  assert.equal(await upgraded(both('postgres:latest'), '--upgrade-data'), '');
   assert.equal(await upgraded(both('postgres:latest'), '--upgrade-service db'), 'db');
   const next = { ...db('postgres:17'), ...notes('notes:2') };
   assert.equal(await upgraded(next, '--upgrade-service notes --upgrade-data'), 'db,notes');
@@ -51,6 +68,35 @@ it('a plan upgrades a known database across major versions, and anything else on
   await shop.deploy(unlabelled);
   unlabelled.notes.image = 'notes:2';
   assert.match(await plan(unlabelled, '--upgrade-service notes', 2), /give it the labels tallship.backup.dump/);
+});
+
+it('--upgrade-data is refused if a database gets an image that may have another major version', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  const service = (image: string, target: string): object => ({ image, volumes: [target], deploy });
+  const services = {
+    db: service('postgres:15', 'data:/srv'),
+    own: service('own:1', 'files:/srv'),
+    mounted: service('own:1', '/srv/mysql:/var/lib/mysql'),
+  };
+  await shop.deploy(services);
+  for (const source of ['shop_data', '/srv/mysql']) shop.write(source, 'row');
+  shop.host.machine.disk.put(`${stateDirectory}/volumes/shop_files/_data/PG_VERSION`, '15');
+  await shop.sim.clock.advance(20_000);
+  const running = (): string[] => shop.host.running().map(({ id }) => id);
+  const before = running();
+  for (const [name, image] of [
+    ['db', 'postgres'],
+    ['db', 'postgres:alpine'],
+    ['db', `postgres@sha256:${'1'.repeat(64)}`],
+    ['db', 'own:2'],
+    ['own', 'own:2'],
+    ['mounted', 'own:2'],
+  ] as const)
+    assert.match(
+      await shop.deploy({ ...services, [name]: { ...services[name], image } }, '--upgrade-data', 1),
+      new RegExp(`cannot tell whether .*, add --upgrade-service shop_${name};`),
+    );
+  assert.deepEqual(running(), before);
 });
 
 it('a database with several mounts has only that of its server replaced, or must be named', async (t) => {

@@ -11,7 +11,7 @@ export interface DumpEndInput {
    */
   'mounts'?: (_tallship_v1_DumpMountInput)[];
   /**
-   * The command that writes the dump, or the one that reads it.
+   * What a leader of 0.4.0 runs to write or read the dump. Later leaders take the commands from the specs.
    */
   'command'?: (string)[];
 }
@@ -23,7 +23,7 @@ export interface DumpEnd {
    */
   'mounts': (_tallship_v1_DumpMount)[];
   /**
-   * The command that writes the dump, or the one that reads it.
+   * What a leader of 0.4.0 runs to write or read the dump. Later leaders take the commands from the specs.
    */
   'command': (string)[];
 }
