@@ -10,7 +10,7 @@ export const protectionPeriodMs = 24 * 3_600_000;
 /** Stands for the result that an agent of an earlier release leaves out. */
 export const untested: BucketProtection = {
   state: 'BUCKET_UNKNOWN',
-  reason: 'the node that opened the repository is too old to test the bucket',
+  reason: 'the node that opened the repository can test the bucket only once its upgrade is finished',
 };
 
 /** Stores the result of a repeated test of `target`. A test without a verdict does not end a known lack of protection. */

@@ -4,6 +4,7 @@ import type { BackupReply, BackupStep, RepositoryAction } from '../../proto/mode
 import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../proto/model/backups/backups.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { withoutBucketTest } from '../legacy/backup-steps.ts';
 import type { View } from '../store/index.ts';
 import { runStep, untilStored, whenConnected, type StepPorts } from '../store/jobs.ts';
 import { currentNodes } from '../volumes/inventory/node-inventory.ts';
@@ -129,9 +130,10 @@ export class RepositoryClient {
     const { store, clock } = this.#ports;
     const { nodeId: serverId = '', path = '' } = this.#repository.target.directory ?? {};
     const isLinked = serverId !== '' && serverId !== nodeId;
-    const repository = keysFor(store.view().get('NODE', nodeId), this.#repository);
+    const node = store.view().get('NODE', nodeId);
+    const repository = keysFor(node, this.#repository);
     const access = { repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
-    const call = { nodeId, step: { ...action, ...access, isLinked } };
+    const call = { nodeId, step: { ...withoutBucketTest(node, action), ...access, isLinked } };
     const problemOf = (): string => this.#problemOf(nodeId) || (isLinked ? this.#problemOf(serverId) : '');
     this.#signal.throwIfAborted();
     if (problemOf() !== '') throw new AppError('failedPrecondition', problemOf());

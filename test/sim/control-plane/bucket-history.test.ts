@@ -38,7 +38,7 @@ test('only a bucket that is known to be unprotected is a risk, and the probe tes
       .risks()
       .flatMap(({ kind, cause }) => (kind === 'backup-unprotected' ? (cause.split(';')[0] ?? '') : []));
   };
-  assert.match(await configure(backups, undefined), /^cannot tell: the node .* is too old/);
+  assert.match(await configure(backups, undefined), /^cannot tell: the node .* once its upgrade is finished/);
   assert.equal(await configure(backups, unclear), 'cannot tell: no answer');
   assert.deepEqual(await risksAfter(45), []);
   assert.equal(await configure(backups, safe), 'protected: it keeps deleted and overwritten files for 30 days');
@@ -68,6 +68,15 @@ test('a cluster whose upgrade is not finished reports the protection without sto
   await store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
   assert.equal(await configure(backups, open), 'not protected: versioning is not enabled');
   assert.equal(store.view().get('BACKUP_CONFIG', backupConfigId)?.protection, undefined);
+});
+
+test('a node that reports the previous format version opens the bucket without being asked to test it', async (t) => {
+  const backups = await BackupCluster.start(t);
+  await backups.data.sim.store.update((tx) => {
+    for (const { id, description } of tx.view.list('NODE'))
+      tx.patch('NODE', id, { description: { ...description, capabilities: ['format-5', 'upgrade-trial'] } });
+  });
+  assert.match(await configure(backups, safe), /^cannot tell/);
 });
 
 /** A cluster with one backup, whose nodes have the present format version unless they are named in `oldNodes`. */
