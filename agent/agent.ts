@@ -23,6 +23,7 @@ import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
+import type { StateFormat } from './state-format.ts';
 import { BtrfsPool, holdWriters, openVolumeStore, type VolumeStore } from './volume/index.ts';
 import {
   markTaskVolumes,
@@ -55,6 +56,7 @@ export interface Agent {
   readonly remoteVolumes: RemoteVolumes;
   readonly node: () => ClusterNode | undefined;
   readonly stateDirectory: string;
+  readonly format: StateFormat;
   readonly clock: Clock;
   /** Resumes the cluster membership, if any. The API must be listening by then. */
   resume(): Promise<void>;
@@ -63,7 +65,11 @@ export interface Agent {
 }
 
 /** Opens the components in dependency order, and adopts the previous agent's containers. */
-export async function openAgent(config: AgentConfig, socket: string, clock: Clock, log: Log): Promise<Agent> {
+export async function openAgent(
+  config: AgentConfig,
+  socket: string,
+  { format, clock, log }: Pick<ClusterNodeOptions, 'format' | 'clock' | 'log'>,
+): Promise<Agent> {
   const { stateDirectory, runDirectory } = config;
   const context = { clock, log };
   await mkdir(join(stateDirectory, 'agent'), { recursive: true, mode: 0o700 });
@@ -128,7 +134,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, ...context });
   content.files.followTasks(runtime);
-  const parts = { ...context, attachments, builder, content, images, lookups, network, runtime, volumes };
+  const parts = { ...context, attachments, builder, content, format, images, lookups, network, runtime, volumes };
   const { labels, flows, genericResources, disk } = config;
   const settings = { stateDirectory, runDirectory, socket, labels, flows, genericResources, disk };
   const cluster = await openMembership({ ...settings, ...parts });
@@ -175,6 +181,7 @@ async function openMembership(
     keyring,
     managerCommand: [managerProgram()],
     addresses,
+    finishUpgrade: () => options.format.finishUpgrade(),
     async onChange(member) {
       const before = node;
       node = undefined;
@@ -184,7 +191,7 @@ async function openMembership(
       // List the node's standby copies of replicated volumes as leftover volumes only if the host has really left. A host that the managers
       // refused may rejoin and use those copies again.
       if (member === undefined) return membership.refusal === undefined ? showLeftovers(options) : undefined;
-      const inputs = [hostFacts, capabilities, addresses, membership.renewals];
+      const inputs = [hostFacts, capabilities, options.format, addresses, membership.renewals];
       node = new ClusterNode(member, {
         ...options,
         membership,

@@ -23,6 +23,7 @@ import type { HostNetwork } from './network/index.ts';
 import { describeNode } from './node-description.ts';
 import type { Runtime } from './runtime/index.ts';
 import { openBus, TransferPort, type Bus, type Session } from './session/index.ts';
+import type { StateFormat } from './state-format.ts';
 import { certificateStats, NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { WorkerNode } from './worker-node.ts';
@@ -37,6 +38,7 @@ export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly genericResources: readonly string[];
   /** The features that this host supports, as found by `probeCapabilities`. */
   readonly capabilities: readonly string[];
+  readonly format: StateFormat;
   /** The sources of changes to the node's description. Each change makes the node report its description again. */
   readonly inputs: readonly Input[];
   readonly membership: Membership;

@@ -86,7 +86,7 @@ if (values['hand-over'] === true) {
 process.env['PATH'] &&= withGnuCoreutils(process.env['PATH'], join(config.runDirectory, 'coreutils'));
 
 if (!isStopping) await waitForStateDisks(config, clock, log).catch(fail);
-await claimStateDirectory(config.stateDirectory).catch(fail);
+const format = await claimStateDirectory(config.stateDirectory).catch(fail);
 
 if (isStopping) {
   await stopContainers(config, clock, log).catch(fail);
@@ -110,7 +110,7 @@ useBackgroundCgroup('tallship-background');
 lockCodeInMemory();
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
 const checkStateDisks = watchStateDisks(config.stateDirectory, clock, fail);
-const agent = await openAgent(config, socketPath, clock, log).catch(fail);
+const agent = await openAgent(config, socketPath, { format, clock, log }).catch(fail);
 checkStateDisks();
 const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket, clock };
 const api = await openEngineApi({

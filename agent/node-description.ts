@@ -1,5 +1,4 @@
 import { arch, availableParallelism, hostname, totalmem } from 'node:os';
-import { formatCapabilities } from '../proto/model/cluster/format-version.ts';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { commit, version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/services/generic-resources.ts';
@@ -14,6 +13,7 @@ import { legacyCapabilities } from './legacy/capabilities.ts';
 import { hasNatsServer } from './membership/index.ts';
 import { findMissingPolicySupport } from './network/index.ts';
 import { cdiDeviceNames } from './runtime/index.ts';
+import type { StateFormat } from './state-format.ts';
 
 /** Maps the architecture names of Node.js to OCI's, where they differ. */
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' };
@@ -22,11 +22,12 @@ interface NodeSettings {
   readonly labels: Readonly<Record<string, string>>;
   readonly capabilities: readonly string[];
   readonly genericResources: readonly string[];
+  readonly format: StateFormat;
 }
 
 /** Describes this host for the scheduler. */
 export function describeNode(
-  { labels, capabilities, genericResources }: NodeSettings,
+  { labels, capabilities, genericResources, format }: NodeSettings,
   { addresses, networks }: Readonly<Record<'addresses' | 'networks', readonly string[]>>,
 ): NodeDescriptionInput {
   const facts = hostFacts();
@@ -47,7 +48,7 @@ export function describeNode(
     ...(commit === undefined ? {} : { commit }),
     kernel: facts.kernelRelease,
     labels,
-    capabilities: [...capabilities, ...current, ingressCapability, ...formatCapabilities, ...legacyCapabilities],
+    capabilities: [...capabilities, ...current, ingressCapability, ...format.capabilities(), ...legacyCapabilities],
     addresses: [...addresses],
     networks: [...networks],
   };

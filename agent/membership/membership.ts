@@ -30,6 +30,8 @@ import { movedRecord, otherManagers, ownAddress, recordOf, type Addresses } from
 export interface MembershipOptions extends ManagerRoleOptions {
   /** Notifies when the host's IP addresses change. */
   readonly addresses?: Input;
+  /** Called before the host creates, restores or joins a cluster, which it does with the current format version. */
+  readonly finishUpgrade?: () => Promise<void>;
   /**
    * Called with the membership when the node joins a cluster, to start the session with the leader, and with undefined when the node
    * leaves.
@@ -472,6 +474,7 @@ export class Membership {
   async #adopt(record: MembershipRecord, credentials: Credentials): Promise<void> {
     // Check for existing state again, because a disk may have been mounted while the certificate was requested.
     this.#refuseExistingState();
+    await this.#options.finishUpgrade?.();
     this.#node.identity = await this.#node.store.saveCredentials(credentials);
     await this.claim.load(this.#node.identity.nodeId);
     await this.#node.store.saveRecord(record);

@@ -9,11 +9,13 @@ import { leftoverRoutes, type LeftoverParts } from './leftovers.ts';
 import { clusterOptions, membershipRoutes, type MembershipParts } from './membership.ts';
 import { networkRoutes } from './network.ts';
 import { quorumRoute } from './quorum.ts';
+import { finishUpgradeRoute, type UpgradeParts } from './upgrade.ts';
 
 type Parts = BackupParts &
   ImportParts &
   LeftoverParts &
   ContentParts &
+  UpgradeParts &
   MembershipParts & { readonly network: HostNetwork };
 
 /** The routes that the agent adds to a single host's Engine API. */
@@ -23,6 +25,7 @@ export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
     ...contentRoutes(parts, own.context),
     controlRoute(clusterOptions(parts)),
     quorumRoute(parts),
+    finishUpgradeRoute(parts),
     ...backupRoutes(parts),
     importStepRoute(parts),
     ...leftoverRoutes(parts),

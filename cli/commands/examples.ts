@@ -45,7 +45,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'machine init': ['admin@vm1', '--name production --advertise-addr eth1 root@203.0.113.10'],
   'machine add': ['admin@vm2 admin@vm3', '--role manager admin@vm4 admin@vm5'],
   'machine ssh': ['vm2', 'vm2 sudo journalctl -u tsagent'],
-  'machine upgrade': ['--monitor 1m', 'vm2'],
+  'machine upgrade': ['--monitor 1m', 'vm2', '--trial', '--rollback'],
   'machine reboot': ['vm2', "--all --if-required --update-command 'apt-get update && apt-get -y dist-upgrade'"],
   'machine rm': ['vm3'],
   'machine create': ['--driver digitalocean --region fra1 --cluster vm1 vm2 vm3', '--image debian.qcow2 vm1 vm2 vm3'],

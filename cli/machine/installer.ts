@@ -3,6 +3,11 @@ import { createReadStream, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { quoteForShell } from '../../proto/base/text/command-line.ts';
+import {
+  previousReleaseDirectory,
+  releaseDirectory,
+  type UnfinishedUpgrade,
+} from '../../proto/model/cluster/upgrade-state.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
 import { writeHostTarball } from '../distribution/host-tarball.ts';
@@ -90,7 +95,8 @@ export class Installer {
     this.#natsArchives.delete(host);
   }
 
-  async install(host: Host, facts: Facts, report: Report): Promise<void> {
+  /** With `upgrade`, the host keeps its present release until the upgrade is finished. */
+  async install(host: Host, facts: Facts, report: Report, upgrade?: UnfinishedUpgrade): Promise<void> {
     const { path, digest } = await this.#archiveFor(facts);
     async function* upload(): AsyncGenerator<Buffer> {
       const { size } = statSync(path);
@@ -102,7 +108,8 @@ export class Installer {
       report('installing');
     }
     await this.supplyNatsServer(host, report);
-    await host.run(installScript(digest, this.#io.env[mirrorVariable]), upload());
+    const keep = upgrade === undefined ? '' : `export TALLSHIP_UPGRADE=${upgrade}\n`;
+    await host.run(keep + installScript(digest, this.#io.env[mirrorVariable]), upload());
   }
 
   [Symbol.dispose](): void {
@@ -140,7 +147,19 @@ trap 'rm -rf "$upload"' EXIT
 trap '' HUP
 tar --no-same-owner -xzf - -C "$upload"
 "$upload/tallship/bin/node" --version >/dev/null || { echo "the tarball's programs do not run on this host" >&2; exit 1; }
-log=/var/log/tallship-install.log
-flock -o ${machineLock} bash -c 'bash "$0" </dev/null >"$1" 2>&1 && echo ${digest} >${digestFile}' "$upload/tallship/install" $log ||
+${runInstaller('"$upload/tallship/install"', `echo ${digest} >${digestFile}`)}`;
+}
+
+/** The script that returns a host to its previous release. It survives a lost connection too. */
+export const rollbackScript = `trap '' HUP
+${runInstaller(
+  `${previousReleaseDirectory}/install`,
+  `sync -f ${releaseDirectory} && { [ ! -d ${previousReleaseDirectory} ] || mv -T ${previousReleaseDirectory} ${releaseDirectory}.old; rm -rf ${releaseDirectory}.old; }`,
+)}`;
+
+/** The script that runs a release's installer and then `onSuccess`, once no other installation runs on the host. */
+function runInstaller(installer: string, onSuccess: string): string {
+  return `log=/var/log/tallship-install.log
+flock -o ${machineLock} bash -c 'bash "$0" </dev/null >"$1" 2>&1 && ${onSuccess}' ${installer} $log ||
   { echo "the installation failed; $log ends with:"; tail -n 20 $log; exit 1; } >&2`;
 }

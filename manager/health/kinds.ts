@@ -74,6 +74,7 @@ export const riskKinds = {
   'data-left-behind': 'A task has moved to another node without its anonymous volume.',
   'separate-volume': 'A node has a volume with the name of a replicated volume, which is not one of its copies.',
   'lost-writes': "After a failover, the volume's old node may have writes that were never copied.",
+  'upgrade-unfinished': 'An upgrade of Tallship is on trial or has stopped, and can still be rolled back.',
   'versions-mixed': 'The nodes run different versions of Tallship.',
   'network-unencrypted': 'A network has the option `encrypted`, but its traffic is not encrypted.',
 } as const;

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import protobuf from 'protobufjs';
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
-import { trialCapability, versionOf } from '../model/cluster/format-version.ts';
+import { versionOf } from '../model/cluster/format-version.ts';
+import { upgradeCapability } from '../model/cluster/upgrade-state.ts';
 import type { Node } from '../model/objects.ts';
 import { outagePolicyLabel } from '../model/cluster/outage.ts';
 import { decode, encode } from '../rpc/index.ts';
@@ -132,7 +133,7 @@ test('a message loses exactly the fields that are newer than a version, and is k
 
 test('a request with a newer field is refused until the upgrade is finished, with the step that is missing', () => {
   const request = { mounts: [{ pinned: true }] };
-  const onTrial = nodeAt(5, trialCapability);
+  const onTrial = nodeAt(5, upgradeCapability('trial'));
   assert.match(
     versionRefusal('ContainerSpec', request, 5, [onTrial]) ?? '',
     /\(pinned\); finish the upgrade first, with `tsctl machine upgrade --finish`$/,

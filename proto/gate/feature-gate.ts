@@ -1,7 +1,8 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
 import { parseEncryptedOption } from '../model/network/encryption.ts';
-import { isOlderThan, isOnTrial, lastHandGatedVersion, versionOf } from '../model/cluster/format-version.ts';
+import { isOlderThan, lastHandGatedVersion, versionOf } from '../model/cluster/format-version.ts';
+import { unfinishedUpgradeOf } from '../model/cluster/upgrade-state.ts';
 import { findLabel, label, type Holder } from '../model/labels/table.ts';
 import type { Labels } from '../model/labels/types.ts';
 import type { Node, Task } from '../model/objects.ts';
@@ -18,6 +19,8 @@ const featureNames: Readonly<Record<string, string>> = {
   inboundBitsPerSecond: 'bandwidth limits',
   outboundBitsPerSecond: 'bandwidth limits',
   asOfMs: '--as-of',
+  copyIntervalMs: '--copy-interval',
+  upgradedServices: '--upgrade-service',
   ROTATE: 'rotation',
 };
 
@@ -130,7 +133,7 @@ export function managersOlderThan(nodes: readonly Node[], version: number): Node
 }
 
 function upgradeAdvice(outdated: readonly Node[]): string {
-  const hosts = outdated.flatMap((node) => (isOnTrial(node) ? [] : node.description.hostname)).sort();
+  const hosts = outdated.flatMap((node) => (unfinishedUpgradeOf(node) ? [] : node.description.hostname)).sort();
   if (hosts.length === 0) return 'finish the upgrade first, with `tsctl machine upgrade --finish`';
   return `upgrade ${hosts.join(', ')} first, or remove nodes that are gone`;
 }

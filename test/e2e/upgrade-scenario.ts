@@ -249,19 +249,24 @@ async function start(release: Release): Promise<void> {
   containersBefore = await runningContainers();
 }
 
-/** `programs` are those that the tests need beyond a lab's. */
+/** Why an upgrade from the release cannot be tested, if it cannot. `programs` are those that the tests need beyond a lab's. */
+export async function skipUpgrade(release: Release, programs: readonly string[]): Promise<string | false> {
+  const hasRelease = (await runResult('git', ['-C', project, 'cat-file', '-e', release])).code === 0;
+  return (
+    skipUnless(hasRelease, `commit ${release} is not in this clone; fetch the full history`) ||
+    skipUnless(
+      programs.every((name) => findProgram(name)),
+      `one of ${programs.join(', ')} is not installed`,
+    )
+  );
+}
+
 export async function describeUpgrade(
   release: Release,
   programs: readonly string[],
   defineTests: () => void,
 ): Promise<void> {
-  const hasRelease = (await runResult('git', ['-C', project, 'cat-file', '-e', release])).code === 0;
-  const skip =
-    skipUnless(hasRelease, `commit ${release} is not in this clone; fetch the full history`) ||
-    skipUnless(
-      programs.every((name) => findProgram(name)),
-      `one of ${programs.join(', ')} is not installed`,
-    );
+  const skip = await skipUpgrade(release, programs);
   describe(`an upgrade from ${release} under traffic`, { skip }, () => {
     before(() => start(release));
     after(async () => {

@@ -1,148 +1,184 @@
+/** A trial of the working tree on hosts that run the latest release, its rollback, and the upgrade. Other files start from earlier releases. */
 import assert from 'node:assert/strict';
-import { it } from 'node:test';
+import { after, before, describe, it } from 'node:test';
+import * as lab from '../../deploy/lab/index.ts';
+import { outputOf } from '../../deploy/lab/run.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
+import { version } from '../../proto/base/version.ts';
+import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { formatVersion } from '../../proto/model/cluster/format-version.ts';
 import { releases } from '../../proto/testing/releases.ts';
-import { eventually, tolerateStalls } from './cluster.ts';
-import {
-  backUp,
-  cluster,
-  describeUpgrade,
-  expectData,
-  expectRaisedVersion,
-  expectSameContainers,
-  image,
-  on,
-  replicate,
-  shell,
-  upgrade,
-  writeCompose,
-} from './upgrade-scenario.ts';
-
-// The upgrade from the latest release. Each of the `upgrade-*.test.ts` files starts from an earlier one.
+import { audit, deployBank, volume, writesAfter } from './bank.ts';
+import { allReady, converged, eventually, listNodes, onHost, tolerateStalls } from './cluster.ts';
+import { openInstalledHosts, type InstalledHosts } from './installed-hosts.ts';
+import { pgbenchImage } from './pgbench-image.ts';
+import { image, skipUpgrade } from './upgrade-scenario.ts';
 
 const latest = releases.at(-1) ?? assert.fail();
-const quick = { update_config: { monitor: '100ms' } };
-/** The credential is limited to the stack `shop`, and has grants for the secrets `shared` and `spare`. */
-const asDeployer = 'export TALLSHIP_CREDENTIAL_FILE=ci;';
-const listCredentials = "credential ls --format '{{.Name}} {{.Role}} {{.Stacks}} {{.Grants}}'";
-
-const shop = {
-  services: {
-    db: {
-      image,
-      init: true,
-      environment: { GREETING: '${GREETING:?}' },
-      volumes: ['rows:/rows', 'files:/files'],
-      secrets: ['shared', 'shop_key'],
-      deploy: { ...quick, placement: { constraints: ['node.hostname!=h1', 'node.hostname!=h3'] } },
-    },
-  },
-  secrets: { shared: { external: true }, shop_key: { external: true } },
-  volumes: { rows: { labels: { 'tallship.copies': '2', 'tallship.copies.interval': '5s' } }, files: {} },
+const upgrade = '$new machine upgrade --monitor 1s --archive new.tar.gz';
+const rollBack = '$new machine upgrade --monitor 1s --rollback $machines';
+/** Stores a field that the release lacks. */
+const newSetting = '$new cluster update --copy-interval 2s';
+const volumeLabels = { 'tallship.copies': '2', 'tallship.copies.interval': '3s', 'tallship.failover': 'auto' };
+const web = {
+  image,
+  init: true,
+  environment: { GREETING: '${GREETING:?}' },
+  secrets: ['key'],
+  deploy: { update_config: { monitor: '100ms' } },
 };
-
-/** A stack whose objects have names that begin with `shop_`, but which is not the deployer's. */
-const neighbour = {
-  services: { db: { image, init: true, volumes: ['data:/data'], deploy: { ...on('h3'), ...quick } } },
-  volumes: { data: {} },
+const files = {
+  ...web,
+  volumes: ['files:/files'],
+  deploy: { ...web.deploy, placement: { constraints: ['node.hostname==h1'] } },
 };
+const shop = { services: { web, files }, secrets: { key: { file: 'secret' } }, volumes: { files: {} } };
 
-const create = (name: string, flags: string): string =>
-  `service create -d --replicas 0 --name ${name} --label com.docker.stack.namespace=shop ${flags} ${image}`;
-
-/** The deployer's commands, in the order in which they run, each with its exit code on the release. */
-const rights: Readonly<Record<string, number>> = {
-  'task exec shop_db true': 0,
-  'stack env ls -p shop': 0,
-  'secret inspect shop_key': 0,
-  [create('shop_probe', '--mount src=shop_files,dst=/f --secret shop_key --secret shared --network shop_default')]: 0,
-  'service rm shop_probe': 0,
-  'task exec app_db true': 3,
-  'service inspect shop_eu_db': 3,
-  'secret inspect app_password': 3,
-  'stack env set -p app A=1': 1,
-  'secret rm spare': 1,
-  [create('shop_thief', '--mount src=app_data,dst=/f')]: 1,
-  [create('shop_thief', '--mount src=shop_eu_data,dst=/f')]: 1,
-  [create('shop_thief', '--publish 8080:80')]: 1,
-  'backup ls': 1,
-};
-
+let hosts: InstalledHosts;
+let releasedBuilds: string[];
 let backupId: string;
-let taskIds: string;
-let credentials: string;
+/** The acknowledged rows that the failover has lost. No other may be missing. */
+let lostRows: number[] = [];
 
-async function expectRights(cli: '$old' | '$new'): Promise<void> {
-  const commands = Object.keys(rights);
-  const script = commands.map((command) => `${cli} ${command} >/dev/null && echo 0 || echo $?`).join('\n');
-  const codes = (await shell('h1', `${asDeployer} ${script}`)).split('\n');
-  assert.deepEqual(Object.fromEntries(commands.map((command, index) => [command, Number(codes[index])])), rights);
-  const list = `${asDeployer} for kind in service secret; do ${cli} $kind ls --format '{{.Name}}' | sort; done`;
-  assert.equal(await shell('h1', list), 'shop_db\nshared\nshop_key\nspare');
+const client = async (script: string): Promise<string> => outputOf(script, await hosts.client(script)).trim();
+const onEach = (script: string): Promise<string[]> =>
+  Promise.all(
+    hosts.cluster.hosts.map(async (host) => (await onHost(hosts.cluster, host, ['sh', '-ec', script])).trim()),
+  );
+const builds = async (): Promise<string[]> =>
+  (await listNodes(hosts.cluster)).map(({ description }) => description.version);
+const containers = (): Promise<string[]> =>
+  onEach("tsctl ps -q | xargs -r tsctl container inspect --format '{{.Name}} {{.State.Pid}}' | sort");
+
+/** Presses Ctrl-C while the command checks the health of its first host, and then runs it again. */
+function interruptAndResume(command: string): Promise<string> {
+  return client(`set -m; ${command} 2>first.log &
+    until grep -q 'checking health' first.log; do kill -0 $! || { cat first.log >&2; exit 1; }; sleep 0.1; done
+    kill -INT $!; ! wait $!; grep -q interrupted first.log
+    ${command} 2>&1`);
 }
 
-async function expectShop(...lines: string[]): Promise<void> {
-  const read = `${asDeployer} $new task exec shop_db sh -c 'echo $GREETING; cat /files/file /rows/table'`;
-  await eventually('the shop has its data', async () => {
-    assert.equal(await shell('h1', read), lines.join('\n'));
-    return true;
+/** Runs the action, and checks that no container has restarted, and that the database has every row and takes more. */
+async function withoutOutage(action: () => Promise<string>): Promise<string> {
+  const running = await containers();
+  const output = await action();
+  assert.deepEqual(await containers(), running);
+  await writesAfter(hosts.cluster, Date.now());
+  assert.deepEqual((await audit(hosts.cluster, 0)).missing, lostRows);
+  return output;
+}
+
+async function expectFormatVersion(expected: number): Promise<void> {
+  assert.equal(await client("$old cluster info --format '{{.FormatVersion}}'"), `${expected}`);
+  assert.deepEqual(await onEach('cat /var/lib/tallship/format-version'), Array(3).fill(`${expected}`));
+}
+
+async function listsUnfinishedUpgrade(cli: '$old' | '$new'): Promise<boolean> {
+  const { stdout } = await hosts.client(`${cli} status`);
+  assert.match(stdout, /problems? found/);
+  return stdout.includes('upgrade-unfinished/cluster');
+}
+
+async function freshStandby(): Promise<void> {
+  const sinceMs = Date.now();
+  await eventually('the standby copy is up to date', async () => {
+    const copies: VolumeCopy[] = JSON.parse(await client('$old volume ls --cluster -o json'));
+    const standbys = copies.flatMap(({ source, protection }) => (source === volume && protection?.standbys) || []);
+    return standbys.some(({ takenAtMs = 0, error }) => takenAtMs > sinceMs && error === '');
   });
 }
 
-await describeUpgrade(latest, ['restic', 'btrfs'], () => {
-  it('starts with a replicated volume, stored variables, a limited credential and a backup', async () => {
-    await Promise.all([tolerateStalls(cluster), writeCompose('shop.yaml', shop), writeCompose('eu.yaml', neighbour)]);
-    await Promise.all([
-      shell('h1', '$old stack deploy -c eu.yaml shop_eu'),
-      shell('h1', 'mkdir repository; $old backup configure --on h1 "$PWD/repository"'),
-      shell(
-        'h1',
-        `$old secret create shared password
-        $old secret create spare password
-        $old credential create --role deployer --stack shop --grant secret:shared --grant secret:spare ci >ci
-        ${asDeployer}
-        $old secret create shop_key password
-        $old stack env set -p shop GREETING=hello
-        $old stack deploy -c shop.yaml shop
-        $old task exec shop_db sh -c 'echo file >/files/file'`,
-      ),
-    ]);
-    await Promise.all([replicate('old'), expectRights('$old')]);
-    backupId = await backUp('$old');
-    taskIds = await shell('h1', '$old stack ps -q shop');
-    credentials = await shell('h1', `$old ${listCredentials}`);
-  });
+describe(
+  `a trial and an upgrade from ${latest} under traffic`,
+  { skip: await skipUpgrade(latest, ['restic', 'btrfs', 'sshd']) },
+  () => {
+    before(async () => {
+      hosts = await openInstalledHosts('trial', latest);
+      const { cluster } = hosts;
+      await Promise.all([
+        pushImage(cluster.lab, pgbenchImage()),
+        pushImage(cluster.lab, { name: 'box:1', programs: [], command: ['sleep', '3600'] }),
+        tolerateStalls(cluster),
+        client(`$old context create lab ssh://root@h1; $old context use lab
+        mkdir repository; $old backup configure --on h1 "$PWD/repository"`),
+      ]);
+      await deployBank(cluster, { volumeLabels, scale: 1, load: '-c 1 -R 2' });
+      await writesAfter(cluster, 0);
+      await freshStandby();
+      releasedBuilds = await builds();
+    });
+    after(() => hosts?.down());
 
-  it("keeps the credential's rights, and replicates, while versions are mixed", async () => {
-    for (const host of ['h2', 'h3', 'h1']) await upgrade(host);
-    await expectRaisedVersion();
-    await Promise.all([replicate('mixed'), expectRights('$old')]);
-    await upgrade('h4');
-  });
+    it('starts a trial, which resumes after an interruption and keeps the format version', async () => {
+      const output = await withoutOutage(() => interruptAndResume(`${upgrade} --trial $machines`));
+      assert.match(output, /up to date.*The upgrade is not finished/s);
+      assert.deepEqual(await builds(), Array(3).fill(version));
+      assert.match(await client(`${upgrade} $machines 2>&1`), /Nothing to upgrade.\nThe upgrade is not finished/);
+      await expectFormatVersion(releases.length);
+      assert.match(await client(`! ${newSetting} 2>&1`), /finish the upgrade first/);
+      await eventually('the trial is a risk', async () => await listsUnfinishedUpgrade('$new'));
+    });
 
-  it('has restarted no container, even after a deploy of the same file', async () => {
-    const result = await shell('h1', `${asDeployer} $new stack deploy -o json -c shop.yaml shop`);
-    assert.equal(JSON.parse(result).outcome, 'unchanged');
-    assert.equal(await shell('h1', '$old stack ps -q shop'), taskIds);
-    await expectSameContainers();
-  });
+    it('deploys, scales and backs up during the trial', async () => {
+      const output = await client(`echo '${JSON.stringify(shop)}' >shop.yaml; echo hidden >secret
+      $new stack env set -p shop GREETING=hello
+      $new stack deploy -c shop.yaml shop
+      $new service scale shop_web=3
+      $new credential create --role deployer --stack shop ci >ci
+      $new task exec shop_files sh -c 'echo saved >/files/file'
+      $new backup run 2>&1`);
+      backupId = /Backup (\w+) is complete/.exec(output)?.[1] ?? assert.fail(output);
+      await client(`$new task exec shop_files sh -c 'echo later >/files/file'`);
+    });
 
-  it('keeps all data, and the old CLI still works', async () => {
-    await expectData();
-    await expectShop('hello', 'file', 'old', 'mixed');
-  });
+    it('fails over during the trial', async () => {
+      const { cluster } = hosts;
+      const [{ host } = assert.fail()] = await converged(cluster, 'bank_db', 1);
+      await freshStandby();
+      await lab.powerOff(cluster.lab, host);
+      await writesAfter(cluster, Date.now() + 1000);
+      await lab.powerOn(cluster.lab, host, 'agent');
+      lostRows = (await audit(cluster, 0)).missing;
+      await freshStandby();
+      await allReady(cluster);
+      await converged(cluster, 'shop_web', 3);
+      assert.deepEqual(await builds(), Array(3).fill(version));
+    });
 
-  it('keeps the stored variables and the rights of the credential', async () => {
-    const variables = "$new stack env ls -p shop --show-values --format '{{.Name}}={{.Value}}'";
-    assert.equal(await shell('h1', variables), 'GREETING=hello');
-    assert.equal(await shell('h1', `$new ${listCredentials}`), credentials);
-    await Promise.all([replicate('new'), expectRights('$new')]);
-  });
+    it('rolls back without the tarball, resumes after an interruption, and loses no write', async () => {
+      const output = await withoutOutage(() => interruptAndResume(rollBack));
+      assert.match(output, /The upgrade is rolled back/);
+      assert.deepEqual(await builds(), releasedBuilds);
+      assert.deepEqual(await onEach('ls -d /usr/lib/tallship*'), Array(3).fill('/usr/lib/tallship'));
+      assert.match(await client(`${rollBack} 2>&1`), /Nothing to roll back/);
+      await expectFormatVersion(releases.length);
+    });
 
-  it("restores the release's backup, and leaves the stack to its deployer", async () => {
-    await shell('h1', "$new task exec shop_db sh -c 'echo changed >/files/file'");
-    await shell('h1', `$new backup restore --force --backup ${backupId} --stack shop`);
-    await expectShop('hello', 'file', 'old');
-    await shell('h1', `${asDeployer} $new stack env set -p shop GREETING=bye; $new stack deploy -c shop.yaml shop`);
-    await expectShop('bye', 'file', 'old');
-  });
-});
+    it('leaves the release a healthy cluster with everything from the trial', async () => {
+      await freshStandby();
+      await eventually('the release finds no problem', async () => (await hosts.client('$old status')).code === 0);
+      assert.ok(!(await listsUnfinishedUpgrade('$old')));
+      const read = `$old task exec shop_files sh -c 'echo $GREETING; cat /run/secrets/key /files/file'`;
+      assert.equal(await client(read), 'hello\nhidden\nlater');
+      const services = "TALLSHIP_CREDENTIAL_FILE=ci $old service ls --format '{{.Name}} {{.Replicas}}' | sort";
+      assert.equal(await client(services), 'shop_files 1/1\nshop_web 3/3');
+      await client(`$old backup restore --force --backup ${backupId} --stack shop`);
+      assert.equal(await client(read), 'hello\nhidden\nsaved');
+      await client('$old stack env set -p shop GREETING=bye; $old stack deploy -c shop.yaml shop');
+      assert.equal(await client(read), 'bye\nhidden\nsaved');
+    });
+
+    it('upgrades again, finishes, and then has no way back', async () => {
+      assert.match(await withoutOutage(() => client(`${upgrade} $machines 2>&1`)), /The upgrade is finished\.$/);
+      await expectFormatVersion(formatVersion);
+      assert.deepEqual(await onEach('ls -d /usr/lib/tallship*'), Array(3).fill('/usr/lib/tallship'));
+      const refusal = await hosts.client(rollBack);
+      assert.equal(refusal.code, 1);
+      assert.match(refusal.stderr, /root@h1 still runs .* keeps no previous release/);
+      assert.equal(JSON.parse(await client('$new stack deploy -o json -c shop.yaml shop')).outcome, 'unchanged');
+      await client(newSetting);
+      assert.ok(!(await listsUnfinishedUpgrade('$new')));
+      await freshStandby();
+    });
+  },
+);

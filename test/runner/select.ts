@@ -19,9 +19,10 @@ const labsOfGate = [
 ];
 /** The slowest integration tests and simulations whose subject is not data, rights, restores or bad releases. */
 const beyondGate = [
-  /^agent\/ingress\/(ingress-node|proxy\/(posts|proxy|failures|route-options|known-requests))\./,
+  /^agent\/ingress\/(ingress-node|proxy\/(posts|proxy|reload|failures|route-options|known-requests))\./,
   /^agent\/(network\/(cloud|hosts)|engine-api\/broken-clients|build\/build)\./,
   /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
+  /^manager\/bus\/server-versions\./,
   /^test\/clouds\/(?!guards\.)/,
   /^test\/sim\/(truth\/|cluster\/overload\.)/,
   /^test\/sim\/control-plane\/(autoscale|members|mixed-architectures|plan-agreement|shutdowns|updates|late-update)\./,

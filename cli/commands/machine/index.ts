@@ -17,7 +17,7 @@ import { startCommand, stopCommand } from './power.ts';
 import { rebootCommand } from './reboot.ts';
 import { removeCommand } from './remove.ts';
 import { replaceCommand } from './replace/index.ts';
-import { upgradeCommand } from './upgrade.ts';
+import { upgradeCommand } from './upgrade/index.ts';
 
 /** The exit code with which ssh reports an error of its own. */
 const sshFailed = 255;

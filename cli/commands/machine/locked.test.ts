@@ -21,7 +21,7 @@ case $script in
   *'id -un'*) printf 'root\\nroot\\n' ;;
   *'date +%s'*) printf '%(%s)T' ;;
   *uname*) printf '%s\\n' 'uname Linux vm1 6.12 x86_64' 'systemd yes' 'certificate yes' 'info ${JSON.stringify({ Swarm })}' ;;
-  *gc_thresh3*) ;;
+  *gc_thresh3* | *'flock -n'*) ;;
   *) : >${cwd}/changed ;;
 esac`;
 writeFileSync(join(cwd, 'ssh'), ssh, { mode: 0o755 });
@@ -41,6 +41,7 @@ for (const line of [
   'machine init --timeout 1s --archive archive vm1',
   'machine add --timeout 1s --archive archive vm1',
   'machine upgrade --archive archive vm1',
+  'machine upgrade --rollback vm1',
   'machine reboot vm1',
   'machine rm vm1',
   'doctor vm1',

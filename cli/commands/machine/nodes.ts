@@ -1,6 +1,7 @@
 /** How commands reach the machines that are nodes of the current cluster. */
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { callOrRefuse } from '../../legacy/managers.ts';
 import { destinationOf, type Login } from '../../machine/host.ts';
@@ -32,15 +33,17 @@ export async function withLogins(
     .map((node) => ({ node, login: logins.get(node.id) }));
 }
 
-export async function clusterOf(context: Context): Promise<RebootCluster> {
-  const control = await requireCluster(context);
+export function clusterOf(context: Context): RebootCluster {
+  const control = (): Promise<Control> => requireCluster(context);
   return {
-    nodes: () => control.list('NODE'),
-    services: () => control.list('SERVICE'),
-    tasks: () => control.list('TASK'),
+    nodes: async () => (await control()).list('NODE'),
+    services: async () => (await control()).list('SERVICE'),
+    tasks: async () => (await control()).list('TASK'),
     ping: async (nodeId) => (await context.engine(nodeId)).json('GET', '/version'),
-    copies: async () => (await callOrRefuse(control, 'listVolumes', {})).copies,
-    unlockKey: async () =>
-      (await control.list('CLUSTER'))[0]?.spec.autolock ? fetchUnlockKey(await context.managerEngine()) : '',
+    copies: async () => (await callOrRefuse(await control(), 'listVolumes', {})).copies,
+    async unlockKey() {
+      const [cluster] = await (await control()).list('CLUSTER');
+      return cluster?.spec.autolock ? fetchUnlockKey(await context.managerEngine()) : '';
+    },
   };
 }

@@ -51,7 +51,7 @@ async function reboot(context: Context, references: readonly string[], flags: Re
     flags.updateCommand,
   ]);
   const options = { ...flags, progress, timeoutMs: flags.timeout, stableMs: flags.monitor };
-  const rolling = new RollingReboot(io, await clusterOf(context), targets, options);
+  const rolling = new RollingReboot(io, clusterOf(context), targets, options);
   const planned = await rolling.plan();
   const hasPauses = await showPauses(context, planned, flags);
   if (flags.dryRun) return;

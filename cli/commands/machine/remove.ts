@@ -134,7 +134,7 @@ export async function whenReachableOrDown(context: Context, node: Node, { timeou
   let current = node;
   await waitUntilClear(context.io, { timeoutMs: timeout }, async () => {
     current = await findNode(context, node.id);
-    if (current.status.state === 'READY') await (await clusterOf(context)).ping(node.id);
+    if (current.status.state === 'READY') await clusterOf(context).ping(node.id);
     return undefined;
   });
   return current;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Node, Service, Task } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { upgradeInTurn } from './rolling-upgrade.ts';
+import { rollBackInTurn, upgradeInTurn } from './rolling-upgrade.ts';
 import { incompleteGroup } from '../testing/incomplete-group.ts';
 import { quietIo } from '../testing/quiet-io.ts';
 
@@ -51,8 +51,8 @@ class Cluster {
     this.steps.push('snapshot');
   }
 
-  async upgrade(fault?: Fault, only?: string): Promise<void> {
-    const targets = (await this.nodes())
+  async targets(fault?: Fault, only?: string) {
+    return (await this.nodes())
       .filter(({ id }) => id === (only ?? id))
       .map((node) => ({
         node,
@@ -63,7 +63,15 @@ class Cluster {
           if (fault === 'failed install') throw new Error('no space left');
         },
       }));
-    await upgradeInTurn(quietIo(), this, targets, { snapshotFile: 'saved', timeoutMs: 0, stableMs: 0 });
+  }
+
+  async rollBack(fault?: Fault): Promise<void> {
+    await rollBackInTurn(quietIo(), this, await this.targets(fault), { timeoutMs: 0, stableMs: 0 });
+  }
+
+  async upgrade(fault?: Fault, only?: string): Promise<void> {
+    const targets = await this.targets(fault, only);
+    await upgradeInTurn(quietIo(), this, targets, { snapshotFile: 'saved', advice: '', timeoutMs: 0, stableMs: 0 });
   }
 }
 
@@ -106,4 +114,17 @@ test('does not upgrade the host of a member while another member is missing', as
   const cluster = Object.assign(new Cluster(), { members: incompleteGroup() });
   await assert.rejects(cluster.upgrade(), /db\.1 is waiting for the members of db of group pg to start/);
   assert.deepEqual(cluster.steps, ['snapshot']);
+});
+
+test('rolls back the workers, then followers, then the leader', async () => {
+  const cluster = new Cluster();
+  await cluster.rollBack();
+  assert.deepEqual(cluster.steps, ['worker', 'follower', 'leader']);
+});
+
+test('a rollback stops at an unhealthy host, and restarts no further manager while one is down', async () => {
+  const cluster = new Cluster();
+  await assert.rejects(cluster.rollBack('down'), /follower is not ready.*Not rolled back: follower, leader/s);
+  await assert.rejects(cluster.rollBack(), /follower is not ready; no host was rolled back/);
+  assert.deepEqual(cluster.steps, ['worker']);
 });

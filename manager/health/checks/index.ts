@@ -16,7 +16,7 @@ import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
-import { managerNotVoting, networkUnencrypted, versionsMixed } from './membership.ts';
+import { managerNotVoting, networkUnencrypted, upgradeUnfinished, versionsMixed } from './membership.ts';
 import { dataMissing } from './missing-data.ts';
 import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
@@ -78,5 +78,5 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     notifyFailing,
     ...createRiskChecks(repositoryProbe, hostProbes),
   ];
-  return [...withNetworkChecks(checks, proxyReports), versionsMixed, networkUnencrypted];
+  return [...withNetworkChecks(checks, proxyReports), upgradeUnfinished, versionsMixed, networkUnencrypted];
 }

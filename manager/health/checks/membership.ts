@@ -1,5 +1,6 @@
 /** Detects the unfinished states of a cluster: a promotion, an upgrade, or encryption that was asked for but is not in effect. */
 import { listSome } from '../../../proto/base/text/list-some.ts';
+import { unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
 import { lacksVote } from '../../../proto/model/health/node-fault.ts';
 import { hasInactiveEncryption, isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -37,6 +38,27 @@ export const managerNotVoting: Check = {
       nodeIds: [nodeId],
     };
     return { state: 'failing', description, listDelayMs: promotionMs };
+  },
+};
+
+export const upgradeUnfinished: Check = {
+  kind: 'upgrade-unfinished',
+  delayMs: (_, state) => (state === 'ok' ? 0 : upgradeMs),
+  subjects: () => ['cluster'],
+  affected: ({ kind, object, previous }) =>
+    kind === 'NODE' && [object, previous].some((node) => node && unfinishedUpgradeOf(node)) ? ['cluster'] : [],
+  judge(view) {
+    const nodes = view.list('NODE').filter((node) => node.status.hasLeft !== true && unfinishedUpgradeOf(node));
+    if (nodes.length === 0) return { state: 'ok', cause: 'the upgrade was finished or rolled back' };
+    const isTrial = nodes.some((node) => unfinishedUpgradeOf(node) === 'trial');
+    const description = {
+      object: 'cluster',
+      title: `the upgrade is ${isTrial ? 'on trial' : 'not finished'} on ${listSome(nodes.map(nameOf).toSorted(), 3)}`,
+      cause: 'features that store new data are off; `tsctl machine upgrade --rollback` returns to the previous release',
+      command: tsctl('machine', 'upgrade', ...(isTrial ? ['--finish'] : [])),
+      isRisk: true,
+    };
+    return { state: 'failing', description, listDelayMs: 0 };
   },
 };
 

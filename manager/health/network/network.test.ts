@@ -407,3 +407,25 @@ test('an update that replaces the failing version ends the problem at once', asy
   });
   await notified.expectListed(1000, []);
 });
+
+test('an upgrade that can be rolled back is a risk, with the command that ends it', async (t) => {
+  const notified = await startWithNodes(t);
+  const risksWith = async (...capabilities: string[]) => {
+    await notified.store.update((tx) => {
+      tx.put('NODE', { id: 'a', description: { hostname: 'a', capabilities }, status: { state: 'READY' } });
+    });
+    await notified.expectListed(1000, []);
+    return notified
+      .risks()
+      .flatMap(({ kind, title, command }) => (kind === 'upgrade-unfinished' ? [title, command] : []));
+  };
+  assert.deepEqual(await risksWith('upgrade-reversible'), [
+    'the upgrade is not finished on a',
+    'tsctl machine upgrade',
+  ]);
+  assert.deepEqual(await risksWith('upgrade-trial'), [
+    'the upgrade is on trial on a',
+    'tsctl machine upgrade --finish',
+  ]);
+  assert.deepEqual(await risksWith('format-6'), []);
+});

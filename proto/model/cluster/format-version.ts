@@ -21,7 +21,7 @@ export const protocolKey = 'ts-protocol';
  */
 export const formatCapabilities = Array.from({ length: formatVersion - 1 }, (_, index) => `format-${index + 2}`);
 
-/** The format version of a node's programs, or 0 if the node has not reported it yet. */
+/** The format version of a node's state directory, or 0 if the node has not reported it yet. */
 export function versionOf({ description: { capabilities } }: Node): number {
   let version = Math.min(capabilities.length, 1);
   for (const name of capabilities)
@@ -36,16 +36,6 @@ export function versionOf({ description: { capabilities } }: Node): number {
 export function isOlderThan(node: Node, version: number): boolean {
   const own = versionOf(node);
   return own > 0 && own < version;
-}
-
-/**
- * The capability of a node that still keeps its previous release, because its upgrade is not finished. Such a node reports the format
- * version of that release.
- */
-export const trialCapability = 'upgrade-trial';
-
-export function isOnTrial({ description }: Node): boolean {
-  return description.capabilities.includes(trialCapability);
 }
 
 export function newerFormatMessage(subject: string, found: number): string {

@@ -1,3 +1,5 @@
+import { previousReleaseDirectory, releaseDirectory } from '../cluster/upgrade-state.ts';
+
 export interface HostAddress {
   readonly device: string;
   readonly address: string;
@@ -53,9 +55,10 @@ export interface Facts {
   readonly isDebianPackage: boolean;
   /** The SHA-256 of the tarball that `tsctl machine` installed, if it did. */
   readonly archiveDigest: string;
+  readonly hasPreviousRelease: boolean;
 }
 
-export const digestFile = '/usr/lib/tallship/archive.sha256';
+export const digestFile = `${releaseDirectory}/archive.sha256`;
 
 /** The shell script that collects the facts, as lines of `key value`. It uses only programs that a minimal server has. */
 const script = String.raw`set +e
@@ -79,6 +82,7 @@ ip -o address show up scope global | sed 's/^/address /'
 { ip -o route; ip -o -6 route; } | sed 's/^/route /'
 [ -e /var/lib/tallship/agent/node.crt ] && echo certificate yes
 [ -e /var/lib/dpkg/info/tallship.list ] && grep -q /bin/tsagent /var/lib/dpkg/info/tallship.list && echo deb yes
+[ -d ${previousReleaseDirectory} ] && echo previous-release yes
 echo "digest $(cat ${digestFile})"
 true`;
 
@@ -129,6 +133,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
     hasCertificate: lines.has('certificate'),
     isDebianPackage: lines.has('deb'),
     archiveDigest: all('digest')[0] ?? '',
+    hasPreviousRelease: lines.has('previous-release'),
   };
 }
 

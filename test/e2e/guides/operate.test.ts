@@ -83,6 +83,6 @@ describe('the Operate guides work as written', { skip: skipWithoutShop }, () => 
     await expectWorkingShop(cluster);
   });
 
-  // `tsctl machine upgrade` needs systemd, so test/vm runs that command.
+  // `tsctl machine upgrade` needs systemd, so other tests run that command.
   it('upgrading.md', () => followPage(cluster, 'upgrading.md', { repeated: /^tsctl node ls/ }));
 });

@@ -1,0 +1,13 @@
+import type { StateFormat } from '../state-format.ts';
+import { route, type AgentRoute } from './route.ts';
+
+export interface UpgradeParts {
+  readonly format: StateFormat;
+}
+
+export function finishUpgradeRoute({ format }: UpgradeParts): AgentRoute {
+  return route('admin', 'POST', '/tallship/upgrade/finish', async (exchange) => {
+    await format.finishUpgrade();
+    exchange.send(200, {});
+  });
+}

@@ -1,0 +1,132 @@
+import { buildName, version } from '../../../../proto/base/version.ts';
+import { unfinishedUpgradeOf } from '../../../../proto/model/cluster/upgrade-state.ts';
+import { isOlder } from '../../../../proto/model/health/host-checks.ts';
+import type { Node } from '../../../../proto/model/index.ts';
+import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
+import { note, type Io } from '../../../base/io.ts';
+import type { Context } from '../../../context.ts';
+import { collectFacts, requireUnlocked, type Facts } from '../../../machine/checks/facts.ts';
+import { attemptAll, Fleet, throwFailures, waitUntilClear, withProgress, type Report } from '../../../machine/fleet.ts';
+import { nodeProblem } from '../../../machine/health.ts';
+import type { Host, Login } from '../../../machine/host.ts';
+import { machineLock, rollbackScript } from '../../../machine/installer.ts';
+import { LoginStore } from '../../../machine/logins.ts';
+import { rollBackInTurn, type UpgradeCluster } from '../../../machine/rolling/rolling-upgrade.ts';
+import { managerAmong, throughContext, throughHost } from './cluster.ts';
+import { loginsOf, loginsOfNodes, nodeOf, type HostFlags } from './hosts.ts';
+
+/** Returns hosts to their previous release. This also works if the upgrade has broken the hosts' agents or the cluster's quorum. */
+export async function rollBack(context: Context, references: readonly string[], flags: HostFlags): Promise<void> {
+  const { io } = context;
+  await using fleet = new Fleet(io);
+  const logins = await loginsOf(context, references, flags, () => allLogins(context));
+  const hosts = logins.map((login) => fleet.add(login));
+  throwFailures(await fleet.connect('required'));
+  const reach = (found: ReadonlyMap<Host, Facts>): UpgradeCluster => {
+    const manager = managerAmong(context, found);
+    return manager === undefined ? throughContext(context) : throughHost(io, manager);
+  };
+  // An installation continues on its host after the command was interrupted.
+  await withProgress(io, hosts, async (host, report) => {
+    report('checking');
+    if ((await host.run(`flock -n ${machineLock} true || echo busy`)) === '') return;
+    report('waiting for an installation to end');
+    await host.run(`flock ${machineLock} true`);
+  });
+  let found = await examine(hosts);
+  const kept = hosts.filter((host) => found.get(host)?.hasPreviousRelease);
+  const broken = await findBroken(reach(found), found);
+  // A host that is out of service has no health to lose, and the others cannot be restarted safely until it is back.
+  await withProgress(io, broken, async (host, report) => {
+    await install(host, report);
+    report('checking health');
+  });
+  if (broken.length > 0) {
+    await waitUntilClear(io, { timeoutMs: flags.timeout, stableMs: flags.monitor, pollMs: 2000 }, async () => {
+      found = await examine(hosts);
+      const [cluster, repaired] = [reach(found), [...found].filter(([host]) => broken.includes(host))];
+      const nodes = await cluster.nodes().then((all) => repaired.map(([host, facts]) => nodeOf(host, facts, all)));
+      for (const { id } of nodes) await cluster.ping(id);
+      return nodes.map(nodeProblem).find(Boolean);
+    });
+    for (const { name } of broken) note(io, `${name}: rolled back`);
+  }
+  const cluster = reach(found);
+  const listNodes = async (): Promise<{ host: Host; node: Node }[]> => {
+    const nodes = await cluster.nodes();
+    return [...found].map(([host, facts]) => ({ host, node: nodeOf(host, facts, nodes) }));
+  };
+  const targets = (await listNodes())
+    .filter(({ host }) => found.get(host)?.hasPreviousRelease)
+    .map(({ host, node }) => ({ name: host.name, node, install: (report: Report) => install(host, report) }));
+  await rollBackInTurn(io, cluster, targets, { timeoutMs: flags.timeout, stableMs: flags.monitor });
+  conclude(io, await listNodes(), kept, await cluster.nodes());
+}
+
+/** The logins of all nodes. Without a leader to list the nodes, these are the logins that this computer has saved. */
+async function allLogins(context: Context): Promise<(Login | undefined)[]> {
+  const saved = new LoginStore(context.io).inContext(context.target.name);
+  const nodes = await throughContext(context)
+    .nodes()
+    .catch((error: unknown) => {
+      const { code, message } = toAppError(error);
+      if (code === 'cancelled') throw error;
+      if (saved.length === 0)
+        throw new AppError(code, `${message}\nName the machines to roll back, as USER@HOST.`, error);
+      note(context.io, 'The managers do not answer, so the saved SSH logins are used.');
+    });
+  return nodes === undefined ? saved : loginsOfNodes(context, nodes);
+}
+
+async function examine(hosts: readonly Host[]): Promise<Map<Host, Facts>> {
+  const found: [Host, Facts][] = [];
+  const failures = await attemptAll(hosts, async (host) => {
+    const facts = await collectFacts(host);
+    // The new release may be why a manager cannot be unlocked.
+    if (!facts.hasPreviousRelease) requireUnlocked(facts);
+    found[hosts.indexOf(host)] = [host, facts];
+  });
+  throwFailures(failures);
+  return new Map(found);
+}
+
+/** The upgraded hosts that are out of service. */
+async function findBroken(cluster: UpgradeCluster, found: ReadonlyMap<Host, Facts>): Promise<Host[]> {
+  const nodes = await cluster.nodes().catch(() => undefined);
+  const isBroken = async (host: Host, facts: Facts): Promise<boolean> => {
+    if (facts.agent === undefined || facts.agent.lockReason !== undefined) return true;
+    if (nodes !== undefined) return nodeProblem(nodeOf(host, facts, nodes)) !== undefined;
+    // Ask on the host too, because the cluster may be healthy and only this computer cut off from it.
+    return facts.agent.isManager && (await host.run('tsctl node ls >/dev/null 2>&1 || echo failed')) !== '';
+  };
+  const verdicts = [...found].map(async ([host, facts]) =>
+    facts.hasPreviousRelease && (await isBroken(host, facts)) ? [host] : [],
+  );
+  return (await Promise.all(verdicts)).flat();
+}
+
+async function install(host: Host, report: Report): Promise<void> {
+  report('installing the previous release');
+  await host.run(rollbackScript);
+}
+
+/** Says which release the hosts run now. Throws if some had no previous release to return to, and are not older than this client. */
+function conclude(
+  io: Io,
+  all: readonly { host: Host; node: Node }[],
+  rolledBack: readonly Host[],
+  nodes: readonly Node[],
+): void {
+  const buildOf = ({ node }: { node: Node }): string => buildName(node.description);
+  const previous = new Set(all.filter(({ host }) => rolledBack.includes(host)).map(buildOf));
+  const stuck = all.filter((one) => !previous.has(buildOf(one)) && !isOlder(one.node.description.version, version));
+  if (stuck.length > 0) {
+    const lines = stuck.map((one) => `${one.host.name} still runs ${buildOf(one)}, and keeps no previous release`);
+    const cause = 'Only a host with an unfinished upgrade keeps one. A host that was added since the upgrade has none.';
+    throw new AppError('failedPrecondition', [...lines, cause].join('\n'));
+  }
+  const runs = all.map((one) => `${one.node.description.hostname} runs ${buildOf(one)}`).join(', ');
+  const others = nodes.filter(unfinishedUpgradeOf).map(({ description }) => description.hostname);
+  if (others.length > 0) return note(io, `${runs}. Not rolled back: ${others.join(', ')}.`);
+  note(io, `${rolledBack.length > 0 ? 'The upgrade is rolled back' : 'Nothing to roll back'}: ${runs}.`);
+}
