@@ -1,4 +1,5 @@
-import { isOlderThan, isOnTrial } from '../../proto/model/cluster/format-version.ts';
+import { isOlderThan } from '../../proto/model/cluster/format-version.ts';
+import { unfinishedUpgradeOf } from '../../proto/model/cluster/upgrade-state.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 
@@ -11,8 +12,8 @@ export async function refuseOldUpgrade(
   dataLines: readonly string[],
 ): Promise<void> {
   const leader = (await control.list('NODE')).find((node) => node.manager?.leader);
-  // A node on trial runs the new release, and reports the format version of the previous one.
-  if (leader === undefined || !isOlderThan(leader, 6) || isOnTrial(leader)) return;
+  // A node with an unfinished upgrade runs the new release, and reports the format version of the previous one.
+  if (leader === undefined || !isOlderThan(leader, 6) || unfinishedUpgradeOf(leader)) return;
   const names = dataLines.flatMap((line) => /^ {2}~ data of (\S+): dump with the old image/.exec(line)?.[1] ?? []);
   if (names.length === 0) return;
   throw new AppError(
