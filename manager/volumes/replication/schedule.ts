@@ -90,7 +90,12 @@ async function confirmIdle(
   if (snapshots.length < records.length || snapshots.some(({ id, takenAtMs }) => createdAtMsOf(id) >= takenAtMs))
     return false;
   const askedAtMs = context.clock.now();
-  const { replicas = {} } = await runStep(context, ownerId, { type: 'inspect', names: sources, withTwin: true });
+  // If the owner cannot answer, leave it to a whole round, which works with every agent and finds out which node is at fault.
+  const replicas = await runStep(context, ownerId, { type: 'inspect', names: sources, withTwin: true }).then(
+    (reply) => reply.replicas,
+    () => undefined,
+  );
+  if (replicas === undefined) return false;
   const isIdle = records.every(({ id }, at) => replicas[id]?.twin === snapshots[at]?.id);
   if (isIdle) for (const { id } of records) confirm(view, id, replicas[id]?.twin ?? '', askedAtMs);
   return isIdle;

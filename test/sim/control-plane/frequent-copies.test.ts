@@ -81,6 +81,24 @@ test('an idle volume causes no snapshot or transfer and one write in 30 s, yet i
   assertBetween(cutMs - (cluster.record().lastFailover?.snapshotAtMs ?? NaN), 0, 2500);
 });
 
+test('an owner that refuses the idle check, as one before version 4 does, gets whole rounds and no error', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies.interval': '5s' } });
+  const { store, replicas, clock } = cluster.sim;
+  let refusals = 0;
+  replicas.beforeStep = (step) => {
+    if (step.type !== 'inspect' || step.withTwin !== true) return;
+    refusals += 1;
+    throw new Error('too old for this step');
+  };
+  for (let tick = 0; tick < 40; tick += 1) {
+    await cluster.wait(0.5);
+    const { error, ageMs = NaN } = protectionOf('data', store.view(), clock.now())?.standbys[0] ?? assert.fail();
+    assert.equal(error, '');
+    assertBetween(ageMs, 0, 5500);
+  }
+  assert.ok(refusals > 0);
+});
+
 test('the first write to an idle volume is copied within the interval', async (t) => {
   const cluster = await newCluster(t);
   await cluster.wait(10);
