@@ -2,6 +2,7 @@ import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { Node, Replication, Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import { intervalMsMinOf } from '../../../proto/model/data/replication-options.ts';
+import { pausesForEverySnapshot } from '../../legacy/snapshot-pauses.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { explainHold, holdOn, stopUsers } from '../hold.ts';
 import { describeData } from '../inventory/node-inventory.ts';
@@ -67,9 +68,7 @@ export function groupOf(source: string, view: View): Group | undefined {
   const intervalMsMin = Math.min(
     ...sources.map((one) => intervalMsMinOf(labelsOfVolume(view, one), view.cluster()?.spec)),
   );
-  // An older agent pauses the containers for every snapshot of several volumes.
-  const owner = view.get('NODE', ownerId);
-  const alwaysPauses = sources.length > 1 && (owner === undefined || versionOf(owner) < 6);
+  const alwaysPauses = sources.length > 1 && pausesForEverySnapshot(view.get('NODE', ownerId));
   return {
     view,
     ownerId,
