@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
@@ -306,4 +307,27 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
       assert.ok(childFaults() > before);
     },
   );
+
+  test('sees every write through a mapping that stays open', { skip }, async (t) => {
+    const node = await makeHost(t).start();
+    await node.create();
+    node.sh('printf 0 >row');
+    const script = `import mmap, sys
+m = mmap.mmap((f := open('row', 'r+b')).fileno(), 0)
+for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
+    const writer = spawn('python3', ['-c', script], { cwd: node.volumes.inspect('data').path });
+    const closed = once(writer, 'close');
+    const twin = async (): Promise<string | undefined> =>
+      (await node.run({ type: 'inspect', names: ['data'], withTwin: true })).replicas?.['data']?.twin;
+    try {
+      for (const id of ['a', 'b', 'c']) {
+        writer.stdin.write(`${id}\n`);
+        await once(writer.stdout, 'data');
+        assert.deepEqual([await twin(), await node.snapshot(id), await twin()], [undefined, id, id]);
+      }
+    } finally {
+      writer.stdin.end();
+      await closed;
+    }
+  });
 }
