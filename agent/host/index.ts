@@ -35,7 +35,7 @@ export { download } from './download.ts';
 export { readBody, Transport, type HttpRequest, type HttpResponse } from '../../proto/http/transport.ts';
 export { exchangePaths } from './exchange-paths.ts';
 export { readBootId } from './boot-id.ts';
-export { isBtrfs, subvolumeAt, syncFileSystem, type Subvolume } from './mounts/subvolume.ts';
+export { isBtrfs, subvolumeAt, syncFileSystem, tryDeleteSubvolume, type Subvolume } from './mounts/subvolume.ts';
 export { runStreaming, type ByteStreams } from './processes/run-streaming.ts';
 export { FastGunzip } from './fast-gunzip.ts';
 export { createNamespace, deleteNamespace, inNamespace, isNamespace, userNamespaceOf } from './namespace.ts';

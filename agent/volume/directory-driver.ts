@@ -1,7 +1,6 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { measureScript } from '../../proto/model/data/copy-scripts.ts';
-import { isWithin } from '../../proto/model/images/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import {
   exchangePaths,
@@ -13,6 +12,7 @@ import {
   run,
   runOrThrow,
   runStreaming,
+  tryDeleteSubvolume,
   type ByteStreams,
 } from '../host/index.ts';
 import type { HeldPath, Measurement, StorageDriver } from './driver.ts';
@@ -74,30 +74,18 @@ function release(directory: string): void {
 async function remove(...paths: string[]): Promise<void> {
   const args = ['-rf', '--one-file-system', ...paths];
   if ((await run('rm', args)).code === 0) return;
-  // btrfs resolves the links in its argument itself, so it must not be given a path that a container can replace.
-  const confined = mountInfo().filter(({ options }) => options.includes('nosymfollow'));
-  if (!paths.some((path) => confined.some(({ mountPoint }) => isWithin(path, mountPoint))))
-    await removeSubvolumes(paths);
+  await removeSubvolumes(paths);
   await runOrThrow('rm', args);
 }
 
+/** Deletes the btrfs subvolumes in the trees, whose inode is always 256, because rm skips them as other file systems. */
 async function removeSubvolumes(paths: readonly string[]): Promise<void> {
-  // Delete the btrfs subvolumes in the tree, whose inode is always 256, because rm skips them as other file systems. Mount points are safe
-  // from this step, because btrfs refuses to delete them.
-  await run('find', [
-    ...paths,
-    '-xdev',
-    '-type',
-    'd',
-    '-inum',
-    '256',
-    '-exec',
-    'btrfs',
-    'subvolume',
-    'delete',
-    '{}',
-    ';',
-  ]);
+  // Names are bytes, hence Latin-1.
+  let output = '';
+  const write = async (data: Buffer): Promise<void> => void (output += data.toString('latin1'));
+  const args = [...paths, '-xdev', '-type', 'd', '-inum', '256', '-print0'];
+  await runStreaming('find', args, { write, signal: new AbortController().signal });
+  for (const path of output.split('\0').slice(0, -1)) await tryDeleteSubvolume(Buffer.from(path, 'latin1'));
 }
 
 async function measure(path: string, { signal }: ByteStreams): Promise<Measurement> {

@@ -1,4 +1,5 @@
 import { constants, fstatSync, openSync, statfsSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { readBootId } from '../boot-id.ts';
@@ -10,6 +11,7 @@ const ioctl: (descriptor: number, request: number, data: Buffer) => number = lib
   'int ioctl(int fd, ulong request, void *data)',
 );
 
+const slowIoctl = libc.func('int ioctl(int fd, ulong request, void *data)');
 const syncfs = libc.func('int syncfs(int fd)');
 
 const btrfsMagic = 0x9123683e;
@@ -18,6 +20,8 @@ const subvolumeInode = 256;
 const getInfo = { request: 0x81f8943c, bytes: 504, flags: 288, uuid: 296, receivedUuid: 328, ctransid: 344 } as const;
 /** BTRFS_IOC_GET_SUBVOL_ROOTREF. It fails with EOVERFLOW if there are more children than fit. */
 const getChildren = { request: 0xd000943d, bytes: 4096, count: 4088 } as const;
+/** BTRFS_IOC_SNAP_DESTROY. */
+const destroy = { request: 0x5000940f, bytes: 4096, name: 8 } as const;
 
 export interface Subvolume {
   readonly uuid: string;
@@ -43,6 +47,20 @@ export async function syncFileSystem(path: string): Promise<void> {
   const result: unknown = await promisify(syncfs.async)(directory.fd);
   if (result !== 0)
     throw new AppError('failedPrecondition', `cannot sync the file system of ${path}; see the kernel log`);
+}
+
+/**
+ * Deletes a subvolume if it can. The kernel resolves the path, so this follows no link on a `nosymfollow` mount, as `btrfs subvolume delete`
+ * would. A file system that is mounted at the path is not affected.
+ */
+export async function tryDeleteSubvolume(path: Buffer): Promise<void> {
+  const slash = path.lastIndexOf('/');
+  const request = Buffer.alloc(destroy.bytes);
+  path.copy(request, destroy.name, slash + 1);
+  await using parent = await open(path.subarray(0, slash + 1), constants.O_RDONLY | constants.O_DIRECTORY).catch(
+    () => undefined,
+  );
+  if (parent !== undefined) await promisify(slowIoctl.async)(parent.fd, destroy.request, request);
 }
 
 /** Describes the btrfs subvolume whose root is `path`, following symbolic links. Returns undefined for any other path. */

@@ -115,6 +115,27 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
   );
 
   test(
+    "a deployer's directory on btrfs is deleted with its subvolumes, but not with a mounted one",
+    { skip },
+    async (t) => {
+      const host = makeHost(t, 300, 'btrfs');
+      const { volumes } = await host.start();
+      await volumes.data.distrust(['shop']);
+      const script = String.raw`mkdir -p projects/shop/a/b projects/shop/c/disk; btrfs subvolume create other; echo kept >other/rows
+      btrfs subvolume snapshot -r other "projects/shop/a/b/$(printf 'copy\377')"; mount --bind other projects/shop/c/disk`;
+      execFileSync('sh', ['-ec', script], { cwd: host.path });
+      const remove = async (name: string): Promise<void> => {
+        using place = volumes.data.open(join(host.path, 'projects/shop', name), 'place');
+        await volumes.driver.remove(place.path);
+      };
+      await remove('a');
+      await assert.rejects(remove('c'), /different device/);
+      assert.deepEqual(readdirSync(join(host.path, 'projects/shop')), ['c']);
+      assert.equal(readFileSync(join(host.path, 'projects/shop/c/disk/rows'), 'utf8'), 'kept\n');
+    },
+  );
+
+  test(
     'a volume in the pool is backed up, restored, measured, set aside and removed like any other',
     { skip },
     async (t) => {
