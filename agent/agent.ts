@@ -132,7 +132,8 @@ export async function openAgent(
   });
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
-  const content = await Content.open({ stateDirectory, images, containerGid, ...context });
+  const projectRootOf = (path: string): string | undefined => volumes.data.projectRootOf(path);
+  const content = await Content.open({ stateDirectory, images, containerGid, projectRootOf, ...context });
   content.files.followTasks(runtime);
   const parts = { ...context, attachments, builder, content, format, images, lookups, network, runtime, volumes };
   const { labels, flows, genericResources, disk } = config;

@@ -134,7 +134,7 @@ export class WorkerNode {
 
   async start(): Promise<void> {
     await this.worker.start();
-    this.#distrust([], this.worker.tasks());
+    this.#distrust(this.worker.tasks());
     this.storage.start();
     this.foundPaths.start();
     this.session.start();
@@ -198,7 +198,7 @@ export class WorkerNode {
 
   #receive(message: ManagerMessage, client: DispatcherClient): void {
     const { assignments, heartbeat, node, tunnel } = message;
-    this.#distrust(message.delegatedStacks, assignments?.tasks ?? []);
+    this.#distrust(assignments?.tasks ?? [], message.delegatedStacks, message.projectsDirectories);
     // Apply the assignments to the networks before the worker, because tasks wait for their networks.
     if (assignments !== undefined) for (const part of [this.#networks, this.worker]) part.apply(assignments);
     if (heartbeat !== undefined) this.#networks.observe(heartbeat.networks);
@@ -209,11 +209,11 @@ export class WorkerNode {
   }
 
   /** Records the stacks that have had a deployer. A leader of format version 5 names them only by marking their tasks. */
-  #distrust(stacks: readonly string[], tasks: readonly Task[]): void {
+  #distrust(tasks: readonly Task[], stacks: readonly string[] = [], directories: readonly string[] = []): void {
     const { volumes, log } = this.#options;
     const mounts = tasks.flatMap(({ hasUntrustedFiles, spec }) => (hasUntrustedFiles ? spec.container.mounts : []));
     volumes.data
-      .distrust([...stacks, ...mounts.flatMap(({ project }) => project?.key.split('/', 1) ?? [])])
+      .distrust([...stacks, ...mounts.flatMap(({ project }) => project?.key.split('/', 1) ?? [])], directories)
       .catch((err: unknown) => log.warn({ err }, 'cannot record which stacks have had a deployer'));
   }
 

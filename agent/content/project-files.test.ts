@@ -51,6 +51,7 @@ describe('project files on a node (needs root)', () => {
     files = await ProjectFiles.open({
       stateDirectory: root,
       store,
+      projectRootOf: (path) => (path.startsWith(`${root}/other/shop/`) ? `${root}/other/shop` : undefined),
       log: createLog({ component: 'test', level: 'fatal' }),
     });
   });
@@ -62,6 +63,19 @@ describe('project files on a node (needs root)', () => {
     writeFileSync(join(root, 'disk/rows'), 'kept');
     symlinkSync(join(root, 'disk'), source);
     assert.equal(read(await resolve({}, { dataRoot: source, seedOnly: true }), 'rows'), 'kept');
+  });
+
+  it("writes through no link of a deployer, in any node's projects directory and by any spelling", async () => {
+    mkdirSync(join(root, 'host'));
+    for (const stack of [`${root}//projects/shop`, `${root}/other/shop`]) {
+      source = `${stack}/link`;
+      mkdirSync(stack, { recursive: true });
+      symlinkSync(join(root, 'host'), source);
+      await sync({ planted: 'text' });
+      assert.deepEqual(readdirSync(join(root, 'host')), [], stack);
+      source = `${stack}/plain`;
+      assert.equal(read(await sync({ own: 'text' }), 'own'), 'text');
+    }
   });
 
   it('unpacks read-only content with modes, owners and symlinks, hidden from other users', async () => {

@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, opendirSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, readFile, rename, rm } from 'node:fs/promises';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join, normalize, relative } from 'node:path';
 import type { Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
@@ -32,6 +32,8 @@ import { isSeedOnly, mergeBase, stateFor, type SyncState } from './sync-state.ts
 export interface ProjectFilesOptions {
   readonly stateDirectory: string;
   readonly store: ContentStore;
+  /** See `DataPaths.projectRootOf`. */
+  readonly projectRootOf: (path: string) => string | undefined;
   /** The host GID of the containers' root group. Under user namespace remapping, this group needs access to the mount sources. */
   readonly containerGid?: number | undefined;
   readonly log: Log;
@@ -310,14 +312,16 @@ export class ProjectFiles {
 
   /**
    * Splits a path into a trusted directory (`anchor`) and the rest. Symlinks down to the outermost mount are trusted, because only the
-   * administrator can have created them, but a container may have created those below it.
+   * administrator can have created them, but a container may have created those below it. A deployer chooses its own mounts, so its
+   * links are trusted only down to the stack's directory.
    */
   #locate(path: string, root: string): TreeLocation {
     const { projectsDirectory } = this;
-    if (isWithin(path, projectsDirectory))
+    if (isWithin(normalize(path), projectsDirectory))
       return { anchor: projectsDirectory, path: relative(projectsDirectory, path) };
-    const real = existsSync(root) ? realpathSync(root) : root;
-    return { anchor: dirname(real), path: join(basename(real), relative(root, path)) };
+    const top = this.#options.projectRootOf(path) ?? root;
+    const real = existsSync(top) ? realpathSync(top) : top;
+    return { anchor: dirname(real), path: join(basename(real), relative(top, path)) };
   }
 
   async #state(path: string): Promise<SyncState> {

@@ -17,7 +17,13 @@ async function startNode(t: TestContext, peers: readonly Pick<Content, 'read'>[]
   const stateDirectory = mkdtempSync(join(tmpdir(), 'pulled-images-'));
   const images = await openImageStore({ clock, root: join(stateDirectory, 'images') });
   t.after(() => images.close().then(() => rmSync(stateDirectory, { recursive: true })));
-  const content = await Content.open({ stateDirectory, images, clock, log: createLog({ component: 'test' }) });
+  const content = await Content.open({
+    stateDirectory,
+    images,
+    clock,
+    projectRootOf: () => undefined,
+    log: createLog({ component: 'test' }),
+  });
   async function* fetchContent({ image = '', blobs, attempt }: FetchContentRequest) {
     const peer = peers[attempt];
     if (peer === undefined) throw new AppError('notFound', 'no other node');

@@ -7,6 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { systemClock } from '../../proto/base/index.ts';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { mountInfo, mountOpenFile, removeMountPoints } from '../host/index.ts';
+import { findSetAside } from '../worker/storage/set-aside.ts';
 import { directoryDriver } from './directory-driver.ts';
 import { openVolumeStore, type StorageDriver, type VolumeStore } from './index.ts';
 
@@ -96,6 +97,27 @@ if (inOwnMounts(import.meta.filename)) {
       // A restore reports the real path, which a temporary task then mounts.
       assert.throws(() => volumes.data.open(join(root, 'disk/shop/out'), use), /leads out/);
     }
+  });
+
+  test("a stack's part of another node's projects directory has the same rule, also after a restart", async (t) => {
+    const { root, volumes, sh, restart } = await openHost(t);
+    sh(
+      `for stack in shop blog; do mkdir -p other/projects/$stack; ln -s ${root}/private other/projects/$stack/link; done`,
+    );
+    await volumes.data.distrust([], [join(root, 'other/projects')]);
+    const { data } = await restart();
+    for (const use of uses) assert.throws(() => data.open(join(root, 'other/projects/shop/link'), use), /leads out/);
+    assert.equal(data.projectRootOf(`${root}/other//projects/shop/link`), join(root, 'other/projects/shop'));
+    assert.equal(data.locate(join(root, 'other/projects/blog/link')), join(root, 'private'));
+  });
+
+  test("the search for data that was set aside skips a link out of a stack's directory on another disk", async (t) => {
+    const layout = 'mkdir -p disk/shop state/projects; ln -s "$PWD/disk/shop" state/projects/shop';
+    const { root, shop, volumes, sh } = await openHost(t, layout);
+    sh(`ln -s ${root}/private ${shop}/out; mkdir private.before-restore-20260101-000000`);
+    const inspector = { isLocal: () => true, isMounted: () => false } as never;
+    assert.equal(findSetAside(join(root, 'private'), volumes, inspector).length, 1);
+    assert.deepEqual(findSetAside(join(root, 'disk/shop/out'), volumes, inspector), []);
   });
 
   test('a volume that binds a staging directory is not led out by a link either', async (t) => {

@@ -38,10 +38,17 @@ export class LeadsOutError extends AppError {
   }
 }
 
+/** What the node has learned from leaders. Nothing is ever removed, because a deployer's links outlive its credential. */
+interface Delegated {
+  /** The patterns of the stacks that a deployer has had access to. */
+  readonly stacks: readonly string[];
+  /** The directories for project files. A deployer may bind its stack's part of any node's directory, on every node. */
+  readonly directories: readonly string[];
+}
+
 export class DataPaths {
   readonly #driver: StorageDriver;
   readonly #volumes: string;
-  readonly #projects: string;
   /** Has the copies of old data that the temporary tasks of an upgrade mount. */
   readonly #restores: string;
   readonly #mountPoints: string;
@@ -49,15 +56,14 @@ export class DataPaths {
   readonly #writes = new SerialQueue();
   /** The host path of each held path. */
   readonly #held = new Map<string, string>();
-  /** The patterns of the stacks that a deployer has had access to. */
-  #delegated: readonly string[] = [];
+  #delegated: Delegated;
 
   /** `volumes` is the volume store's directory, in the agent's state directory. */
   constructor(volumes: string, driver: StorageDriver) {
     const stateDirectory = dirname(volumes);
     this.#driver = driver;
     this.#volumes = volumes;
-    this.#projects = join(stateDirectory, 'projects');
+    this.#delegated = { stacks: [], directories: [join(stateDirectory, 'projects')] };
     this.#restores = join(stateDirectory, 'restores');
     this.#mountPoints = join(stateDirectory, 'open');
     this.#file = join(stateDirectory, 'delegated-stacks.json');
@@ -65,15 +71,13 @@ export class DataPaths {
 
   /** Reads what an earlier agent knew, and releases what it held. */
   load(): void {
-    this.#delegated = readJsonIfValid<string[]>(this.#file) ?? [];
+    this.#learn(readJsonIfValid<Delegated>(this.#file) ?? {});
     this.#driver.releaseAll(this.#mountPoints);
   }
 
-  /** Records stacks that a deployer has had access to. That applies at once and for good, because the deployer's links outlive its credential. */
-  async distrust(stacks: readonly string[]): Promise<void> {
-    const added = new Set(stacks.filter((stack) => !this.#isDelegated(stack)));
-    if (added.size === 0) return;
-    this.#delegated = [...this.#delegated, ...added];
+  /** Records stacks that a deployer has had access to, and other nodes' directories for project files. Both apply at once. */
+  async distrust(stacks: readonly string[], directories: readonly string[] = []): Promise<void> {
+    if (!this.#learn({ stacks, directories })) return;
     await this.#writes.run(() => writeFileAtomic(this.#file, JSON.stringify(this.#delegated)));
   }
 
@@ -86,7 +90,7 @@ export class DataPaths {
     const isEntry = use === 'entry' && (root === undefined || ![root, driver.resolve(root)].includes(path));
     const hostPath = isEntry ? join(this.locate(dirname(path), root), basename(path)) : this.locate(path, root);
     const plain = { ...unheld(hostPath), ...(use === 'mount' && root === undefined && { path }) };
-    if (root === undefined || this.#delegated.length === 0) return plain;
+    if (root === undefined || this.#delegated.stacks.length === 0) return plain;
     if (use === 'content') return this.#hold(hostPath, hostPath, () => driver.confine(hostPath, this.#mountPoints));
     // No container can replace the root itself, or reach what is beside it. A mount point has its staging directories inside it, though.
     const top = driver.resolve(root);
@@ -98,20 +102,31 @@ export class DataPaths {
 
   /** Where `open` would find the data now, for a decision that opens nothing. Throws a `LeadsOutError` as `open` does. */
   locate(path: string, root = this.#rootOf(path)): string {
-    const hostPath = this.#driver.resolve(path);
-    if (root !== undefined && !isWithin(hostPath, this.#driver.resolve(root))) throw new LeadsOutError(path, root);
+    const hostPath = this.tryLocate(path, root);
+    if (hostPath === undefined) throw new LeadsOutError(path, root ?? '');
     return hostPath;
+  }
+
+  /** Like `locate`, but returns undefined for a path that leads out. */
+  tryLocate(path: string, root = this.#rootOf(path)): string | undefined {
+    const hostPath = this.#driver.resolve(path);
+    return root === undefined || isWithin(hostPath, this.#driver.resolve(root)) ? hostPath : undefined;
   }
 
   /** Whether a link leads the source of a mount out of its owner's directory now. */
   leadsOut(path: string): boolean {
     const root = this.#rootByName(path);
-    return root !== undefined && !isWithin(this.#driver.resolve(path), this.#driver.resolve(root));
+    return root !== undefined && this.tryLocate(path, root) === undefined;
   }
 
   /** Whether a deployer may have made the links in a path. */
   isUntrusted(path: string): boolean {
     return this.#rootOf(path) !== undefined;
+  }
+
+  /** The directory of a deployer's stack that holds the project files at `path`. The normalized path begins with it. */
+  projectRootOf(path: string): string | undefined {
+    return this.#namedProjectOf(path) ?? this.#linkedProjectOf(path);
   }
 
   /** Turns a path at or below an `OpenData.path` into the host path, which can be stored and reported. Any other path stays as it is. */
@@ -139,37 +154,65 @@ export class DataPaths {
    * links down to it. Undefined for a path that no deployer can change.
    */
   #rootOf(path: string): string | undefined {
-    return this.#rootByName(path) ?? this.#linkedRootOf(path);
+    return this.#rootByName(path) ?? this.#linkedProjectOf(path);
   }
 
   #rootByName(path: string): string | undefined {
-    if (this.#delegated.length === 0) return undefined;
-    const driver = this.#driver;
-    // The managers judge the normalized path, so every spelling of it must have the same owner.
-    const normal = normalize(path);
-    const namesBelow = (directory: string): string[] => {
-      const base = [directory, driver.resolve(directory)].find((one) => normal.startsWith(`${one}/`));
-      return base === undefined ? [] : (normal.slice(base.length).match(/[^/]+/g) ?? []);
-    };
-    const [stack] = namesBelow(this.#projects);
-    if (stack !== undefined) return this.#isDelegated(stack) ? join(this.#projects, stack) : undefined;
+    return this.#namedProjectOf(path) ?? this.#volumeOf(path);
+  }
+
+  #namedProjectOf(path: string): string | undefined {
+    for (const directory of this.#delegated.directories) {
+      const [base = '', stack] = this.#split(path, directory);
+      if (stack !== undefined && this.#isDelegated(stack)) return join(base, stack);
+    }
+    return undefined;
+  }
+
+  #volumeOf(path: string): string | undefined {
     for (const directory of [this.#volumes, this.#restores]) {
-      const [entry, next] = namesBelow(directory);
+      const [, entry, next] = this.#split(path, directory);
       if (entry !== undefined) return join(directory, entry, next === '_data' ? next : '');
     }
     return undefined;
   }
 
   /** The administrator may have linked a stack's directory to another disk, and a restore reports the paths that it has there. */
-  #linkedRootOf(path: string): string | undefined {
+  #linkedProjectOf(path: string): string | undefined {
     const driver = this.#driver;
-    const stacks = this.#delegated.length > 0 && driver.exists(this.#projects) ? driver.list(this.#projects) : [];
-    const roots = stacks.filter((one) => this.#isDelegated(one)).map((one) => join(this.#projects, one));
-    return roots.find((root) => isWithin(normalize(path), driver.resolve(root)));
+    if (this.#delegated.stacks.length === 0) return undefined;
+    return this.#delegated.directories
+      .filter((directory) => driver.contentOf(directory) === 'filled')
+      .flatMap((directory) =>
+        driver.list(directory).flatMap((one) => (this.#isDelegated(one) ? join(directory, one) : [])),
+      )
+      .map((root) => driver.resolve(root))
+      .find((root) => isWithin(normalize(path), root));
+  }
+
+  /** Splits a path into its spelling of `directory` and the names below that. The result is empty elsewhere, and without a deployer. */
+  #split(path: string, directory: string): string[] {
+    if (this.#delegated.stacks.length === 0) return [];
+    // The managers judge the normalized path, so every spelling of it must have the same owner.
+    const normal = normalize(path);
+    const base = [directory, this.#driver.resolve(directory)].find((one) => normal.startsWith(`${one}/`));
+    return base === undefined ? [] : [base, ...(normal.slice(base.length).match(/[^/]+/g) ?? [])];
+  }
+
+  /** Returns whether anything was new. */
+  #learn({ stacks = [], directories = [] }: Partial<Delegated>): boolean {
+    const known = this.#delegated;
+    if (stacks.every((one) => this.#isDelegated(one)) && directories.every((one) => known.directories.includes(one)))
+      return false;
+    this.#delegated = {
+      stacks: [...new Set([...known.stacks, ...stacks])],
+      directories: [...new Set([...known.directories, ...directories])],
+    };
+    return true;
   }
 
   #isDelegated(stack: string): boolean {
-    return hasStack({ stacks: [...this.#delegated], domains: [], grants: [] }, stack);
+    return hasStack({ stacks: [...this.#delegated.stacks], domains: [], grants: [] }, stack);
   }
 }
 

@@ -8,7 +8,7 @@ import { isEqual, type Task } from '../../proto/model/index.ts';
 import { needsLease } from '../../proto/model/cluster/outage.ts';
 import { ingressDrained, ingressFeed } from '../../proto/rpc/feed-page.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
-import { nodeForAgent, type View } from '../store/index.ts';
+import { nodeForAgent, projectsDirectories, type View } from '../store/index.ts';
 import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
 import { FeedSender, type Feeds } from './network/feed-sender.ts';
 import type { Feed } from './network/feed.ts';
@@ -53,7 +53,7 @@ export class AgentSession {
   readonly #acknowledged = new Map<string, number>();
   #assignments: AssignmentSet = emptyAssignmentSet;
   #managers: readonly string[] = [];
-  #delegatedStacks: readonly string[] = [];
+  #delegated: ManagerMessageInput = {};
   #nodeVersion = 0;
   #sequence = 0;
   #spreadMs = 0;
@@ -193,9 +193,11 @@ export class AgentSession {
       this.#managers = managers;
     }
     const delegatedStacks = view.cluster()?.delegated?.stacks ?? [];
-    if (!isEqual(delegatedStacks, this.#delegatedStacks)) {
-      message.delegatedStacks = delegatedStacks;
-      this.#delegatedStacks = delegatedStacks;
+    const delegated =
+      delegatedStacks.length === 0 ? {} : { delegatedStacks, projectsDirectories: [...projectsDirectories(view)] };
+    if (!isEqual(delegated, this.#delegated)) {
+      Object.assign(message, delegated);
+      this.#delegated = delegated;
     }
     return message;
   }

@@ -12,9 +12,8 @@ import { isPrivileged } from '../../proto/model/stacks/preview-specs.ts';
 import { isPreviewHost, previewStackOf } from '../../proto/model/stacks/preview-names.ts';
 import { isSocketPath, routingLabel } from '../../proto/model/stacks/stack-copy.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
-import type { Transaction, View } from '../store/index.ts';
+import { projectsDirectories, type Transaction, type View } from '../store/index.ts';
 import { existingEntries, stacksOfVolume } from '../volumes/index.ts';
-import { projectsDirectories } from '../volumes/inventory/written-files.ts';
 
 export interface IsolationContext {
   readonly view: View;

@@ -9,7 +9,7 @@ export { type View } from './view.ts';
 export { type Batch, type Watcher } from './watch.ts';
 export { claimedSlots } from './claimed-slots.ts';
 export { memberServices, requireTurns, takeTurn, turnOf } from './member-groups.ts';
-export { nodeForAgent, putInventory, putStorageRequest, storageOf } from './node-storage.ts';
+export { nodeForAgent, projectsDirectories, putInventory, putStorageRequest, storageOf } from './node-storage.ts';
 export type * from './placement-ports.ts';
 export { retainedContainers } from './stack-revisions.ts';
 export { previewTransaction } from './preview-transaction.ts';

@@ -4,6 +4,8 @@ import { clusterVersion } from './encoding.ts';
 import type { Transaction } from './transaction.ts';
 import type { View } from './view.ts';
 
+const directories = new WeakMap<View, readonly string[]>();
+
 const isSeparate = (view: View): boolean => clusterVersion(view) >= 3;
 
 export function storageOf(from: Pick<View, 'get'>, node: Node): StorageContent {
@@ -45,4 +47,13 @@ export function nodeForAgent(view: View, id: string): Node | undefined {
   const [node, storage] = [view.get('NODE', id), view.get('NODE_STORAGE', id)];
   if (node === undefined || storage === undefined) return node;
   return { ...node, storageRequest: storage.request, version: Math.max(node.version, storage.version) };
+}
+
+/** The directories in which the nodes keep project files. */
+export function projectsDirectories(view: View): readonly string[] {
+  const found = directories.get(view) ?? [
+    ...new Set(view.list('NODE').flatMap(({ description }) => description.storage?.projectsDirectory || [])),
+  ];
+  directories.set(view, found);
+  return found;
 }

@@ -17,7 +17,6 @@ export { unfinishedTasks } from './tasks.ts';
 export { markRolledBack } from './recovery/rolled-back-host.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './placement/upcoming-services.ts';
-export { projectsDirectories } from './inventory/written-files.ts';
 export { markRestored } from './recovery/restored-records.ts';
 export {
   applyPromoteRequest,

@@ -10,7 +10,7 @@ const handlesData = /^agent\/(backup|content|routes|runtime\/data|volume|worker)
 const rules: readonly { readonly finds: RegExp; readonly allowed: Readonly<Record<string, string>> }[] = [
   {
     // A path whose links were resolved can lead elsewhere by the time that it is used.
-    finds: /\bdriver\.resolve\b|\brealpath(Sync)?\b|\.locate\((?!\s*\{)/,
+    finds: /\bdriver\.resolve\b|\brealpath(Sync)?\b|\.(locate|tryLocate)\((?!\s*\{)/,
     allowed: {
       'agent/volume/data-paths.ts': 'is the rule',
       'agent/volume/directory-driver.ts': 'implements `resolve`',

@@ -14,8 +14,9 @@ export function findSetAside(source: string, volumes: VolumeStore, inspector: St
   const volume = volumes.find(source);
   const ofVolume = volume && Object.keys(volume.options).length > 0 ? (boundDirectoryOf(volume) ?? volume.path) : '';
   const given = isBindSource(source) ? source : ofVolume;
-  if (given === '' || !inspector.isLocal(given) || volumes.data.leadsOut(given)) return [];
-  const path = volumes.data.locate(given);
+  if (given === '' || !inspector.isLocal(given)) return [];
+  const path = volumes.data.tryLocate(given);
+  if (path === undefined) return [];
   const [directory, origin] = inspector.isMounted(path) ? [path, ''] : [dirname(path), basename(path)];
   if (driver.contentOf(directory) !== 'filled') return [];
   return driver.list(directory).flatMap((name) => (isSetAsideFrom(name, origin) ? join(directory, name) : []));

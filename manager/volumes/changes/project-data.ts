@@ -7,9 +7,8 @@ import { isWritableProjectFile } from '../../../proto/model/data/data-mounts.ts'
 import { isEqual } from '../../../proto/model/index.ts';
 import { dataLocationOf, recordedLocations, type DataLocation } from '../../../proto/model/data/project-data.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { Transaction, View } from '../../store/index.ts';
+import { projectsDirectories, type Transaction, type View } from '../../store/index.ts';
 import { forgetCopy } from '../inventory/copies.ts';
-import { projectsDirectories } from '../inventory/written-files.ts';
 
 /**
  * Refuses a spec that would switch a mount of a Compose project path from its existing data to another copy, unless the mount names the

@@ -1,10 +1,8 @@
 import { managedPathOf } from '../../../proto/model/images/content.ts';
 import { isWritableProjectFile } from '../../../proto/model/data/data-mounts.ts';
 import { dataMountsOf, type DataMount, type MountOwner } from '../../../proto/model/index.ts';
-import type { View } from '../../store/index.ts';
+import { projectsDirectories, type View } from '../../store/index.ts';
 import { stateOn } from './node-inventory.ts';
-
-const directories = new WeakMap<View, readonly string[]>();
 
 /** The mounts of project files that a deploy uploaded, and that became data when a container wrote to them. */
 export function writtenFilesOf(owner: MountOwner, nodeId: string, view: View): DataMount[] {
@@ -33,12 +31,4 @@ function writtenPath(
     claims.some((claim) => claim.service === serviceName && claim.slot === slot),
   );
   return (claimed ?? (view.get('SERVICE', serviceId)?.spec.replicas === 1 ? volumes[0] : undefined))?.id;
-}
-
-export function projectsDirectories(view: View): readonly string[] {
-  const found = directories.get(view) ?? [
-    ...new Set(view.list('NODE').flatMap(({ description }) => description.storage?.projectsDirectory || [])),
-  ];
-  directories.set(view, found);
-  return found;
 }

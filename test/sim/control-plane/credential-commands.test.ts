@@ -58,6 +58,8 @@ test("every agent learns of a deployer's stacks, without having a task of them",
       const isUntrusted = (stack: string): boolean =>
         volumes.data.isUntrusted(`${stateDirectory}/projects/${stack}/data`);
       distrusted.push(...['blog', 'shop-pr'].filter(isUntrusted));
+      // Simulated nodes report this directory, which is not the one in their state directory.
+      assert.equal(volumes.data.projectRootOf('/projects/shop-pr/data'), '/projects/shop-pr');
     });
   assert.deepEqual(distrusted, ['shop-pr', 'shop-pr']);
 });

@@ -54,6 +54,10 @@ export interface ManagerMessageInput {
    * The stacks of `Cluster.delegated`, whose data a deployer may have filled with symbolic links. They are sent when they change.
    */
   'delegatedStacks'?: (string)[];
+  /**
+   * Every node's directory for project files, in each of which a deployer may bind paths of its stacks. Sent with `delegated_stacks`.
+   */
+  'projectsDirectories'?: (string)[];
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -100,5 +104,9 @@ export interface ManagerMessage {
    * The stacks of `Cluster.delegated`, whose data a deployer may have filled with symbolic links. They are sent when they change.
    */
   'delegatedStacks': (string)[];
+  /**
+   * Every node's directory for project files, in each of which a deployer may bind paths of its stacks. Sent with `delegated_stacks`.
+   */
+  'projectsDirectories': (string)[];
   'content'?: (_tallship_v1_ContentCommand);
 }
