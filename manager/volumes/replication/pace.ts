@@ -3,8 +3,11 @@ import type { Group } from './group.ts';
 
 type Intervals = Pick<Group, 'intervalMs' | 'intervalMsMin'>;
 
-/** The share of time that rounds may take before they become less frequent. */
-const busyShareMax = 0.5;
+/**
+ * The share of time that rounds may take before they become less frequent. A round slows a busy database by less than half, so the rounds
+ * lower its rate by at most a tenth.
+ */
+const busyShareMax = 0.2;
 
 /** The recent rounds of one standby. A new leader knows none, and starts at the shortest interval. */
 export class Pace {

@@ -107,7 +107,7 @@ test('the first write to an idle volume is copied within the interval', async (t
   assert.deepEqual(cluster.pool(2).snapshotsOf('data').at(-1), ['a', 'b']);
 });
 
-test('slow rounds take half of the time, but no copy waits longer than 30 s for that', async (t) => {
+test('slow rounds take a fifth of the time, but no copy waits longer than 30 s for that', async (t) => {
   const cluster = await newCluster(t);
   const { replicas, clock } = cluster.sim;
   const startsMs: number[] = [];
@@ -119,7 +119,7 @@ test('slow rounds take half of the time, but no copy waits longer than 30 s for 
     await countCopies(cluster, seconds);
     return Number(startsMs.at(-1)) - Number(startsMs.at(-2));
   };
-  assertBetween(await periodWith(3000, 20), 6000, 7000);
+  assertBetween(await periodWith(1000, 20), 5000, 6500);
   assertBetween(await periodWith(20_000, 85), 30_000, 30_500);
   assertBetween(await periodWith(0, 35), 2000, 2200);
 });
