@@ -34,7 +34,8 @@ if [ ! -d /run/systemd/system ]; then
     cp --remove-destination ${work}/host-programs/* /usr/bin
     touch $own/installed
   fi
-  /usr/sbin/sshd -f /dev/null -h ${work}/key -o PidFile=none -o StrictModes=no -o AuthorizedKeysFile=${work}/key.pub
+  # Another HOME keeps the machine's own shell profile from running at each login.
+  /usr/sbin/sshd -f /dev/null -h ${work}/key -o SetEnv=HOME=$own -o PidFile=none -o StrictModes=no -o AuthorizedKeysFile=${work}/key.pub
 fi
 exec /usr/lib/tallship/bin/tsagent`;
 
