@@ -1,8 +1,7 @@
-import type { StateFormat } from '../state-format.ts';
 import { route, type AgentRoute } from './route.ts';
 
 export interface UpgradeParts {
-  readonly format: StateFormat;
+  readonly format: { finishUpgrade(): Promise<void> };
 }
 
 export function finishUpgradeRoute({ format }: UpgradeParts): AgentRoute {

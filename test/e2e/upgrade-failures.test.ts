@@ -73,6 +73,14 @@ describe('an upgrade of a cluster with one manager', { skip: skipSystemdHosts },
     assert.match(await shell('tsctl machine upgrade --finish'), /No upgrade is unfinished/);
   });
 
+  it('finishes only the named machines, also without a context', async () => {
+    await shell(`${upgrade} --trial --reinstall vm2 vm3; tsctl machine upgrade --finish vm2`);
+    assert.match(await shell('tsctl status || true'), /on trial on vm3 /);
+    await shell('tsctl machine upgrade --finish');
+    const output = await shell('tsctl --context default machine upgrade --monitor 1s --reinstall admin@vm1');
+    assert.match(output, /The upgrade is finished/);
+  });
+
   it('finishes the upgrade of a host that joins a cluster', async () => {
     await shell(`${upgrade} --trial --reinstall vm3; tsctl machine rm vm3; tsctl machine add admin@vm3`);
     assert.equal(await hosts.on('vm3', 'ls -d /usr/lib/tallship*'), '/usr/lib/tallship\n');

@@ -19,6 +19,7 @@ const upgrade = '$new machine upgrade --monitor 1s --archive new.tar.gz';
 const rollBack = '$new machine upgrade --monitor 1s --rollback $machines';
 /** Stores a field that the release lacks. */
 const newSetting = '$new cluster update --copy-interval 2s';
+const finishEarly = `until $new node ls | grep -qF ' ${version}'; do sleep 0.5; done; ! $new machine upgrade --finish 2>&1`;
 const volumeLabels = { 'tallship.copies': '2', 'tallship.copies.interval': '3s', 'tallship.failover': 'auto' };
 const web = {
   image,
@@ -50,11 +51,12 @@ const builds = async (): Promise<string[]> =>
 const containers = (): Promise<string[]> =>
   onEach("tsctl ps -q | xargs -r tsctl container inspect --format '{{.Name}} {{.State.Pid}}' | sort");
 
-/** Presses Ctrl-C while the command checks the health of its first host, and then runs it again. */
-function interruptAndResume(command: string): Promise<string> {
+/** Presses Ctrl-C while the command checks the health of its first host, runs `between`, and repeats the command. */
+function interruptAndResume(command: string, between = ''): Promise<string> {
   return client(`set -m; ${command} 2>first.log &
     until grep -q 'checking health' first.log; do kill -0 $! || { cat first.log >&2; exit 1; }; sleep 0.1; done
     kill -INT $!; ! wait $!; grep -q interrupted first.log
+    ${between}
     ${command} 2>&1`);
 }
 
@@ -110,7 +112,8 @@ describe(
     after(() => hosts?.down());
 
     it('starts a trial, which resumes after an interruption and keeps the format version', async () => {
-      const output = await withoutOutage(() => interruptAndResume(`${upgrade} --trial $machines`));
+      const output = await withoutOutage(() => interruptAndResume(`${upgrade} --trial $machines`, finishEarly));
+      assert.match(output, /the upgrade has not reached h\d, h\d;/);
       assert.match(output, /up to date.*The upgrade is not finished/s);
       assert.deepEqual(await builds(), Array(3).fill(version));
       assert.match(await client(`${upgrade} $machines 2>&1`), /Nothing to upgrade.\nThe upgrade is not finished/);

@@ -74,12 +74,18 @@ async function prepareInstalls(
 }
 
 /**
- * Finishes the upgrade on every node, and waits until the cluster has its managers' format version. A node that does not answer fails the
- * command, but does not hold up the others. Returns false if no upgrade was unfinished.
+ * Finishes the upgrade on the nodes, and waits until the cluster has its managers' format version. A node that does not answer fails the
+ * command, but does not hold up the others. Returns false if no node's upgrade was unfinished.
  */
-export async function finishUpgrade(io: Io, cluster: UpgradeCluster, timeoutMs: number): Promise<boolean> {
-  const isUnfinished = (node: Node): boolean => node.status.hasLeft !== true && unfinishedUpgradeOf(node) !== undefined;
-  const targets = (await cluster.nodes()).filter(isUnfinished).map((node) => ({ name: nameOf(node), id: node.id }));
+export async function finishUpgrade(
+  io: Io,
+  cluster: UpgradeCluster,
+  chosen: readonly Node[],
+  timeoutMs: number,
+): Promise<boolean> {
+  const isUnfinished = (node: Node): boolean =>
+    node.status.hasLeft !== true && unfinishedUpgradeOf(node) !== undefined && chosen.some(({ id }) => id === node.id);
+  const targets = chosen.filter(isUnfinished).map((node) => ({ name: nameOf(node), id: node.id }));
   if (targets.length === 0) return false;
   await withProgress(io, targets, async ({ id }, report) => {
     await cluster.finishUpgrade(id);

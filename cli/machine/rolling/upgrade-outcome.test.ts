@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { outcomeOf } from './upgrade-outcome.ts';
+import { describeFinished, notUpgraded, outcomeOf } from './upgrade-outcome.ts';
 
 /** Each word is a node: `old`, `new` with a finished upgrade, `reversible`, `trial`, or `down` with a reversible upgrade. */
 function nodesOf(words: string) {
   return words.split(' ').map((word) => {
     const upgrade = { old: [], new: [], down: ['upgrade-reversible'] }[word] ?? [`upgrade-${word}`];
-    const description = { version: word === 'old' ? '0.4.0' : '0.5.0', capabilities: upgrade };
+    const description = { hostname: word, version: word === 'old' ? '0.4.0' : '0.5.0', capabilities: upgrade };
     return decode('Node', encode('Node', { description, status: { state: word === 'down' ? 'DOWN' : 'READY' } }));
   });
 }
@@ -29,3 +29,9 @@ for (const [name, before, after, flags, expected] of [
     assert.equal(outcomeOf(run), expected);
   });
 }
+
+test('an upgrade is called finished only if it has reached every node', () => {
+  assert.deepEqual(['trial old', 'trial new', 'old new'].map(nodesOf).map(notUpgraded), [['old'], [], []]);
+  assert.equal(describeFinished(nodesOf('reversible old')), 'Not upgraded: old.');
+  assert.equal(describeFinished(nodesOf('reversible new')), 'The upgrade is finished.');
+});

@@ -24,3 +24,17 @@ export function outcomeOf({ before, after, wasUnfinished, isTrial }: UpgradeRun)
   const builds = new Set(nodes.map(({ description }) => buildName(description)));
   return builds.size === 1 && !nodes.some(nodeProblem) ? 'finish' : 'wait';
 }
+
+/** The hostnames of the nodes that an unfinished upgrade has not reached. */
+export function notUpgraded(all: readonly Node[]): string[] {
+  const nodes = all.filter(({ status }) => status.hasLeft !== true);
+  const builds = new Set(nodes.filter(unfinishedUpgradeOf).map(({ description }) => buildName(description)));
+  const others = nodes.filter(({ description }) => builds.size > 0 && !builds.has(buildName(description)));
+  return others.map(({ description }) => description.hostname).toSorted();
+}
+
+/** What to say once the upgrade of all of `nodes` that had an unfinished one is finished. */
+export function describeFinished(nodes: readonly Node[]): string {
+  const others = notUpgraded(nodes);
+  return others.length === 0 ? 'The upgrade is finished.' : `Not upgraded: ${others.join(', ')}.`;
+}

@@ -42,15 +42,13 @@ export function throughHost(io: Io, host: Host, secret?: Buffer): UpgradeCluster
       base64 "$directory/snapshot"`);
     yield Buffer.from(encoded, 'base64');
   }
-  let finished: Promise<unknown> | undefined;
   return {
     nodes: async () => JSON.parse(await host.run('tsctl node ls -o json')) as Node[],
     services: async () => JSON.parse(await host.run('tsctl service ls -o json')) as Service[],
     tasks: async () => JSON.parse(await host.run('tsctl node ps -o json')) as Task[],
     ping: (nodeId) => host.run(tsctl('info', '--node', nodeId)),
     formatVersion: async () => JSON.parse(await host.run('tsctl cluster info -o json'))[0]?.formatVersion ?? 0,
-    // The host's tsctl finishes all nodes, so its first call does the work.
-    finishUpgrade: () => (finished ??= host.run('tsctl machine upgrade --finish')),
+    finishUpgrade: (nodeId) => host.run(tsctl('machine', 'upgrade', '--finish', nodeId)),
     snapshot: async (file) => saveSnapshot(io, file, download(), secret ?? unlockKeyAsSecret(io, await unlockKey())),
   };
 }

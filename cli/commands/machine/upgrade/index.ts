@@ -3,8 +3,9 @@ import { AppError } from '../../../../proto/rpc/error.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
 import { finishUpgrade } from '../../../machine/rolling/rolling-upgrade.ts';
+import { notUpgraded } from '../../../machine/rolling/upgrade-outcome.ts';
 import { withKeyFlags } from '../../shared/backup-key.ts';
-import { requireCluster } from '../add.ts';
+import { findNode } from '../nodes.ts';
 import { archiveOption, durationOption, identityOption, monitorOption } from '../options.ts';
 import { throughContext } from './cluster.ts';
 import { rollBack } from './roll-back.ts';
@@ -23,7 +24,7 @@ export function upgradeCommand(context: Context): Command {
     .argument('[machine...]', 'hostnames or SSH destinations (default: all nodes)')
     .option('--trial', 'leave the upgrade unfinished, so that it can be rolled back')
     .addOption(
-      new Option('--finish', 'finish the upgrade on all nodes, after which it cannot be rolled back').conflicts([
+      new Option('--finish', 'finish the upgrade, after which it cannot be rolled back').conflicts([
         ...forInstalling,
         'rollback',
         'identity',
@@ -45,8 +46,20 @@ export function upgradeCommand(context: Context): Command {
 }
 
 async function finish(context: Context, references: readonly string[], { timeout }: Flags): Promise<void> {
-  if (references.length > 0) throw new AppError('invalid', '--finish applies to all nodes, so it takes no machines');
-  await requireCluster(context);
-  const wasUnfinished = await finishUpgrade(context.io, throughContext(context), timeout);
-  note(context.io, wasUnfinished ? 'The upgrade is finished.' : 'No upgrade is unfinished.');
+  const { io } = context;
+  const cluster = throughContext(context);
+  if (references.length > 0) {
+    const named = await Promise.all(references.map((reference) => findNode(context, reference)));
+    if (!(await finishUpgrade(io, cluster, named, timeout))) note(io, 'These machines have no unfinished upgrade.');
+    return;
+  }
+  const nodes = await cluster.nodes();
+  const others = notUpgraded(nodes);
+  if (others.length > 0)
+    throw new AppError(
+      'failedPrecondition',
+      `the upgrade has not reached ${others.join(', ')}; continue it with \`tsctl machine upgrade\` first, or name the machines to finish`,
+    );
+  const wasUnfinished = await finishUpgrade(io, cluster, nodes, timeout);
+  note(io, wasUnfinished ? 'The upgrade is finished.' : 'No upgrade is unfinished.');
 }

@@ -16,7 +16,7 @@ import { nodeProblem } from '../../../machine/health.ts';
 import type { Host } from '../../../machine/host.ts';
 import { Installer } from '../../../machine/installer.ts';
 import { finishUpgrade, upgradeInTurn, type UpgradeTarget } from '../../../machine/rolling/rolling-upgrade.ts';
-import { outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
+import { describeFinished, outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
 import { backupSecret, type KeyFlags } from '../../shared/backup-key.ts';
 import { managerAmong, throughContext, throughHost } from './cluster.ts';
 import { loginsOf, loginsOfNodes, nodeOf, type HostFlags } from './hosts.ts';
@@ -59,14 +59,18 @@ export async function upgrade(context: Context, references: readonly string[], f
     await installer.fetchNatsServer([...found].flatMap(([host, facts]) => (outdated.has(host) ? { host, facts } : [])));
     mkdirSync(dirname(snapshotFile), { recursive: true, mode: 0o700 });
     const isReversible = [...targets.values()].every(({ node }) => keptFor(node, flags) !== undefined);
-    const advice = isReversible ? `\nTo return to the previous release, run ${rollback}.` : '';
+    const advice = isReversible
+      ? `\nRun the command again to continue, or ${rollback} to return to the previous release.`
+      : '';
     const options = { snapshotFile, advice, timeoutMs: flags.timeout, stableMs: flags.monitor };
     await upgradeInTurn(io, cluster, [...targets.values()], options);
   }
   const wasUnfinished = [...found.values()].some(({ hasPreviousRelease }) => hasPreviousRelease);
-  const outcome = outcomeOf({ before: nodes, after: await cluster.nodes(), wasUnfinished, isTrial: flags.trial });
+  const after = await cluster.nodes();
+  const outcome = outcomeOf({ before: nodes, after, wasUnfinished, isTrial: flags.trial });
   const finish = `\`tsctl machine upgrade --finish\`${manager === undefined ? '' : ` on ${manager.name}`}`;
-  if (outcome === 'finish' && (await finishUpgrade(io, cluster, flags.timeout))) note(io, 'The upgrade is finished.');
+  if (outcome === 'finish' && (await finishUpgrade(io, cluster, after, flags.timeout)))
+    note(io, describeFinished(after));
   if (outcome === 'wait')
     note(
       io,
