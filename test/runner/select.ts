@@ -28,6 +28,8 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(autoscale|members|mixed-architectures|plan-agreement|shutdowns|updates|late-update)\./,
   /^test\/sim\/control-plane\/(domains|failing-routes|route-options|floating-ip|request-problems|label-mistakes)\./,
   /^test\/sim\/control-plane\/(health|on-call|status-advice|views-agree|stack-commands|stack-selection)\./,
+  /^test\/sim\/control-plane\/((compose|deploy|host|table|waiting)-advice|table-problems|doctor-list|notifications)\./,
+  /^test\/sim\/control-plane\/(floating-commands|ingress-nodes|stats-since|status-urls|exited-servers|identity)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */
 const restOfSweep = /^test\/sim\/.*\.full\.test\.ts$/;
