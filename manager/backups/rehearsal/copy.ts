@@ -45,13 +45,13 @@ export function requireUnused(view: View, name: string): void {
  * Throws if a stack removal would leave some of its data behind.
  */
 export function confined(plan: RestorePlan, name: string): RestorePlan {
-  const { items, objects } = plan;
+  const { items, objects, copiedPaths } = plan;
   const mounted = objects.services.flatMap((spec) => mountsOf({ id: '', spec }, 1));
   const directory = [...items.map(({ data }) => data), ...mounted].find(({ source }) => isBindSource(source));
   if (directory !== undefined)
     throw new AppError(
       'failedPrecondition',
-      `it writes to the host's ${directory.source.replace(`-${name}`, '')}, and a rehearsal can delete only volumes; choose other stacks with the flag --rehearse-stacks of \`tsctl backup configure\``,
+      `it writes to the host's ${copiedPaths[0] ?? directory.source}, and a rehearsal can delete only volumes; choose other stacks with the flag --rehearse-stacks of \`tsctl backup configure\``,
     );
   const fallback = decode(
     'NetworkSpec',

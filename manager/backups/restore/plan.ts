@@ -15,13 +15,14 @@ import {
   type BackupRun,
   type BackupSource,
 } from '../../../proto/model/backups/backups.ts';
-import { isWithin } from '../../../proto/model/images/content.ts';
+import { isWithin, managedPathOf } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
 import type { RestoreItem } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { View } from '../../store/index.ts';
+import { projectsDirectories, type View } from '../../store/index.ts';
+import { existingEntries } from '../../volumes/stack-ownership.ts';
 import { Users } from '../../volumes/inventory/users.ts';
-import { copyOn, Volumes } from '../../volumes/volumes.ts';
+import { copyOn, currentCopies, Volumes } from '../../volumes/volumes.ts';
 import { sharedReason } from '../copies.ts';
 import {
   adviseLoad,
@@ -72,6 +73,8 @@ export interface RestorePlan {
   /** A message for each volume whose data its services do not get, for example because its dump is not loaded. Each of these messages is also in `warnings`. */
   readonly unrestored: readonly string[];
   readonly leftBehind: readonly AnonymousMount[];
+  /** For a stack under another name: the original's host paths of which it gets its own version. */
+  readonly copiedPaths: readonly string[];
 }
 
 /** A backed-up copy that is to be restored, before its target node is chosen. */
@@ -107,7 +110,9 @@ class Planner {
     const [saved, inheritsLabels] = [state.list('node'), stack === '' && source === ''];
     this.#successors = new Successors({ volumes: this.#volumes, saved, chosen: node, inheritsLabels });
     const directories = itemsIn(run, input).flatMap(({ sources }) => sources.map((one) => one.source));
-    this.#rehearsal = stack !== '' && name !== '' ? new StackCopy(input, directories.filter(isBindSource)) : undefined;
+    const records = state.list('volume').map(({ id, projectKey }) => ({ source: id, projectKey }));
+    const copy = { stack, name, records, projectsDirectories: projectsDirectories(view) };
+    this.#rehearsal = stack !== '' && name !== '' ? new StackCopy(copy, directories.filter(isBindSource)) : undefined;
   }
 
   plan(): RestorePlan {
@@ -158,6 +163,7 @@ class Planner {
       jobs: this.#jobs(services, [...placed.keys()]),
       nodeLabels: this.#successors.labels,
       leftBehind: this.#leftBehind,
+      copiedPaths: this.#rehearsal?.roots ?? [],
       unrestored: this.#unrestored,
       warnings: [...this.#warnings, ...(this.#rehearsal?.warnings ?? [])],
     };
@@ -299,7 +305,25 @@ class Planner {
       if (user !== undefined) refuse(`service ${user.spec.name} uses ${describeSource(source)}`);
       const original = wanted.find((one) => isWithin(source, one.original) || isWithin(one.original, source));
       if (original !== undefined) refuse(`${source} overlaps ${original.original}`);
+      const earlier = this.#rehearsal && this.#earlierProjectData(source);
+      if (earlier !== undefined) {
+        const removal = commandOf('volume', 'rm', '--leftover', earlier);
+        refuse(`${earlier} has data of an earlier stack ${name}, which ${removal} deletes`);
+      }
     }
+  }
+
+  /** The path of existing data at, above or below `source`, if that is in the project directory of the copy. */
+  #earlierProjectData(source: string): string | undefined {
+    const { view, name } = this.#input;
+    const own = projectsDirectories(view)
+      .map((one) => managedPathOf(one, name))
+      .find((one) => isWithin(source, one));
+    if (own === undefined) return undefined;
+    const recorded = view.withIdPrefix('VOLUME', own).map(({ id }) => id);
+    return [source, ...recorded]
+      .filter((path) => isWithin(path, source) || isWithin(source, path))
+      .find((path) => currentCopies(this.#volumes.get(path)).length + existingEntries(view, path).length > 0);
   }
 
   /**

@@ -9,6 +9,7 @@ import { formatRoute } from '../routes/domain-name.ts';
 import { pickLabels } from '../labels/check.ts';
 import { entriesOf, formatPerRoute } from '../labels/per-route.ts';
 import { label, readLabel } from '../labels/table.ts';
+import { hostKeyOf } from './copy-directories.ts';
 import { nameInPreview, outboundNetworkOf, previewHostOf, previewStackOf } from './preview-names.ts';
 import { portOfSpec } from '../routes/routes.ts';
 import { optionsOf } from '../services/service-options.ts';
@@ -92,9 +93,8 @@ function withExternalNetworks(declared: readonly NetworkSpec[], services: readon
  * removed.
  */
 function ownDirectory(mount: Mount, root: string, stack: string, { projectsDirectory }: PreviewOptions): Mount {
-  const keyOf = (path: string): string => `${stack}/../_host${path}`;
-  const key = keyOf(mount.source);
-  const dataRoot = managedPathOf(projectsDirectory, keyOf(root));
+  const key = hostKeyOf(stack, mount.source);
+  const dataRoot = managedPathOf(projectsDirectory, hostKeyOf(stack, root));
   const project = { key, dataRoot, digest: '', nodeId: '', seedOnly: true, replaces: [] };
   return { ...mount, source: managedPathOf(projectsDirectory, key), createHostPath: true, project };
 }

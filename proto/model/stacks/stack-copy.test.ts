@@ -19,7 +19,10 @@ function rehearse(spec: ServiceSpecInput, directories: string[] = []): Objects &
     'DesiredStack',
     encode('DesiredStack', { services: [{ name: 'shop_db', labels, ...spec }], networks, secrets }),
   );
-  const rehearsal = new StackCopy({ stack: 'shop', name: 'trial' }, directories);
+  const rehearsal = new StackCopy(
+    { stack: 'shop', name: 'trial', projectsDirectories: ['/state/projects'] },
+    directories,
+  );
   return { ...rehearsal.objectsOf({ ...stack, stoppedServices: [] }), warnings: rehearsal.warnings };
 }
 
@@ -36,9 +39,14 @@ test('a rehearsal can write to nothing that the original has', () => {
     [bind('/srv/db/wal'), '/srv/db-trial/wal'],
     [bind('/srv/db/conf', { readOnly: true }), '/srv/db-trial/conf'],
     [bind('/srv/not-backed-up'), '/srv/not-backed-up-trial'],
-    [bind('/home/shop/data/x', project('shop/data/x', '/home/shop/data')), '/home/shop/data-trial/x'],
-    [bind('/home/shop/app.db', project('shop/app.db')), '/state/projects/shop/app.db-trial'],
-    [bind('/home/shop/conf', project('shop/conf')), '/home/shop/conf'],
+    [bind('/home/shop/data/x', project('shop/data/x', '/home/shop/data')), '/state/projects/trial/data/x'],
+    [
+      bind('/state/projects/shop/files', project('shop/files', '/state/projects/shop/files')),
+      '/state/projects/trial/files',
+    ],
+    [bind('/state/projects/blog/files'), '/state/projects/trial/_parent/_host/state/projects/blog/files'],
+    [bind('/home/shop/app.db', project('shop/app.db')), '/state/projects/trial/app.db'],
+    [bind('/home/shop/conf', project('shop/conf')), '/state/projects/trial/conf'],
     [bind('/etc/localtime', { readOnly: true }), '/etc/localtime'],
     [bind('/var/run/docker.sock', { readOnly: true }), undefined],
     [bind('/run/postgresql', { readOnly: true }), undefined],
@@ -56,8 +64,24 @@ test('a rehearsal can write to nothing that the original has', () => {
     [],
   );
   const projects = mounts.flatMap(({ project: own }) => (own ? `${own.key} ${own.nodeId}` : []));
-  assert.deepEqual(projects, ['trial/data/x ', 'trial/app.db ', 'trial/conf ']);
+  assert.deepEqual(projects, ['trial/data/x ', 'trial/files ', 'trial/app.db ', 'trial/conf ']);
   assert.match(warnings.join(), /trial_db does not get the host's \/var\/run\/docker.sock/);
+});
+
+test('a whole project is copied into the directory of the copy, and separate directories stay separate', () => {
+  const copied = (roots: Record<string, string>): string[] | undefined => {
+    const mounts = Object.entries(roots).map(([key, source]): MountInput => ({
+      type: 'BIND',
+      source,
+      project: { key, dataRoot: source },
+    }));
+    return rehearse({ task: { container: { mounts } } }).services[0]?.task.container.mounts.map(({ source }) => source);
+  };
+  assert.deepEqual(copied({ shop: '/state/projects/shop' }), ['/state/projects/trial']);
+  assert.deepEqual(copied({ shop: '/home/shop', 'shop/../shared': '/home/shared' }), [
+    '/state/projects/trial/_parent/_host/home/shop',
+    '/state/projects/trial/_parent/_host/home/shared',
+  ]);
 });
 
 test('a rehearsal has its own networks and secrets, and no ports, devices or proxy routes', () => {

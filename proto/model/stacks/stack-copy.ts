@@ -16,6 +16,8 @@ import { domainLabel, withoutDomainLabels } from '../routes/domain-labels.ts';
 import { isBindSource, isHostPath, normalizeSource, optionsOf } from '../index.ts';
 import { pickLabels } from '../labels/check.ts';
 import { withoutSettings, type Labels } from '../data/replication-options.ts';
+import { dataLocationOf, type DataRecord } from '../data/project-data.ts';
+import { ownPathOf, placeRoots, type DirectoryOptions } from './copy-directories.ts';
 import { stackLabel, stackOf } from './stack.ts';
 
 /** The objects of a stack. Their specs refer to other objects by name, and not by ID. */
@@ -28,15 +30,14 @@ export interface Objects {
   readonly dependencies: readonly ServiceDependency[];
 }
 
-export interface CopyOptions {
-  readonly stack: string;
-  /** The stack name of the copy. */
-  readonly name: string;
+export interface CopyOptions extends DirectoryOptions {
+  /** The original's records of project data, which also cover data that no service mounts. */
+  readonly records?: readonly DataRecord[];
   /** Replaces the default of `StackCopy.nameOf`. */
   readonly nameOf?: (name: string) => string;
   /**
-   * Returns the copy's mount for a host path inside `root`, a directory that the original writes to. By default, the copy uses a sibling
-   * directory of `root`. A caller that sets this option must also place the project's files.
+   * Returns the copy's mount for a host path inside `root`, a directory that the original writes to. By default, `placeRoots` decides.
+   * A caller that sets this option must also place the project's files.
    */
   readonly placeDirectory?: (mount: Mount, root: string) => Mount;
 }
@@ -63,6 +64,9 @@ export class StackCopy {
   readonly #name: string;
   readonly #options: CopyOptions;
   #directories: readonly string[];
+  /** The copy's project keys, by the paths of the original's data. */
+  readonly #keys = new Map<string, string>();
+  #places: ReadonlyMap<string, string> | undefined;
 
   /** `directories` are host paths that hold the original's data, besides those that its specs write to. */
   constructor(options: CopyOptions, directories: readonly string[]) {
@@ -70,6 +74,12 @@ export class StackCopy {
     this.#name = options.name;
     this.#options = options;
     this.#directories = directories;
+    for (const { source, projectKey } of options.records ?? []) this.#keys.set(source, this.keyOf(projectKey));
+  }
+
+  /** The outermost host paths that the original writes to. They are complete after `objectsOf`. */
+  get roots(): string[] {
+    return [...new Set(this.#directories.map((path) => this.#rootOf(path)))];
   }
 
   /**
@@ -99,6 +109,12 @@ export class StackCopy {
       .filter((mount) => isWrittenBind(mount) && !this.#isLeftToCaller(mount))
       .map(({ source, project }) => project?.dataRoot || source);
     this.#directories = [...this.#directories, ...written.filter(isData).map(normalizeSource)];
+    this.#places = undefined;
+    for (const mount of mounts) {
+      const root = this.#projectRootOf(mount, normalizeSource(mount.source));
+      const key = dataLocationOf(mount)?.rootKey ?? mount.project?.key;
+      if (root !== undefined && key) this.#keys.set(root, this.keyOf(key));
+    }
     const isOwn = (spec: { readonly labels: Labels }): boolean => stackOf(spec) === this.#stack;
     const [secrets, configs] = [objects.secrets, objects.configs].map(
       (all) => new Map(all.map((spec) => [spec.name, isOwn(spec) ? this.#own(spec) : spec])),
@@ -136,13 +152,19 @@ export class StackCopy {
     return root;
   }
 
-  /**
-   * Maps a host path of the original to that of the copy. The copy uses a sibling of the outermost written directory, so that nothing is
-   * written inside the original's directories.
-   */
+  /** The directory or file that holds the data of a project mount at `path`. Undefined if the mount has no data. */
+  #projectRootOf({ project, readOnly }: Mount, path: string): string | undefined {
+    if (project === undefined) return undefined;
+    const isWrittenFile = (one: string): boolean => one === path || one.endsWith(managedPathOf('', project.key));
+    return project.dataRoot || (readOnly ? undefined : this.#directories.find(isWrittenFile));
+  }
+
+  /** Maps a host path of the original to that of the copy, which lies in none of the original's directories. */
   #pathOf(path: string): string {
     const root = this.#rootOf(path);
-    return `${root}-${this.#name}${path.slice(root.length)}`;
+    if (!this.#places?.has(root))
+      this.#places = placeRoots([...new Set([...this.roots, root])], this.#keys, this.#options);
+    return `${this.#places.get(root)}${path.slice(root.length)}`;
   }
 
   #labels(labels: Labels): Record<string, string> {
@@ -231,9 +253,12 @@ export class StackCopy {
     }
     // Clear the node ID, so that the files come from the cluster's stored content, and never from the project's own directory.
     const own = { ...project, key: this.keyOf(project.key), nodeId: '', replaces: [] };
-    const writtenFile = this.#directories.find((one) => one === path || one.endsWith(managedPathOf('', project.key)));
-    const root = project.dataRoot || (mount.readOnly ? undefined : writtenFile);
-    if (root === undefined) return [{ ...mount, project: own }];
+    const root = this.#projectRootOf(mount, path);
+    if (root === undefined) {
+      // Replace the source of a writable file too, because a task uses a written file that it finds there.
+      const source = mount.readOnly ? mount.source : ownPathOf(own.key, path, this.#options);
+      return [{ ...mount, source, project: own }];
+    }
     const source = this.#pathOf(isWithin(path, root) ? path : root);
     const createHostPath = mount.createHostPath || project.digest === '';
     return [{ ...mount, source, createHostPath, project: { ...own, dataRoot: this.#pathOf(root) } }];

@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { itemListing } from '../../../cli/commands/backup/list.ts';
+import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { moveVolume } from '../../../manager/api/data/volumes.ts';
 import { retainedVolumes } from '../../../manager/volumes/index.ts';
 import { updateVolumeLabels } from '../../../manager/volumes/settings/index.ts';
+import { stacksOfVolume } from '../../../manager/volumes/stack-ownership.ts';
+import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { problemOf } from '../../../proto/model/backups/backups.ts';
 import type { RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
@@ -468,4 +471,39 @@ test('a dry run fails if the node that would download the data has no repository
   const target = { directory: { path: '/backups', nodeId: 'gone' } };
   await data.sim.store.update((tx) => tx.patch('BACKUP_CONFIG', 'backups', { target }));
   await assert.rejects(cluster.begin(plan), /the backup directory \/backups is on a node that was removed/);
+});
+
+test("a copy keeps a project path in its own project directory, and takes over no earlier stack's data", async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  const [original, own] = ['/projects/shop/files', '/projects/trial/files'];
+  const mountAt = (source: string, key: string): MountInput => ({
+    type: 'BIND',
+    source,
+    target: '/files',
+    project: { key, dataRoot: source },
+  });
+  await data.deploy('shop_web', [mountAt(original, 'shop/files')], { labels, on: 1 });
+  data.agent(1).disk.rows.set(original, ['row']);
+  await cluster.backUp();
+  // The release 0.4.0 put the directory of a copy beside the original's, and the removal of that copy kept it.
+  await data.deploy('trial_web', [mountAt(`${original}-trial`, 'trial/files')], {
+    labels: { [stackLabel]: 'trial' },
+    on: 1,
+  });
+  data.agent(1).disk.rows.set(`${original}-trial`, ['earlier']);
+  await data.remove('trial_web');
+
+  const status = await cluster.restore({ stack: 'shop', name: 'trial' });
+  assert.deepEqual([status.phase, origins(status)], ['RESTORE_DONE', [`${own} ORIGIN_FILES`]]);
+  assert.deepEqual(cluster.seenBy('trial_web', own), ['node1: row']);
+  assert.deepEqual(stacksOfVolume(data.sim.store.view(), own), ['trial']);
+  assert.deepEqual(data.agent(1).disk.rows.get(`${original}-trial`), ['earlier']);
+
+  await data.remove('trial_web');
+  await assert.rejects(
+    cluster.begin({ stack: 'shop', name: 'trial' }),
+    /\/projects\/trial\/files has data of an earlier stack trial, which `tsctl volume rm --leftover \/projects\/trial\/files` deletes/,
+  );
+  assert.ok(listVolumeCopies(data.sim.store.view()).find(({ source }) => source === own)?.leftover);
 });
