@@ -15,14 +15,13 @@ import {
   type BackupRun,
   type BackupSource,
 } from '../../../proto/model/backups/backups.ts';
-import { isWithin, managedPathOf } from '../../../proto/model/images/content.ts';
+import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
 import type { RestoreItem } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { projectsDirectories, type View } from '../../store/index.ts';
-import { existingEntries } from '../../volumes/stack-ownership.ts';
 import { Users } from '../../volumes/inventory/users.ts';
-import { copyOn, currentCopies, Volumes } from '../../volumes/volumes.ts';
+import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { sharedReason } from '../copies.ts';
 import {
   adviseLoad,
@@ -305,25 +304,7 @@ class Planner {
       if (user !== undefined) refuse(`service ${user.spec.name} uses ${describeSource(source)}`);
       const original = wanted.find((one) => isWithin(source, one.original) || isWithin(one.original, source));
       if (original !== undefined) refuse(`${source} overlaps ${original.original}`);
-      const earlier = this.#rehearsal && this.#earlierProjectData(source);
-      if (earlier !== undefined) {
-        const removal = commandOf('volume', 'rm', '--leftover', earlier);
-        refuse(`${earlier} has data of an earlier stack ${name}, which ${removal} deletes`);
-      }
     }
-  }
-
-  /** The path of existing data at, above or below `source`, if that is in the project directory of the copy. */
-  #earlierProjectData(source: string): string | undefined {
-    const { view, name } = this.#input;
-    const own = projectsDirectories(view)
-      .map((one) => managedPathOf(one, name))
-      .find((one) => isWithin(source, one));
-    if (own === undefined) return undefined;
-    const recorded = view.withIdPrefix('VOLUME', own).map(({ id }) => id);
-    return [source, ...recorded]
-      .filter((path) => isWithin(path, source) || isWithin(source, path))
-      .find((path) => currentCopies(this.#volumes.get(path)).length + existingEntries(view, path).length > 0);
   }
 
   /**

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { itemListing } from '../../../cli/commands/backup/list.ts';
-import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { moveVolume } from '../../../manager/api/data/volumes.ts';
 import { retainedVolumes } from '../../../manager/volumes/index.ts';
 import { updateVolumeLabels } from '../../../manager/volumes/settings/index.ts';
@@ -473,7 +472,7 @@ test('a dry run fails if the node that would download the data has no repository
   await assert.rejects(cluster.begin(plan), /the backup directory \/backups is on a node that was removed/);
 });
 
-test("a copy keeps a project path in its own project directory, and takes over no earlier stack's data", async (t) => {
+test("a copy keeps a project path in its own project directory, and sets an earlier copy's data aside", async (t) => {
   const cluster = await RestoreCluster.start(t);
   const { data } = cluster;
   const [original, own] = ['/projects/shop/files', '/projects/trial/files'];
@@ -500,10 +499,9 @@ test("a copy keeps a project path in its own project directory, and takes over n
   assert.deepEqual(stacksOfVolume(data.sim.store.view(), own), ['trial']);
   assert.deepEqual(data.agent(1).disk.rows.get(`${original}-trial`), ['earlier']);
 
+  data.agent(1).disk.rows.set(own, ['written by the copy']);
   await data.remove('trial_web');
-  await assert.rejects(
-    cluster.begin({ stack: 'shop', name: 'trial' }),
-    /\/projects\/trial\/files has data of an earlier stack trial, which `tsctl volume rm --leftover \/projects\/trial\/files` deletes/,
-  );
-  assert.ok(listVolumeCopies(data.sim.store.view()).find(({ source }) => source === own)?.leftover);
+  const { items } = await cluster.restore({ stack: 'shop', name: 'trial' });
+  assert.deepEqual(cluster.seenBy('trial_web', own), ['node1: row']);
+  assert.deepEqual(cluster.kept.get(items[0]?.kept ?? ''), ['written by the copy']);
 });
