@@ -11,9 +11,9 @@ import { skipSystemdHosts, SystemdHosts } from './systemd-hosts.ts';
 
 describe('an upgrade of a cluster with one manager', { skip: skipSystemdHosts }, () => {
   const hosts = new SystemdHosts('upgrade-failures', 3);
-  const shell = (script: string): Promise<string> => hosts.client(`exec 2>&1; ${script}`);
+  const shell = (script: string): Promise<string> => hosts.client(`set -o pipefail; exec 2>&1; ${script}`);
   const upgrade = 'tsctl machine upgrade --monitor 1s';
-  const builds = (): Promise<string> => shell("tsctl node ls --format '{{.Hostname}} {{.Description.Version}}' | sort");
+  const builds = (): Promise<string> => shell("tsctl node ls --format '{{.Hostname}} {{.EngineVersion}}' | sort");
   const container = (): Promise<string> => hosts.on('vm1', 'pgrep -x busybox');
   const suggested = (output: string, flag: string): string =>
     new RegExp(`\`(tsctl machine upgrade ${flag}.*?)\``).exec(output)?.[1] ?? assert.fail(output);
