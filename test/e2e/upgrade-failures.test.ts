@@ -47,9 +47,12 @@ describe('an upgrade of a cluster with one manager', { skip: skipSystemdHosts },
     });
   }
 
-  it('rolls back the hosts that can return, and names a host that was added during the trial', async () => {
+  it('rolls back only by name if a host was added during the trial', async () => {
     await shell(`${upgrade} --trial; tsctl machine add admin@vm3`);
-    assert.match(await shell(`! ${upgrade} --rollback`), /admin@vm3 still runs .* keeps no previous release/);
+    const refusal = await shell(`! ${upgrade} --rollback`);
+    assert.match(refusal, /admin@vm3 runs .* keeps no previous release/);
+    assert.doesNotMatch(refusal, /installing/);
+    await shell(`${suggested(refusal, '--rollback')} --monitor 1s`);
     assert.equal(await builds(), `${released}vm3 ${version}\n`);
   });
 
@@ -65,12 +68,12 @@ describe('an upgrade of a cluster with one manager', { skip: skipSystemdHosts },
     await eventually('vm2 is connected', async () => (await hosts.tryClient('tsctl info --node vm2')).code === 0);
     assert.match(await shell(finish), /The upgrade is finished/);
     assert.equal(await shell("tsctl cluster info --format '{{.FormatVersion}}'"), `${formatVersion}\n`);
-    assert.match(await shell(`! ${upgrade} --rollback`), /admin@vm1 still runs/);
+    assert.match(await shell(`! ${upgrade} --rollback`), /admin@vm1 runs .* keeps no previous release/);
   });
 
   it('rolls back a build of the same format version, and leaves no upgrade unfinished', async () => {
     await shell(`${upgrade} --trial --reinstall vm2; ${upgrade} --rollback vm2`);
-    assert.match(await shell('tsctl machine upgrade --finish'), /No upgrade is unfinished/);
+    assert.match(await shell('tsctl machine upgrade --finish'), /nothing to finish/);
   });
 
   it('finishes only the named machines, also without a context', async () => {

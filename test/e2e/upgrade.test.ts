@@ -177,7 +177,7 @@ describe(
       assert.deepEqual(await onEach('ls -d /usr/lib/tallship*'), Array(3).fill('/usr/lib/tallship'));
       const refusal = await hosts.client(rollBack);
       assert.equal(refusal.code, 1);
-      assert.match(refusal.stderr, /root@h1 still runs .* keeps no previous release/);
+      assert.match(refusal.stderr, /root@h1 runs .* keeps no previous release/);
       assert.equal(JSON.parse(await client('$new stack deploy -o json -c shop.yaml shop')).outcome, 'unchanged');
       await client(newSetting);
       assert.ok(!(await listsUnfinishedUpgrade('$new')));

@@ -61,5 +61,8 @@ async function finish(context: Context, references: readonly string[], { timeout
       `the upgrade has not reached ${others.join(', ')}; continue it with \`tsctl machine upgrade\` first, or name the machines to finish`,
     );
   const wasUnfinished = await finishUpgrade(io, cluster, nodes, timeout);
-  note(io, wasUnfinished ? 'The upgrade is finished.' : 'No upgrade is unfinished.');
+  note(
+    io,
+    wasUnfinished ? 'The upgrade is finished.' : 'No node keeps a previous release, so there is nothing to finish.',
+  );
 }

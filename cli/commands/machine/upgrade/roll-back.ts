@@ -1,9 +1,10 @@
+import { tsctl } from '../../../../proto/base/text/command-line.ts';
 import { buildName, version } from '../../../../proto/base/version.ts';
 import { unfinishedUpgradeOf } from '../../../../proto/model/cluster/upgrade-state.ts';
 import { isOlder } from '../../../../proto/model/health/host-checks.ts';
 import type { Node } from '../../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
-import { note, type Io } from '../../../base/io.ts';
+import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
 import { collectFacts, requireUnlocked, type Facts } from '../../../machine/checks/facts.ts';
 import { attemptAll, Fleet, throwFailures, waitUntilClear, withProgress, type Report } from '../../../machine/fleet.ts';
@@ -12,6 +13,7 @@ import type { Host, Login } from '../../../machine/host.ts';
 import { machineLock, rollbackScript } from '../../../machine/installer.ts';
 import { LoginStore } from '../../../machine/logins.ts';
 import { rollBackInTurn, type UpgradeCluster } from '../../../machine/rolling/rolling-upgrade.ts';
+import type { RollingTarget } from '../../../machine/rolling/rolling.ts';
 import { managerAmong, throughContext, throughHost } from './cluster.ts';
 import { loginsOf, loginsOfNodes, nodeOf, type HostFlags } from './hosts.ts';
 
@@ -34,7 +36,6 @@ export async function rollBack(context: Context, references: readonly string[], 
     await host.run(`flock ${machineLock} true`);
   });
   let found = await examine(hosts);
-  const kept = hosts.filter((host) => found.get(host)?.hasPreviousRelease);
   const broken = await findBroken(reach(found), found);
   // A host that is out of service has no health to lose, and the others cannot be restarted safely until it is back.
   await withProgress(io, broken, async (host, report) => {
@@ -52,15 +53,17 @@ export async function rollBack(context: Context, references: readonly string[], 
     for (const { name } of broken) note(io, `${name}: rolled back`);
   }
   const cluster = reach(found);
-  const listNodes = async (): Promise<{ host: Host; node: Node }[]> => {
-    const nodes = await cluster.nodes();
-    return [...found].map(([host, facts]) => ({ host, node: nodeOf(host, facts, nodes) }));
-  };
-  const targets = (await listNodes())
-    .filter(({ host }) => found.get(host)?.hasPreviousRelease)
-    .map(({ host, node }) => ({ name: host.name, node, install: (report: Report) => install(host, report) }));
+  const nodes = await cluster.nodes();
+  const all = [...found].map(([host, facts]) => ({
+    name: host.name,
+    node: nodeOf(host, facts, nodes),
+    isKept: facts.hasPreviousRelease,
+    install: (report: Report) => install(host, report),
+  }));
+  const targets = all.filter(({ isKept }) => isKept);
+  if (targets.length > 0 || broken.length === 0) requireWayBack(all, targets);
   await rollBackInTurn(io, cluster, targets, { timeoutMs: flags.timeout, stableMs: flags.monitor });
-  conclude(io, await listNodes(), kept, await cluster.nodes());
+  note(io, describeResult(await cluster.nodes(), targets.length + broken.length));
 }
 
 /** The logins of all nodes. Without a leader to list the nodes, these are the logins that this computer has saved. */
@@ -110,23 +113,37 @@ async function install(host: Host, report: Report): Promise<void> {
   await host.run(rollbackScript);
 }
 
-/** Says which release the hosts run now. Throws if some had no previous release to return to, and are not older than this client. */
-function conclude(
-  io: Io,
-  all: readonly { host: Host; node: Node }[],
-  rolledBack: readonly Host[],
-  nodes: readonly Node[],
-): void {
-  const buildOf = ({ node }: { node: Node }): string => buildName(node.description);
-  const previous = new Set(all.filter(({ host }) => rolledBack.includes(host)).map(buildOf));
-  const stuck = all.filter((one) => !previous.has(buildOf(one)) && !isOlder(one.node.description.version, version));
-  if (stuck.length > 0) {
-    const lines = stuck.map((one) => `${one.host.name} still runs ${buildOf(one)}, and keeps no previous release`);
-    const cause = 'Only a host with an unfinished upgrade keeps one. A host that was added since the upgrade has none.';
-    throw new AppError('failedPrecondition', [...lines, cause].join('\n'));
-  }
-  const runs = all.map((one) => `${one.node.description.hostname} runs ${buildOf(one)}`).join(', ');
-  const others = nodes.filter(unfinishedUpgradeOf).map(({ description }) => description.hostname);
-  if (others.length > 0) return note(io, `${runs}. Not rolled back: ${others.join(', ')}.`);
-  note(io, `${rolledBack.length > 0 ? 'The upgrade is rolled back' : 'Nothing to roll back'}: ${runs}.`);
+/**
+ * Throws if a host runs the new release and keeps no previous one, because the rollback would then leave the versions mixed. Without a host
+ * to roll back, the new release is this client's.
+ */
+function requireWayBack(all: readonly RollingTarget[], targets: readonly RollingTarget[]): void {
+  const buildOf = ({ node }: RollingTarget): string => buildName(node.description);
+  const isNew = (one: RollingTarget): boolean =>
+    targets.length > 0 ? targets.map(buildOf).includes(buildOf(one)) : !isOlder(one.node.description.version, version);
+  const stuck = all.filter((one) => !targets.includes(one) && isNew(one));
+  if (stuck.length === 0) return;
+  const lines = stuck.map((one) => `${one.name} runs ${buildOf(one)}, and keeps no previous release`);
+  const others = tsctl('machine', 'upgrade', '--rollback', ...targets.map(({ name }) => name));
+  const advice = targets.length === 0 ? '' : ` To roll back only the other hosts, run \`${others}\`.`;
+  throw new AppError(
+    'failedPrecondition',
+    [...lines, `A host has none once its upgrade is finished, or if it has joined since the upgrade.${advice}`].join(
+      '\n',
+    ),
+  );
+}
+
+function describeResult(nodes: readonly Node[], rolledBack: number): string {
+  const groups = [...Map.groupBy(nodes, ({ description }) => buildName(description))];
+  const builds = groups.map(
+    ([build, own]) =>
+      `${build} on ${own
+        .map((one) => one.description.hostname)
+        .toSorted()
+        .join(', ')}`,
+  );
+  const isWhole = groups.length === 1 && !nodes.some(unfinishedUpgradeOf);
+  const result = rolledBack === 0 ? 'Nothing to roll back. ' : isWhole ? 'The upgrade is rolled back. ' : '';
+  return `${result}The cluster runs ${builds.join('; ')}.`;
 }

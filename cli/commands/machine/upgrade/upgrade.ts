@@ -16,7 +16,7 @@ import { nodeProblem } from '../../../machine/health.ts';
 import type { Host } from '../../../machine/host.ts';
 import { Installer } from '../../../machine/installer.ts';
 import { finishUpgrade, upgradeInTurn, type UpgradeTarget } from '../../../machine/rolling/rolling-upgrade.ts';
-import { describeFinished, outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
+import { describeFinished, notUpgraded, outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
 import { backupSecret, type KeyFlags } from '../../shared/backup-key.ts';
 import { managerAmong, throughContext, throughHost } from './cluster.ts';
 import { loginsOf, loginsOfNodes, nodeOf, type HostFlags } from './hosts.ts';
@@ -71,11 +71,11 @@ export async function upgrade(context: Context, references: readonly string[], f
   const finish = `\`tsctl machine upgrade --finish\`${manager === undefined ? '' : ` on ${manager.name}`}`;
   if (outcome === 'finish' && (await finishUpgrade(io, cluster, after, flags.timeout)))
     note(io, describeFinished(after));
-  if (outcome === 'wait')
-    note(
-      io,
-      `The upgrade is not finished. Finish it with ${finish}, or return to the previous release with ${rollback}.`,
-    );
+  if (outcome === 'wait') {
+    const others = notUpgraded(after).join(', ');
+    const next = others === '' ? `Finish it with ${finish}` : `Upgrade ${others} too`;
+    note(io, `The upgrade is not finished. ${next}, or return to the previous release with ${rollback}.`);
+  }
   if (outcome === 'no trial')
     throw new AppError('failedPrecondition', '--trial: no host keeps a previous release, so there is no way back');
 }
