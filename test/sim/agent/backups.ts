@@ -33,6 +33,10 @@ export function serveBackups(agent: RunningAgent, node: BackupParts['node']): vo
   };
   const parts = { stateDirectory, runDirectory, clock: processClock, volumes, runtime, content };
   const restores = new RestoreSteps({ ...parts, storage });
-  steps.handle(backupProtocol, (step, streams) => runBackupStep({ ...parts, node, state: unexpected }, step, streams));
+  steps.handle(backupProtocol, (step, streams) => {
+    // The simulated repository has no bucket, and its test would send real requests.
+    const simulated = step.action === 'init' ? { ...step, checksProtection: false } : step;
+    return runBackupStep({ ...parts, node, state: unexpected }, simulated, streams);
+  });
   steps.handle(restoreProtocol, (step, streams) => restores.run(step, streams));
 }
