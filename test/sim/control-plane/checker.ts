@@ -110,8 +110,11 @@ export class Checker {
     const other = slots.get(key);
     slots.set(key, task);
     if (other === undefined || service?.spec.update.order === 'START_FIRST') return;
+    const stored = [other, task].map(({ id }) => this.#store.view().get('TASK', id));
     // A host that was away may need a moment to hear that its task was replaced.
-    const wasAway = [other, task].some((one) => this.#store.view().get('TASK', one.id)?.desiredState !== 'RUNNING');
-    if (!wasAway) this.report(`${other.id} and ${task.id} both run as ${key}`);
+    const wasAway = stored.some((one) => one?.desiredState !== 'RUNNING');
+    // An automatic rebalance stops a task only once its replacement is healthy.
+    const isRebalanced = stored.some((one) => one?.leaving === true && one.rebalancedAtMs !== undefined);
+    if (!wasAway && !isRebalanced) this.report(`${other.id} and ${task.id} both run as ${key}`);
   }
 }
