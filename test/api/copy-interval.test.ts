@@ -24,7 +24,7 @@ test('the copy interval needs a finished upgrade, is validated, and survives cli
     control.change({ changes: [{ action: 'UPDATE', object: { cluster: { id: 'c', spec } } }] });
 
   await managers.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
-  assert.match((await tsctl()).err, /an earlier Tallship would ignore \(copyIntervalMs\)/);
+  assert.match((await tsctl()).err, /an earlier Tallship would ignore \(--copy-interval\)/);
   assert.equal(engine.received('POST /swarm/update'), undefined);
   await assert.rejects(update({ copyIntervalMs: 5000 }), /an earlier Tallship would ignore/);
 

@@ -27,6 +27,7 @@ const { toContainerConfig } = await import('../../../agent/engine-api/containers
 const { object } = await import('../../../agent/engine-api/schema.ts');
 const { backupRoutes } = await import('../../../agent/routes/backup.ts');
 const { route } = await import('../../../agent/routes/route.ts');
+const { DataPaths } = await import('../../../agent/volume/data-paths.ts');
 const { directoryDriver: driver } = await import('../../../agent/volume/directory-driver.ts');
 
 type Engine = Pick<FakeEngine, 'connect'>;
@@ -44,6 +45,7 @@ function volumesIn(root: string): VolumeStore {
     lookUp(name) ?? assert.fail(new AppError('notFound', `no such volume: ${name}`));
   const store: Partial<VolumeStore> = {
     driver,
+    data: new DataPaths(root, driver),
     directoryOf,
     inspect,
     find: lookUp,
