@@ -40,7 +40,7 @@ export class FoundPaths {
     this.#ownerOfUnrecorded = 'cluster';
   }
 
-  /** Examines the paths of a task, before anything is created there for it. */
+  /** Examines the paths of a task before it returns, so call it before anything is created there. Resolves once the result is stored. */
   async examine(task: MountOwner): Promise<void> {
     const { node, storage, volumes } = this.#options;
     const paths = dataMountsOf(task, defaultOptions)

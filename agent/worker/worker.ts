@@ -174,8 +174,12 @@ export class Worker {
       prepare: async (wanted, signal) => {
         // Check that the task's data exists first, because preparing may recreate a project directory that has gone missing.
         this.#options.storage.verify(wanted);
-        await this.#options.foundPaths.examine(wanted);
-        return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
+        // Do not wait for the record of the paths. After `volume forget`, the path must be attached before the leader's mark of the new copy
+        // arrives, or it would count as unmounted again.
+        const attach = async (): Promise<ContainerConfig> =>
+          this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
+        const [, config] = await Promise.all([this.#options.foundPaths.examine(wanted), attach()]);
+        return config;
       },
       admit: async (wanted, container, onWaiting, signal) => {
         await this.oneOffs.admit(wanted, signal);
