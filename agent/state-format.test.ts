@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtempDisposable, readdir, rename, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readdir, rename, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -55,6 +55,14 @@ test('an upgrade that skips a format version keeps no release to roll back to', 
   await using host = await upgradedHost(4);
   assert.deepEqual(await host.state(), ['6\n', 'format-version', 'release']);
   assert.equal(host.format.capabilities().at(-1), 'format-6');
+});
+
+test('deleting a damaged marker keeps the way back', async () => {
+  await using host = await upgradedHost(5, ['trial']);
+  await rm(join(host.path, 'format-version'));
+  const format = await claimStateDirectory(host.path, join(host.path, 'release'));
+  assert.deepEqual(format.capabilities().slice(-2), ['format-5', 'upgrade-trial']);
+  assert.deepEqual(await readdir(host.path), ['release', 'release.previous']);
 });
 
 test('an upgrade is not finished once a rollback has replaced the programs', async () => {

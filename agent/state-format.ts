@@ -30,11 +30,12 @@ const ownRelease = import.meta.dirname === `${releaseDirectory}/bin` ? releaseDi
  */
 export async function claimStateDirectory(directory: string, release = ownRelease): Promise<StateFormat> {
   const path = join(directory, 'format-version');
-  let version = await readVersion(path);
-  if (version > formatVersion) throw new AppError('failedPrecondition', newerFormatMessage(directory, version));
   const previous = release && previousReleaseOf(release);
   const installed = release && inodeOf(release);
   let upgrade = previous === undefined ? undefined : unfinishedUpgradeIn(previous);
+  // The first release wrote no such file, but it is never kept as a previous release. With one, a user has deleted a damaged file.
+  let version = (await readVersion(path)) ?? (upgrade === undefined ? 1 : oldestReversibleVersion);
+  if (version > formatVersion) throw new AppError('failedPrecondition', newerFormatMessage(directory, version));
   const changes = new Notifier();
   const finish = async (): Promise<void> => {
     // The installer replaces the directory before it restarts the agent, and a rollback may have done so.
@@ -66,8 +67,9 @@ export async function claimStateDirectory(directory: string, release = ownReleas
   };
 }
 
-async function readVersion(path: string): Promise<number> {
-  const found = existsSync(path) ? Number(await readFile(path, 'utf8')) : 1;
+async function readVersion(path: string): Promise<number | undefined> {
+  if (!existsSync(path)) return undefined;
+  const found = Number(await readFile(path, 'utf8'));
   if (Number.isInteger(found) && found >= 1) return found;
   throw new AppError('invalid', `${path} holds no version number; delete it if no newer Tallship has run on this host`);
 }

@@ -1,6 +1,6 @@
 /**
  * Lab hosts on which a release is installed as on a real host, so that `tsctl machine upgrade` can run the real installer over SSH. They
- * need no disk image, unlike `systemd-hosts.ts`, but the lab's supervisor stands in for systemd.
+ * need no disk image, unlike `systemd-hosts.ts`, but the lab's supervisor restarts the agent instead of systemd.
  */
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -84,6 +84,16 @@ describe('an upgrade of a cluster with one manager', { skip: skipSystemdHosts },
     assert.match(output, /The upgrade is finished/);
   });
 
+  it('takes a snapshot before it finishes an interrupted upgrade that has reached every host', async () => {
+    await shell(`${upgrade} --trial --reinstall vm2`);
+    await hosts.on('vm2', 'rm /usr/lib/tallship.previous/trial; systemctl restart tsagent');
+    await eventually('the upgrade is not a trial', async () =>
+      (await shell('tsctl status || true')).includes('is not finished on vm2'),
+    );
+    assert.match(await shell(`${upgrade} --snapshot late.snapshot`), /Nothing to upgrade.*The upgrade is finished/s);
+    await shell('test -s late.snapshot');
+  });
+
   it('finishes the upgrade of a host that joins a cluster', async () => {
     await shell(`${upgrade} --trial --reinstall vm3; tsctl machine rm vm3; tsctl machine add admin@vm3`);
     assert.equal(await hosts.on('vm3', 'ls -d /usr/lib/tallship*'), '/usr/lib/tallship\n');

@@ -13,7 +13,7 @@ export interface UpgradeCluster extends RollingCluster {
   snapshot(file: string): Promise<unknown>;
   formatVersion(): Promise<number>;
   /** Makes a node give up its previous release. */
-  finishUpgrade(nodeId: string): Promise<unknown>;
+  finishUpgrade(nodeId: string, timeoutMs: number): Promise<unknown>;
 }
 
 export interface UpgradeTarget extends RollingTarget {
@@ -88,7 +88,7 @@ export async function finishUpgrade(
   const targets = chosen.filter(isUnfinished).map((node) => ({ name: nameOf(node), id: node.id }));
   if (targets.length === 0) return false;
   await withProgress(io, targets, async ({ id }, report) => {
-    await cluster.finishUpgrade(id);
+    await cluster.finishUpgrade(id, timeoutMs);
     report('finished');
   });
   await waitUntilClear(io, { timeoutMs }, async () => {

@@ -22,7 +22,7 @@ export class Pace {
 
   /**
    * The time from which a round may pause the containers again. A pause is followed by a copy, so none is later than the standby's
-   * `takenAtMs`, which stands in for a pause that only an earlier leader has seen.
+   * `takenAtMs`, which is used if only an earlier leader has seen the pause.
    */
   nextPauseAtMs({ intervalMs }: Intervals, takenAtMs: number): number {
     return Math.min(this.#pausedAtMs ?? Infinity, takenAtMs) + intervalMs;

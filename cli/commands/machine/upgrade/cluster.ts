@@ -1,4 +1,6 @@
 /** The two ways in which an upgrade reaches the cluster. */
+import { mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { tsctl } from '../../../../proto/base/text/command-line.ts';
 import type { Node, Service, Task } from '../../../../proto/model/index.ts';
 import { note, type Io } from '../../../base/io.ts';
@@ -24,7 +26,7 @@ export function throughContext(context: Context, secret?: Buffer): UpgradeCluste
     formatVersion: () => clusterVersionOf(context),
     finishUpgrade: async (nodeId) => (await context.engine(nodeId)).json('POST', '/tallship/upgrade/finish'),
     snapshot: async (file) =>
-      saveSnapshot(io, file, fetchSnapshot(context), secret ?? unlockKeyAsSecret(io, await cluster.unlockKey())),
+      save(io, file, fetchSnapshot(context), secret ?? unlockKeyAsSecret(io, await cluster.unlockKey())),
   };
 }
 
@@ -48,9 +50,15 @@ export function throughHost(io: Io, host: Host, secret?: Buffer): UpgradeCluster
     tasks: async () => JSON.parse(await host.run('tsctl node ps -o json')) as Task[],
     ping: (nodeId) => host.run(tsctl('info', '--node', nodeId)),
     formatVersion: async () => JSON.parse(await host.run('tsctl cluster info -o json'))[0]?.formatVersion ?? 0,
-    finishUpgrade: (nodeId) => host.run(tsctl('machine', 'upgrade', '--finish', nodeId)),
-    snapshot: async (file) => saveSnapshot(io, file, download(), secret ?? unlockKeyAsSecret(io, await unlockKey())),
+    finishUpgrade: (nodeId, timeoutMs) =>
+      host.run(tsctl('machine', 'upgrade', '--finish', '--timeout', `${timeoutMs}ms`, nodeId)),
+    snapshot: async (file) => save(io, file, download(), secret ?? unlockKeyAsSecret(io, await unlockKey())),
   };
+}
+
+function save(io: Io, file: string, chunks: AsyncIterable<Uint8Array>, secret: Buffer | undefined): Promise<unknown> {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  return saveSnapshot(io, file, chunks, secret);
 }
 
 /**

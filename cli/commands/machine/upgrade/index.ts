@@ -58,7 +58,7 @@ async function finish(context: Context, references: readonly string[], { timeout
   if (others.length > 0)
     throw new AppError(
       'failedPrecondition',
-      `the upgrade has not reached ${others.join(', ')}; continue it with \`tsctl machine upgrade\` first, or name the machines to finish`,
+      `the upgrade has not reached ${others.join(', ')}; repeat the command that began it, or name the machines to finish`,
     );
   const wasUnfinished = await finishUpgrade(io, cluster, nodes, timeout);
   note(

@@ -1,8 +1,3 @@
-import { tsctl } from '../../../../proto/base/text/command-line.ts';
-import { buildName, version } from '../../../../proto/base/version.ts';
-import { unfinishedUpgradeOf } from '../../../../proto/model/cluster/upgrade-state.ts';
-import { isOlder } from '../../../../proto/model/health/host-checks.ts';
-import type { Node } from '../../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
@@ -12,8 +7,8 @@ import { nodeProblem } from '../../../machine/health.ts';
 import type { Host, Login } from '../../../machine/host.ts';
 import { machineLock, rollbackScript } from '../../../machine/installer.ts';
 import { LoginStore } from '../../../machine/logins.ts';
+import { describeRollback, requireWayBack } from '../../../machine/rolling/rollback-outcome.ts';
 import { rollBackInTurn, type UpgradeCluster } from '../../../machine/rolling/rolling-upgrade.ts';
-import type { RollingTarget } from '../../../machine/rolling/rolling.ts';
 import { managerAmong, throughContext, throughHost } from './cluster.ts';
 import { loginsOf, loginsOfNodes, nodeOf, type HostFlags } from './hosts.ts';
 
@@ -57,13 +52,14 @@ export async function rollBack(context: Context, references: readonly string[], 
   const all = [...found].map(([host, facts]) => ({
     name: host.name,
     node: nodeOf(host, facts, nodes),
-    isKept: facts.hasPreviousRelease,
+    hasPreviousRelease: facts.hasPreviousRelease,
+    isRolledBack: broken.includes(host),
     install: (report: Report) => install(host, report),
   }));
-  const targets = all.filter(({ isKept }) => isKept);
-  if (targets.length > 0 || broken.length === 0) requireWayBack(all, targets);
+  requireWayBack(all, flags.identity);
+  const targets = all.filter(({ hasPreviousRelease }) => hasPreviousRelease);
   await rollBackInTurn(io, cluster, targets, { timeoutMs: flags.timeout, stableMs: flags.monitor });
-  note(io, describeResult(await cluster.nodes(), targets.length + broken.length));
+  note(io, describeRollback(await cluster.nodes(), targets.length + broken.length));
 }
 
 /** The logins of all nodes. Without a leader to list the nodes, these are the logins that this computer has saved. */
@@ -111,39 +107,4 @@ async function findBroken(cluster: UpgradeCluster, found: ReadonlyMap<Host, Fact
 async function install(host: Host, report: Report): Promise<void> {
   report('installing the previous release');
   await host.run(rollbackScript);
-}
-
-/**
- * Throws if a host runs the new release and keeps no previous one, because the rollback would then leave the versions mixed. Without a host
- * to roll back, the new release is this client's.
- */
-function requireWayBack(all: readonly RollingTarget[], targets: readonly RollingTarget[]): void {
-  const buildOf = ({ node }: RollingTarget): string => buildName(node.description);
-  const isNew = (one: RollingTarget): boolean =>
-    targets.length > 0 ? targets.map(buildOf).includes(buildOf(one)) : !isOlder(one.node.description.version, version);
-  const stuck = all.filter((one) => !targets.includes(one) && isNew(one));
-  if (stuck.length === 0) return;
-  const lines = stuck.map((one) => `${one.name} runs ${buildOf(one)}, and keeps no previous release`);
-  const others = tsctl('machine', 'upgrade', '--rollback', ...targets.map(({ name }) => name));
-  const advice = targets.length === 0 ? '' : ` To roll back only the other hosts, run \`${others}\`.`;
-  throw new AppError(
-    'failedPrecondition',
-    [...lines, `A host has none once its upgrade is finished, or if it has joined since the upgrade.${advice}`].join(
-      '\n',
-    ),
-  );
-}
-
-function describeResult(nodes: readonly Node[], rolledBack: number): string {
-  const groups = [...Map.groupBy(nodes, ({ description }) => buildName(description))];
-  const builds = groups.map(
-    ([build, own]) =>
-      `${build} on ${own
-        .map((one) => one.description.hostname)
-        .toSorted()
-        .join(', ')}`,
-  );
-  const isWhole = groups.length === 1 && !nodes.some(unfinishedUpgradeOf);
-  const result = rolledBack === 0 ? 'Nothing to roll back. ' : isWhole ? 'The upgrade is rolled back. ' : '';
-  return `${result}The cluster runs ${builds.join('; ')}.`;
 }

@@ -1,9 +1,8 @@
-import { existsSync, mkdirSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { tsctl } from '../../../../proto/base/text/command-line.ts';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { version } from '../../../../proto/base/version.ts';
 import { isOlderThan } from '../../../../proto/model/cluster/format-version.ts';
-import { oldestReversibleVersion } from '../../../../proto/model/cluster/upgrade-state.ts';
+import { oldestReversibleVersion, unfinishedUpgradeOf } from '../../../../proto/model/cluster/upgrade-state.ts';
 import { isOlder } from '../../../../proto/model/health/host-checks.ts';
 import type { Node } from '../../../../proto/model/index.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
@@ -15,6 +14,7 @@ import { Fleet, throwFailures, withProgress } from '../../../machine/fleet.ts';
 import { nodeProblem } from '../../../machine/health.ts';
 import type { Host } from '../../../machine/host.ts';
 import { Installer } from '../../../machine/installer.ts';
+import { rollbackCommand } from '../../../machine/rolling/rollback-outcome.ts';
 import { finishUpgrade, upgradeInTurn, type UpgradeTarget } from '../../../machine/rolling/rolling-upgrade.ts';
 import { describeFinished, notUpgraded, outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
 import { backupSecret, type KeyFlags } from '../../shared/backup-key.ts';
@@ -52,15 +52,14 @@ export async function upgrade(context: Context, references: readonly string[], f
     const install: UpgradeTarget['install'] = (report) => installer.install(host, facts, report, keptFor(node, flags));
     if (outdated.has(host)) targets.set(node.id, { name: host.name, node, install });
   }
-  const identity = flags.identity === undefined ? [] : ['--identity', flags.identity];
-  const rollback = `\`${tsctl('machine', 'upgrade', '--rollback', ...identity, ...references)}\``;
+  const rollback = `\`${rollbackCommand(references, flags.identity)}\``;
   if (targets.size === 0) note(io, 'Nothing to upgrade.');
   else {
     await installer.fetchNatsServer([...found].flatMap(([host, facts]) => (outdated.has(host) ? { host, facts } : [])));
-    mkdirSync(dirname(snapshotFile), { recursive: true, mode: 0o700 });
     const isReversible = [...targets.values()].every(({ node }) => keptFor(node, flags) !== undefined);
+    const again = flags.snapshot === undefined ? 'again' : 'again with another --snapshot file';
     const advice = isReversible
-      ? `\nRun the command again to continue, or ${rollback} to return to the previous release.`
+      ? `\nRun the command ${again} to continue, or ${rollback} to return to the previous release.`
       : '';
     const options = { snapshotFile, advice, timeoutMs: flags.timeout, stableMs: flags.monitor };
     await upgradeInTurn(io, cluster, [...targets.values()], options);
@@ -69,6 +68,9 @@ export async function upgrade(context: Context, references: readonly string[], f
   const after = await cluster.nodes();
   const outcome = outcomeOf({ before: nodes, after, wasUnfinished, isTrial: flags.trial });
   const finish = `\`tsctl machine upgrade --finish\`${manager === undefined ? '' : ` on ${manager.name}`}`;
+  // Finishing cannot be undone, so a run that has installed nothing takes its snapshot now.
+  if (outcome === 'finish' && targets.size === 0 && after.some(unfinishedUpgradeOf))
+    await cluster.snapshot(snapshotFile);
   if (outcome === 'finish' && (await finishUpgrade(io, cluster, after, flags.timeout)))
     note(io, describeFinished(after));
   if (outcome === 'wait') {

@@ -64,7 +64,7 @@ export async function withPulledImages({ context, daemon }: Import, docker: Dock
     const found = await queryImage<RemoteImage>(context, reference, '?config=1').catch(() => undefined);
     const [platform] = found?.Platforms ?? [];
     if (platform === undefined) return [];
-    // The answer lacks the image's environment and command, so the container's stand in for them.
+    // The answer lacks the image's environment and command, so use those of the container.
     const config = { ...Config, Volumes: found?.Config?.Volumes ?? null };
     return [
       {
