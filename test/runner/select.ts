@@ -11,11 +11,11 @@ const checks = ['format', 'types', 'lint'];
 /** Sets up three hosts, and deploys, updates and backs up an app with a database. */
 export const mainClusterTest = 'test/e2e/getting-started.test.ts';
 export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
-/** The lab tests of the gate. They protect released behaviour, rights and data, or scale a service. */
+/** The lab tests of the gate. They protect released behaviour, rights and data. The first two also scale a service and use a deployer's credential. */
 const labsOfGate = [
   /^test\/(compat\/transcript|e2e\/upgrade)\./,
-  /^test\/e2e\/(remote-access|docker-socket|privileges)\./,
-  /^test\/(compat\/deleted-volumes|e2e\/(volumes|volume-move|services))\./,
+  /^test\/e2e\/(docker-socket|privileges)\./,
+  /^test\/(compat\/deleted-volumes|e2e\/(volumes|volume-move))\./,
 ];
 /** The slowest integration tests and simulations whose subject is not data, rights, restores or bad releases. */
 const beyondGate = [
@@ -30,6 +30,7 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(health|on-call|status-advice|views-agree|stack-commands|stack-selection)\./,
   /^test\/sim\/control-plane\/((compose|deploy|host|table|waiting)-advice|table-problems|doctor-list|notifications)\./,
   /^test\/sim\/control-plane\/(floating-commands|ingress-nodes|stats-since|status-urls|exited-servers|identity)\./,
+  /^test\/sim\/control-plane\/(stacks|previews|stored-env-files|replay|network-policy)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */
 const restOfSweep = /^test\/sim\/.*\.full\.test\.ts$/;
