@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -54,3 +54,22 @@ test('reads only a few files of a large directory, and still sees a marker in it
   writeFileSync(join(root, 'WiredTiger'), '');
   assert.equal(databaseIn(directoryDriver, root), 'DATABASE_SERVER');
 });
+
+for (const [name, other] of [
+  ['lists', { PG_VERSION: '17' }],
+  ['reads', { rows: sqlite }],
+] as const) {
+  test(`${name} nothing through a link that replaces a directory during the search`, (t) => {
+    const [root, outside] = [treeOf(t, { 'sub/rows': 'own' }), treeOf(t, other)];
+    let samples = 0;
+    const sample = (directory: string, count: number) => {
+      const entries = directoryDriver.sample(directory, count);
+      if (++samples === (name === 'lists' ? 1 : 2)) {
+        renameSync(join(root, 'sub'), join(root, 'moved'));
+        symlinkSync(outside, join(root, 'sub'));
+      }
+      return entries;
+    };
+    assert.equal(databaseIn({ ...directoryDriver, sample }, root), undefined);
+  });
+}

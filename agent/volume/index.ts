@@ -1,4 +1,3 @@
-export { databaseIn } from './databases.ts';
 /** Volumes: directories and devices of this host that outlive the containers that use them. */
 export { backUp, merge, restore, withData } from './archive.ts';
 export { checkpointPrefix } from './checkpoints.ts';

@@ -88,7 +88,8 @@ class LocalVolumes implements VolumeStore {
   }
 
   databaseIn(path: string): ReturnType<typeof databaseIn> {
-    return databaseIn(this.driver, path);
+    const root = this.data.tryLocate(this.data.hostPathOf(path));
+    return root === undefined ? undefined : databaseIn(this.driver, root);
   }
 
   async ensure(request: VolumeRequest): Promise<Volume> {

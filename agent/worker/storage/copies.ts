@@ -3,7 +3,7 @@ import type { CopyMark } from '../../../proto/gen/tallship/v1/CopyMark.ts';
 import type { StorageState as SourceState } from '../../../proto/gen/tallship/v1/StorageState.ts';
 import { boundDirectoryOf } from '../../../proto/model/data/bound-directory.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
-import { databaseIn, type VolumeStore } from '../../volume/index.ts';
+import type { VolumeStore } from '../../volume/index.ts';
 import type { StorageInspector } from './inspect.ts';
 import type { CopyRecord, StorageState } from './state.ts';
 
@@ -130,7 +130,7 @@ export class Copies {
   search(source: string): void {
     const known = this.get(source).database;
     const path = known === 'DATABASE_SERVER' ? undefined : this.#pathOf(source);
-    const database = path === undefined ? undefined : databaseIn(this.#options.volumes.driver, path);
+    const database = path === undefined ? undefined : this.#options.volumes.databaseIn(path);
     if (database === undefined || database === known) return;
     this.update(source, { database });
     this.#options.onDatabase(source);
