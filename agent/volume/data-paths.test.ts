@@ -7,6 +7,8 @@ import { test, type TestContext } from 'node:test';
 import { systemClock } from '../../proto/base/index.ts';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { mountInfo, mountOpenFile, removeMountPoints } from '../host/index.ts';
+import { dropMounts } from '../runtime/data/held-mounts.ts';
+import { openMounts } from '../runtime/data/mounts.ts';
 import { findSetAside } from '../worker/storage/set-aside.ts';
 import { directoryDriver } from './directory-driver.ts';
 import { openVolumeStore, type StorageDriver, type VolumeStore } from './index.ts';
@@ -146,6 +148,24 @@ if (inOwnMounts(import.meta.filename)) {
     await restart();
     assert.deepEqual([mountsIn(root), fs.readdirSync(join(root, 'state/open'))], [['state/projects/shop/a/disk'], []]);
   });
+
+  for (const [propagation, disk] of [
+    ['rprivate', 'a'],
+    ['rprivate', 'a/b'],
+    ['rslave', 'a/b'],
+    ['rshared', 'a/b'],
+  ] as const)
+    test(`a disk that is mounted at ${disk} outlasts a running container that binds a with ${propagation}`, async (t) => {
+      const { root, shop, volumes, sh } = await openHost(t);
+      const context = { volumes, paths: { bundle: () => join(root, 'bundle') } } as never;
+      const config = { mounts: [{ type: 'bind', source: join(shop, 'a'), target: '/data', propagation }] };
+      const container = { config, mounts: [{ destination: '/data' }] };
+      const [bind] = await openMounts(context, { id: 'id', container } as never);
+      sh(`cd ${shop}; mount -t tmpfs disk ${disk}; echo disk >${disk}/rows`);
+      assert.equal(rowsIn(join(bind?.source ?? '', 'b')), propagation === 'rprivate' ? 'own' : 'disk');
+      await dropMounts(context, 'id');
+      assert.deepEqual(mountsIn(root), [`state/projects/shop/${disk}`]);
+    });
 
   test('a swap in an open place is taken back by the next agent, which has other mounts', async (t) => {
     const { shop, sh, restart } = await openHost(t);

@@ -9,10 +9,14 @@ type OpenFile = Pick<Descriptor, 'path'>;
 /** Flags of struct mount_attr (mount_setattr(2)). */
 const attributes = { noDevices: 0x4, noSymlinks: 0x200000 } as const;
 
-/** Bind-mounts an open file or directory, with the mounts below it, at `mountPoint`, which must not exist. */
-export function mountOpenFile(file: OpenFile, mountPoint: string): void {
+/**
+ * Bind-mounts an open file or directory, with the mounts below it, at `mountPoint`, which must not exist. Unless it `propagates`, the mount
+ * is private. Otherwise a disk that is later mounted at the original covers this mount too, and is unmounted with it.
+ */
+export function mountOpenFile(file: OpenFile, mountPoint: string, { propagates = false } = {}): void {
   createMountPoint(file, mountPoint);
   mount(file.path, mountPoint, '', mountFlags.bind | mountFlags.recursive);
+  if (!propagates) isolate(mountPoint);
 }
 
 /**

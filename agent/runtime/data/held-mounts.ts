@@ -11,10 +11,16 @@ function directoryOf(context: Context, id: string): string {
  * Bind-mounts an open file or directory into the bundle until `dropMounts`, and returns the new path. The original path could be replaced
  * with a symlink before the OCI runtime mounts it.
  */
-export function holdMount(context: Context, id: string, name: string, file: Pick<Descriptor, 'path'>): string {
+export function holdMount(
+  context: Context,
+  id: string,
+  name: string,
+  file: Pick<Descriptor, 'path'>,
+  options: { readonly propagates?: boolean } = {},
+): string {
   const mountPath = join(directoryOf(context, id), name);
   mkdirSync(directoryOf(context, id), { recursive: true });
-  mountOpenFile(file, mountPath);
+  mountOpenFile(file, mountPath, options);
   return mountPath;
 }
 

@@ -155,7 +155,9 @@ export async function openMounts(context: Context, entry: ContainerEntry): Promi
       if (mount.type === 'tmpfs') return tmpfsMount(mount, point.destination);
       if (mount.type === 'bind') {
         using data = context.volumes.data.open(hostPathOf(context, config, mount), 'mount');
-        return bindMount(mount, point, data.isHeld ? holdMount(context, entry.id, String(index), data) : data.path);
+        const propagates = /shared|slave/.test(mount.propagation ?? '');
+        const held = data.isHeld ? holdMount(context, entry.id, String(index), data, { propagates }) : data.path;
+        return bindMount(mount, point, held);
       }
       const path = await sourceOf(context, entry.id, index, point);
       const source = mount.subpath === undefined ? path : holdSubpath(context, entry.id, index, path, mount.subpath);
