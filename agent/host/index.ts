@@ -8,7 +8,7 @@ export type { RunOptions, RunResult } from './processes/run.ts';
 export { hooksIn, runDnsHook, type Hooks } from './hooks.ts';
 export { followLinks, requestMountFor } from './mounts/late-mounts.ts';
 export { mount, mountFlags, mountInfo, unmount, unmountDisk } from './mounts/mount.ts';
-export { mountOpenFile, mountWithoutLinks, removeMountPoints } from './mounts/open-file.ts';
+export { mountOpenFile, mountPrivately, mountWithoutLinks, removeMountPoints } from './mounts/open-file.ts';
 export type { MountEntry, UnmountOptions } from './mounts/mount.ts';
 export {
   fsyncPath,

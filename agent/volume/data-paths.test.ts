@@ -149,6 +149,17 @@ if (inOwnMounts(import.meta.filename)) {
     assert.deepEqual([mountsIn(root), fs.readdirSync(join(root, 'state/open'))], [['state/projects/shop/a/disk'], []]);
   });
 
+  test('data with a disk below it is released if the state directory is a bind mount', async (t) => {
+    const { root, shop, volumes, sh, restart } = await openHost(t, 'mkdir big state; mount --bind big state');
+    sh(`mount -t tmpfs disk ${shop}/a/b`);
+    const before = mountsIn(root);
+    volumes.data.open(join(shop, 'a'), 'place')[Symbol.dispose]();
+    // The agent has died with the data open.
+    volumes.data.open(join(shop, 'a'), 'content');
+    await restart();
+    assert.deepEqual([mountsIn(root), fs.readdirSync(join(root, 'state/open'))], [before, []]);
+  });
+
   for (const [propagation, disk] of [
     ['rprivate', 'a'],
     ['rprivate', 'a/b'],

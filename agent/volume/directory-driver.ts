@@ -5,6 +5,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import {
   exchangePaths,
   mountInfo,
+  mountPrivately,
   mountWithoutLinks,
   openWithoutLinks,
   removeMountPoints,
@@ -13,6 +14,7 @@ import {
   runOrThrow,
   runStreaming,
   tryDeleteSubvolume,
+  unmount,
   type ByteStreams,
 } from '../host/index.ts';
 import type { HeldPath, Measurement, StorageDriver } from './driver.ts';
@@ -58,6 +60,7 @@ function confine(path: string, directory: string): HeldPath {
   const own = fs.mkdtempSync(`${resolve(directory)}/`);
   const held = { path: join(own, basename(path)), [Symbol.dispose]: (): void => release(own) };
   try {
+    mountPrivately(own);
     mountWithoutLinks(file, held.path);
   } catch (error) {
     release(own);
@@ -68,6 +71,7 @@ function confine(path: string, directory: string): HeldPath {
 
 function release(directory: string): void {
   removeMountPoints(directory);
+  unmount(directory, { lazy: true, missingOk: true });
   fs.rmdirSync(directory);
 }
 

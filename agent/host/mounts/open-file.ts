@@ -40,6 +40,15 @@ export function mountWithoutLinks(file: OpenFile, mountPoint: string): void {
   moveMount(tree, mountPoint, action);
 }
 
+/**
+ * Makes a directory a private mount, so that mounts in it are not copied to a peer of its file system, such as the source of a bind mount.
+ * A copy that has mounts below it would outlast `removeMountPoints`, and keep its mount point busy.
+ */
+export function mountPrivately(directory: string): void {
+  mount(directory, directory, '', mountFlags.bind);
+  isolate(directory);
+}
+
 /** Unmounts and removes the mount points in a directory. It never deletes recursively, which would destroy data if an unmount had failed. */
 export function removeMountPoints(directory: string): void {
   if (statSync(directory, { throwIfNoEntry: false }) === undefined) return;
