@@ -147,6 +147,16 @@ describe('an upgrade of PostgreSQL', { skip: withoutPostgres || installOnDemand(
     assert.equal(next.sh('tail -n 1 $PGDATA/pg_hba.conf'), 'host all all all scram-sha-256');
   });
 
+  it('fails, and names the extension, if the new image lacks one that its name says nothing about', async () => {
+    await using old = await start('postgres:18');
+    await using next = await start('postgres:18');
+    old.sh(`mkdir /tmp/extension; cd /tmp/extension; echo "default_version = '1'" >own.control; touch own--1.sql`);
+    old.sql(`ALTER SYSTEM SET extension_control_path = '/tmp:$system'; SELECT pg_reload_conf()`);
+    old.sql('CREATE EXTENSION own');
+    for (const commands of [recommended, undefined])
+      await assert.rejects(old.upgradeTo(next, commands), /extension "own" is not available/);
+  });
+
   // Neither Debian nor conda-forge has TimescaleDB. This extension has only its hooks, and a table that accepts rows only between them.
   it('loads the data between the restore hooks of an extension named timescaledb', async () => {
     await using old = await start('postgres:18');
