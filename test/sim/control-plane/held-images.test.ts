@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { FakeEngine, type Answer } from '../../../cli/testing/fake-engine.ts';
@@ -116,6 +116,17 @@ describe('a service that holds its image', { concurrency: true }, () => {
       await run('stack deploy');
       assert.equal(releases(), expected, JSON.stringify(db));
     }
+  });
+
+  it('keeps it with the label of the recommended file', async (t) => {
+    const page = await readFile(join(import.meta.dirname, '../../../deploy/docs/databases.md'), 'utf8');
+    const [, value] = /^## The recommended file\n[^]*?^ +tallship\.hold-image: '(\w+)'/m.exec(page) ?? assert.fail();
+    const { registry, write, run, releases } = await openSite(t);
+    await write({ image: 'postgres:17.9', deploy: { labels: { [key]: value } } });
+    await run('stack deploy');
+    registry.release = 2;
+    await run('stack deploy');
+    assert.equal(releases(), '1 2');
   });
 
   it('keeps it without a lookup, and while the registry is down', async (t) => {
