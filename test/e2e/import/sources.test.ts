@@ -58,7 +58,9 @@ describe('the sources of stack import', { skip }, () => {
 
     const named = compose('labels: { tallship.disposable: /above }');
     await hosts.writeLocal('compose.yaml', named.replace(':/state.json', '$&:ro'));
-    assert.doesNotMatch(await hosts.shell(importCommand), /cron\.admin/);
+    const output = await hosts.shell(importCommand);
+    assert.doesNotMatch(output, /cron\.admin/);
+    assert.match(output, /is disposable, and is not copied; git gets its node's own/);
     assert.equal(await hosts.shell('tsctl stack exec git cat /data/repo /state.json 2>/dev/null'), 'kept\nwritten\n');
     await hosts.shell('tsctl stack rm');
   });
@@ -100,6 +102,21 @@ describe('the sources of stack import', { skip }, () => {
     assert.doesNotMatch(await hosts.shell('tsctl volume ls --leftover; tsctl volume rm --leftover --yes'), /media/);
     assert.match(await hosts.fails(`tsctl volume rm --leftover --yes ${media}`), /no record of creating it/);
     assert.equal(await hosts.onOld('compose exec -T web cat /media/file'), 'photo\n');
+  });
+
+  it('imports that directory again after the suggested release, in place or to another node', async () => {
+    const read = 'tsctl stack exec web cat /media/file 2>/dev/null';
+    const toOtherNode = importCommand.replace('tsctl', 'tsctl --node h1');
+    const release = async () => hosts.followAdvice(await hosts.fails(`${toOtherNode} --dry-run`));
+    await release();
+    assert.match(await hosts.shell(importCommand), /media: stays where it is/);
+    assert.equal(await hosts.shell(read), 'photo\n');
+
+    await hosts.shell(`${importCommand} --undo --yes`);
+    await release();
+    assert.match(await hosts.shell(toOtherNode), /media: .* copied to h1/);
+    assert.equal(await hosts.shell(read), 'photo\n');
+    await hosts.shell('tsctl stack rm');
   });
 
   it('refuses Podman, as the docker command and behind its socket', async () => {

@@ -149,12 +149,13 @@ export async function takeBack(
       context.io,
       'warning: clients may have reached the stack, so the cluster keeps its data; see `tsctl volume ls --leftover`',
     );
-  const withdrawn = replies.flatMap(({ copied = [] }) => copied);
-  if (withdrawn.length === 0) return;
+  const withdrawn = new Map(nodes.map(({ id }, index) => [id, replies[index]?.copied ?? []]));
+  if (withdrawn.values().every(({ length }) => length === 0)) return;
   // Cancel the announcement of the services, for which the leader would keep waiting for their anonymous volumes.
   await (await context.control()).call((api, options) => api.planVolumes({ stack: run.stack, services: [] }, options));
   const requireForgotten = async (): Promise<void> => {
-    const copy = (await listVolumeCopies(await context.control())).find(({ source }) => withdrawn.includes(source));
+    const copies = await listVolumeCopies(await context.control());
+    const copy = copies.find(({ source, nodeId }) => withdrawn.get(nodeId)?.includes(source));
     if (copy !== undefined) throw new AppError('timeout', `the cluster still lists ${copy.source} on ${copy.hostname}`);
   };
   await retry(requireForgotten, ({ code }) => code === 'timeout', context.io, forgetMsMax);

@@ -109,6 +109,20 @@ export class Transfer {
         throw new AppError('timeout', `${missing.node.description.hostname} has not reported ${missing.name}`);
     };
     await retry(requireListed, ({ code }) => code === 'timeout', context.io);
+    await this.#adoptForgotten(items);
+  }
+
+  /**
+   * Adopts the paths that a user has given up with `volume forget`, as the plan asks after an earlier import. The cluster would take any
+   * other copy of such a path for a stale one.
+   */
+  async #adoptForgotten(items: readonly PlacedItem[]): Promise<void> {
+    const control = await this.#run.context.control();
+    const stale = (await listVolumeCopies(control)).filter(({ status }) => status === 'stale');
+    for (const source of new Set(stale.map((copy) => copy.source))) {
+      const node = items.find((item) => isWithin(source, item.source))?.node.id;
+      if (node !== undefined) await control.call((api, options) => api.adoptVolume({ source, node }, options));
+    }
   }
 
   /** Starts no further item after a failure, and waits for the running ones, so that none still runs when the import is taken back. */
