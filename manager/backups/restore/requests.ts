@@ -170,7 +170,8 @@ export class RestoreRequests {
     };
     const removal = command('stack', 'rm', '--volumes', request.name);
     const isLastingCopy = request.stack !== '' && request.name !== '' && hooks === undefined;
-    const advice = isLastingCopy ? [`the copy is backed up like any stack, until you run ${removal}`] : [];
+    const more = items.some(({ data }) => isBindSource(data.source)) ? ' and delete its directories' : '';
+    const advice = isLastingCopy ? [`the copy is backed up like any stack, until you run ${removal}${more}`] : [];
     const status = {
       subject: describeScope(request) + (request.name && ` as ${request.name}`),
       backupId: run.id,

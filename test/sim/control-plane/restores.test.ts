@@ -204,7 +204,10 @@ test('a rehearsal runs beside the original, and a removed stack comes back', asy
   await assert.rejects(cluster.begin({ source: 'shop_data', name: '/srv/files/x' }), /service shop_web uses/);
   const tasks = data.agent(1).running();
   const { warnings } = await cluster.restore({ stack: 'shop', name: 'trial' });
-  assert.match(warnings.join(), /backed up like any stack, until you run `tsctl stack rm --volumes trial`/);
+  assert.match(
+    warnings.join(),
+    /backed up like any stack, until you run `tsctl stack rm --volumes trial` and delete its directories/,
+  );
   assert.deepEqual(seen(cluster, 'trial', '-trial'), ['node1: old', 'node2: old']);
   assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
   assert.equal(data.agent(1).running()[0]?.id, tasks[0]?.id);

@@ -123,8 +123,10 @@ class DataPlanner {
     const isAbsolute = kind !== 'volume' && project === undefined;
     const exists = facts !== undefined && facts.type !== 'missing';
     // A project path is copied in any case, because it may hold files that the service needs to start.
-    if (this.#isDisposable(spec, mount) && !(project && exists))
-      return void this.#notes.add(`${name} is disposable, and starts empty`);
+    if (this.#isDisposable(spec, mount) && !(project && exists)) {
+      const result = isAbsolute ? `is not copied; ${keyOfService(spec)} gets its node's own` : 'starts empty';
+      return void this.#notes.add(`${name} is disposable, and ${result}`);
+    }
     if (!this.#isPlainVolume(name, kind === 'volume' ? mount : { ...mount, volumeOptions: {} }, origin)) return;
     if (!exists) {
       const fact = `${keyOfService(spec)} writes to ${origin.path}, which the Docker host does not show`;
