@@ -118,10 +118,15 @@ export class Transfer {
    */
   async #adoptForgotten(items: readonly PlacedItem[]): Promise<void> {
     const control = await this.#run.context.control();
-    const stale = (await listVolumeCopies(control)).filter(({ status }) => status === 'stale');
+    const copies = await listVolumeCopies(control);
+    const stale = copies.filter(({ status }) => status === 'stale');
     for (const source of new Set(stale.map((copy) => copy.source))) {
       const node = items.find((item) => isWithin(source, item.source))?.node.id;
-      if (node !== undefined) await control.call((api, options) => api.adoptVolume({ source, node }, options));
+      if (node === undefined) continue;
+      const other = copies.find((one) => one.source === source && one.nodeId !== node && one.status !== 'stale');
+      if (other !== undefined)
+        throw new AppError('conflict', `${source} has been used on ${other.hostname} since the import began`);
+      await control.call((api, options) => api.adoptVolume({ source, node }, options));
     }
   }
 
