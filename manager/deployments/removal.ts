@@ -12,7 +12,7 @@ import { describeRelease, releaseNetwork } from '../../proto/model/network/share
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
-import { existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../volumes/index.ts';
+import { announceServices, existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../volumes/index.ts';
 import { currentPreviewOf, markRemoving } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
 import { completeChange, completeStep, waitSteps } from './steps.ts';
@@ -167,6 +167,8 @@ export function beginRemoval(
         ? undefined
         : inputs,
   }));
+  // A service that a deploy has announced but not written would otherwise go on counting as a user of its volumes.
+  announceServices(tx, stack, []);
   const remove = (objects: readonly { readonly id: string }[]): DeploymentStepInput => ({
     action: 'STEP_REMOVE',
     ids: objects.map(({ id }) => id),

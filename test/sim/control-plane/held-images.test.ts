@@ -242,6 +242,18 @@ describe('an imported service', { concurrency: true }, () => {
     assert.equal(releases('shop-pr-1'), '3 3');
   });
 
+  it('is not expected by the scheduler after its stack is removed, although no deploy has rewritten it', async (t) => {
+    const { cluster, write, run } = await openSite(t);
+    const labels = { [key]: 'imported', 'tallship.imported-hostnames': '0123456789ab' };
+    const files = { volumes: ['files:/files'] };
+    await write({ ...files, deploy: { labels } }, files);
+    await run('stack deploy');
+    await write(files, { ...files, environment: ['NEW=1'] });
+    await run('stack deploy');
+    await run('stack rm');
+    assert.deepEqual(cluster.store.view().list('UPCOMING_SERVICE'), []);
+  });
+
   it('keeps its image before the upgrade is finished, unless release 0.4.0 has imported it', async (t) => {
     const { cluster, registry, write, run, releases } = await openSite(t, 5);
     const older = { image: 'postgres:17', deploy: { labels: { 'tallship.imported-hostnames': '0123456789ab' } } };
