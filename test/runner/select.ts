@@ -11,11 +11,11 @@ const checks = ['format', 'types', 'lint'];
 /** Sets up three hosts, and deploys, updates and backs up an app with a database. */
 export const mainClusterTest = 'test/e2e/getting-started.test.ts';
 export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
-/** The lab tests of the gate. They protect released behaviour, rights and data. The first two also scale a service and use a deployer's credential. */
+/** The lab tests of the gate. They protect released behaviour, rights and data, or scale a service. */
 const labsOfGate = [
   /^test\/(compat\/transcript|e2e\/upgrade)\./,
-  /^test\/e2e\/(docker-socket|privileges)\./,
-  /^test\/(compat\/deleted-volumes|e2e\/(volumes|volume-move))\./,
+  /^test\/e2e\/(remote-access|docker-socket|privileges)\./,
+  /^test\/(compat\/deleted-volumes|e2e\/(volumes|volume-move|services))\./,
 ];
 /** The slowest integration tests and simulations whose subject is not data, rights, restores or bad releases. */
 const beyondGate = [
