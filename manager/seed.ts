@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
 import { formatVersion } from '../proto/model/cluster/format-version.ts';
 import { copyIntervalMsDefault } from '../proto/model/data/replication-options.ts';
+import { networkLayoutDefault } from '../proto/model/network/layout.ts';
 import { builtInNetworks } from './api/network/change-network.ts';
 import { setAutolock } from './api/cluster/key-settings.ts';
 import { createToken } from './ca/index.ts';
@@ -43,6 +44,7 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
       spec: {
         rebalanceDelayMs: rebalanceDelayMsDefault,
         copyIntervalMs: copyIntervalMsDefault,
+        networkLayout: networkLayoutDefault,
         ...(init.spec as ClusterSpecInput),
       },
       rootKey: init.rootKey,

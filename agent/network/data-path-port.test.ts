@@ -10,7 +10,7 @@ test("the tunnel and its firewall rule use the cluster's data path port", () => 
   ] as const) {
     const self = decode('NodeAddress', encode('NodeAddress', { network: { vtepAddress: '192.0.2.1', vtepPort } }));
     const cluster = { self, peers: [], published: [], states: new Map(), underlayMtu: 1500, localVtep: '' };
-    const model = { networks: [], sandboxes: [], uplinkMtu: 1500, adoptedMacs: new Map(), cluster };
+    const model = { networks: [], sandboxes: [], uplinkMtu: 1500, hasIpv6: true, adoptedMacs: new Map(), cluster };
     assert.partialDeepStrictEqual(hostState(model).links, [{ vxlan: { port } }]);
     assert.equal(firewallState(model).ingress?.tunnelPort, port);
   }

@@ -30,7 +30,7 @@ import { PathMonitor } from './paths/path-monitor.ts';
 import { Policies } from './policy/policies.ts';
 import type { AddressPool } from './address-pool.ts';
 import { attempted } from './start-reconciler.ts';
-import { isGatewayName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
+import { endpointsOf, isGatewayName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './names/resolver-files.ts';
 import { Sandboxes } from './containers/sandboxes.ts';
 import { raiseNeighbourLimits } from './underlay/sysctl.ts';
@@ -163,7 +163,7 @@ export class HostNetwork implements ContainerNetwork {
       increments: (enqueue) => [changes.peers.filter((change) => enqueue(planHostPeers(change)))],
       onRead: () => hostSettings.onRead(),
     });
-    const overlays = new Overlays(namespaceContext);
+    const overlays = new Overlays(namespaceContext, host);
     const { nameServers, dns = { servers: [], search: [], options: [] } } = options;
     const [paths, policies] = [new PathMonitor(base, wireguard), new Policies(base, overlays)];
     this.#context = { ...base, host, overlays, wireguard, firewall, paths, policies };
@@ -189,6 +189,7 @@ export class HostNetwork implements ContainerNetwork {
       firewall.applied(),
       host.applied(),
       overlays.applied(networkIds),
+      attempted(overlays.routed(networkIds)),
       policies.attempted(networkIds),
       this.#sandboxes.mtusAttempted(),
     ]);
@@ -430,11 +431,10 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   #info(record: NetworkRecord): NetworkInfo {
-    const containers = [];
-    for (const { request, endpoints } of this.#context.model.sandboxes.values())
-      for (const { endpoint } of endpoints)
-        if (endpoint.networkId === record.id)
-          containers.push({ id: request.containerId, name: request.containerName, endpoint });
+    const containers = [...this.#context.model.sandboxes.values()].flatMap((sandbox) => {
+      const { containerId: id, containerName: name } = sandbox.request;
+      return endpointsOf(record.id, [sandbox]).map(({ endpoint }) => ({ id, name, endpoint }));
+    });
     return { ...record, containers };
   }
 

@@ -9,7 +9,7 @@ import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedServ
 import { openSocket, runOrThrow } from '../host/index.ts';
 import { TestLab, ask, eventually, resolve } from './testing/lab.ts';
 import type { TestHost } from './testing/lab.ts';
-import { testNode } from './testing/policies.ts';
+import { testLayout, testNode } from './testing/policies.ts';
 import type { Sandbox, SandboxRequest } from './types.ts';
 
 /*
@@ -31,6 +31,7 @@ const network: Network = {
   vni: 4097,
   error: '',
   removing: false,
+  ...testLayout,
   subnets: [
     { cidr: '10.1.0.0/24', gateway: '10.1.0.1', range: '' },
     { cidr: 'fd01::/64', gateway: 'fd01::1', range: '' },
@@ -428,6 +429,12 @@ const overlayDamages = {
   'an overlay bridge that is down': 'ip link set br0 down',
   'removed overlay devices': 'ip link del vx0; ip link del br0',
   'an unplugged container': 'ip link del $(ip -br link | grep -o "^tsv[0-9a-f]*")',
+  ...(testLayout.singleInterface && {
+    'a removed uplink': 'ip link del up0',
+    'an uplink that is down': 'ip link set up0 down',
+    'a gateway without routes': 'ip route flush default; ip -6 route flush default',
+    'flushed rules of a gateway': 'nft flush ruleset',
+  }),
 };
 
 const containerDamages = {
@@ -435,7 +442,7 @@ const containerDamages = {
   'a container without routes': 'ip route flush table main; ip -6 route flush table main',
   'a container without addresses': 'ip addr flush dev eth0',
   'a container’s device that is down': 'ip link set eth0 down',
-  'a container’s removed device': 'ip link del eth1',
+  'a container’s removed device': `ip link del ${testLayout.singleInterface ? 'eth0' : 'eth1'}`,
 };
 
 async function breakAndWait(namespace: string, command: string): Promise<void> {
@@ -444,6 +451,7 @@ async function breakAndWait(namespace: string, command: string): Promise<void> {
     assert.match(await ask(lab.client, host(3).address, 8080, 1000), /^(one|two) 10\.77\.9\.2$/);
     assert.equal(await ask(box(3), '10.1.0.11', 80, 1000), 'one 10.1.0.13');
     assert.match(await ask(box(3), '10.1.0.2', 80, 1000), /^(one|two) 10\.1\.0\.13$/);
+    for (const address of ['10.77.1.2', 'fd77:1::2']) assert.match(await ask(box(3), address, 8080, 1000), /^one /);
     assert.deepEqual(await differences(), []);
   });
 }
@@ -534,7 +542,7 @@ test('nothing is left when a host leaves', async () => {
       networkNamespace: host(3).namespace,
     },
   );
-  assert.ok(!/ts-|ts_|tsv|ts0|TS-|fwmark|tallship/.test(stdout), stdout);
+  assert.ok(!/ts-|ts_|ts[vg]|ts0|TS-|fwmark|tallship/.test(stdout), stdout);
 });
 
 test('a container whose overlay subnet overlaps the gateway bridge gets another bridge', async (t) => {

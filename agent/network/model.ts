@@ -6,14 +6,16 @@ import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { hasIpv6 } from '../host/index.ts';
 import type { VirtualService } from './balancer/balancer-plan.ts';
+import { hostAliasOf } from './gateway/gateway-plan.ts';
 import { gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './namespaces/host-plan.ts';
 import { applyIncrement, selectPeers, type PeerChange } from './namespaces/increments.ts';
 import { memoize } from '../../proto/base/memoize.ts';
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './namespaces/plan.ts';
 import { RecordStore } from './record-store.ts';
-import { drivers, isBridge, providesGateway } from './records.ts';
+import { drivers, endpointsOf, isBridge, providesGateway } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { noUplinks } from './underlay/uplinks.ts';
 
@@ -178,9 +180,7 @@ class Model {
   }
 
   sandboxesOn(networkId: string): SandboxRecord[] {
-    return [...this.sandboxes.values()].filter(({ endpoints }) =>
-      endpoints.some(({ endpoint }) => endpoint.networkId === networkId),
-    );
+    return [...this.sandboxes.values()].filter((sandbox) => endpointsOf(networkId, [sandbox]).length > 0);
   }
 
   ownsLink(name: string): boolean {
@@ -203,10 +203,13 @@ class Model {
 
   /** Containers on the same networks get the same list object, so that they share the plan for each change. */
   virtualServices(endpoints: readonly EndpointRecord[]): readonly VirtualService[] {
-    return endpoints.reduce((all, { endpoint }) => {
-      const own = this.states.get(endpoint.networkId)?.balances();
-      return own === undefined ? all : joined(all)(own);
-    }, noServices);
+    return endpoints.reduce(
+      (all, { endpoint }) => {
+        const own = this.states.get(endpoint.networkId)?.balances();
+        return own === undefined ? all : joined(all)(own);
+      },
+      hostAliasOf(endpoints, this.networks) ?? noServices,
+    );
   }
 
   async saveNetwork(network: NetworkRecord): Promise<void> {
@@ -349,6 +352,7 @@ class Model {
       sandboxes: [...this.sandboxes.values()],
       cluster: this.cluster(),
       uplinkMtu: this.uplinks.mtu,
+      hasIpv6: hasIpv6(),
       adoptedMacs: this.adoptedMacs,
     };
   }

@@ -182,6 +182,7 @@ export class Networks {
       mtu: mtuOption(spec.driverOptions),
       // An encrypted network stays encrypted, because a leader of an earlier version would omit the field.
       ...(network.encrypted === true || known?.encrypted ? { encrypted: true } : {}),
+      ...(network.singleInterface === true && { singleInterface: true }),
     };
     if (JSON.stringify(known) !== JSON.stringify(record)) await this.#model.saveNetwork(record);
     return record;

@@ -1,4 +1,5 @@
 import { iccOption, isTurnedOff } from '../../proto/model/network/network-options.ts';
+import { familyOf, type Family } from './ip.ts';
 import type { AttachmentRequest, Endpoint, NameServerHandle, PortBinding, SandboxRequest } from './types.ts';
 
 /** PURE. The stored records of networks and containers. */
@@ -36,6 +37,8 @@ export interface NetworkRecord {
   readonly mtu: number;
   /** Set for an overlay network that is encrypted regardless of the cluster's setting. */
   readonly encrypted?: true;
+  /** Set for an overlay network with the layout `compose`; see `Network.singleInterface`. */
+  readonly singleInterface?: boolean;
 }
 
 export interface EndpointRecord {
@@ -43,6 +46,11 @@ export interface EndpointRecord {
   /** The name of the bridge port, which is the outer end of the container's veth. It is empty for macvlan. */
   readonly port: string;
   readonly attachment: AttachmentRequest;
+  /**
+   * The endpoint on a gateway bridge that stands for this one outside its overlay network. It has no interface in the container: the
+   * network's gateway translates the addresses, and all of the network's containers share its bridge port and its MAC address.
+   */
+  readonly outer?: EndpointRecord;
 }
 
 export interface SandboxRecord {
@@ -72,6 +80,36 @@ export function isBridge(network: NetworkRecord): boolean {
 }
 
 export const isOverlay = (network: NetworkRecord): boolean => network.driver === 'overlay';
+
+/** Whether each host answers for the overlay network's gateway address, and routes its containers' outside traffic. */
+export const isRouted = (network: NetworkRecord): boolean => network.singleInterface === true && !network.internal;
+
+export function gatewayOf({ subnets }: NetworkRecord, family: Family): string {
+  return subnets.find(({ cidr }) => familyOf(cidr) === family)?.gateway ?? '';
+}
+
+/** The endpoint as the host sees it. */
+export const outerOf = (record: EndpointRecord): EndpointRecord => record.outer ?? record;
+
+/** The endpoints on one network, including the outer endpoints on a gateway bridge. */
+export function endpointsOf(
+  networkId: string,
+  sandboxes: Iterable<Pick<SandboxRecord, 'endpoints'>>,
+): EndpointRecord[] {
+  const found: EndpointRecord[] = [];
+  for (const { endpoints } of sandboxes)
+    for (const record of endpoints) {
+      if (record.endpoint.networkId === networkId) found.push(record);
+      else if (record.outer?.endpoint.networkId === networkId) found.push(record.outer);
+    }
+  return found;
+}
+
+/** The endpoints in the order in which they compete for the default route: by gateway priority, and then as they were attached. */
+export function byGatewayPriority(endpoints: readonly EndpointRecord[]): EndpointRecord[] {
+  const priority = ({ attachment }: EndpointRecord): number => attachment.gatewayPriority ?? 0;
+  return endpoints.toSorted((one, other) => priority(other) - priority(one));
+}
 
 /** Whether the network's containers may connect to each other. */
 export function isIccEnabled({ options }: NetworkRecord): boolean {

@@ -1,10 +1,12 @@
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/health/telemetry.ts';
 import { memoize } from '../../proto/base/memoize.ts';
+import { innerOf } from '../network/gateway/addresses.ts';
+import { parseSubnets, subnetHas } from '../network/ip.ts';
 import type { NetworkModel } from '../network/model.ts';
 import type { NetworkIndex } from '../network/network-index.ts';
 import type { Denial } from '../network/policy/denials.ts';
-import { addressesOf, withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
+import { addressesOf, outerOf, withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import type { Endpoint } from '../network/types.ts';
 import { protocolName, type FlowKey, type Side } from './flow-rules.ts';
 
@@ -114,7 +116,11 @@ export class FlowNames {
     const endpoints = container.sandbox.endpoints.map(({ endpoint }) => endpoint);
     const arrival = endpoints.find((endpoint) => addressesOf(endpoint).includes(target));
     const isOverlay = this.#view.networks.get(arrival?.networkId ?? '')?.driver === 'overlay';
-    if (isOverlay || endpoints.some((endpoint) => this.#member(endpoint, peer) !== undefined)) return undefined;
+    if (
+      (isOverlay && arrival !== undefined && !passesGateway(arrival, peer)) ||
+      endpoints.some((endpoint) => this.#member(endpoint, peer) !== undefined)
+    )
+      return undefined;
     return this.#arrival(container, key);
   }
 
@@ -133,14 +139,15 @@ export class FlowNames {
     );
   }
 
-  /** Names a host address as a container sees it. The gateway address of a bridge network means this node. */
+  /** Names a host address as a container sees it. A gateway address means this node, except on a LAN. */
   #hostSeenFrom({ sandbox }: LocalContainer, address: string): FlowPeer {
     const { networks, nodes, nodeId } = this.#view;
-    const isGateway = sandbox.endpoints.some(
-      ({ endpoint }) =>
-        [endpoint.gatewayIpv4, endpoint.gatewayIpv6].includes(address) &&
-        networks.get(endpoint.networkId)?.driver === 'bridge',
-    );
+    const isGateway = sandbox.endpoints
+      .flatMap((record) => [innerOf(record), outerOf(record).endpoint])
+      .some(
+        ({ networkId, gatewayIpv4, gatewayIpv6 }) =>
+          [gatewayIpv4, gatewayIpv6].includes(address) && networks.get(networkId)?.driver !== 'macvlan',
+      );
     if (!isGateway) return this.host(address);
     const name = nodes.find((node) => node.nodeId === nodeId)?.hostname ?? '';
     return { kind: 'node', address, name, service: '', nodeId };
@@ -157,6 +164,12 @@ export class FlowNames {
     const state = this.#view.states.get(networkId);
     return (state && peerAt(state, address)) ?? this.#local.get(`${networkId} ${address}`);
   }
+}
+
+/** Whether packets between an endpoint and an address leave the endpoint's network. */
+function passesGateway({ ipv4, ipv6, gatewayIpv4, gatewayIpv6 }: Endpoint, address: string): boolean {
+  const isInSubnet = parseSubnets([ipv4, ipv6]).some((subnet) => subnetHas(subnet, address));
+  return gatewayIpv4 !== '' && (!isInSubnet || [gatewayIpv4, gatewayIpv6].includes(address));
 }
 
 function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {

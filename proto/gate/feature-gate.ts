@@ -1,6 +1,7 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
 import { parseEncryptedOption } from '../model/network/encryption.ts';
+import { getsSingleInterface } from '../model/network/layout.ts';
 import { isOlderThan, lastHandGatedVersion, versionOf } from '../model/cluster/format-version.ts';
 import { unfinishedUpgradeOf } from '../model/cluster/upgrade-state.ts';
 import { findLabel, label, type Holder } from '../model/labels/table.ts';
@@ -20,6 +21,8 @@ const featureNames: Readonly<Record<string, string>> = {
   outboundBitsPerSecond: 'bandwidth limits',
   asOfMs: '--as-of',
   copyIntervalMs: '--copy-interval',
+  networkLayout: '--network-layout',
+  singleInterface: 'layout compose',
   upgradedServices: '--upgrade-service',
   ROTATE: 'rotation',
 };
@@ -54,7 +57,9 @@ export function featuresOfChange({ object, ...change }: ChangeInput, present?: S
   const spec = change.action === 'DELETE' ? undefined : object?.service?.spec;
   const spellings = labelFeaturesOf(present).flatMap(({ name, isSpelling }) => (isSpelling ? name : []));
   features.push(...labelFeaturesOf(spec).filter(({ name }) => !spellings.includes(name)));
-  const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
+  const network = isCreated ? object?.network?.spec : undefined;
+  if (network && getsSingleInterface(network)) features.push(...featuresOf('Network', { singleInterface: true }));
+  const isEncrypted = parseEncryptedOption(network?.driverOptions) === true;
   return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;
 }
 

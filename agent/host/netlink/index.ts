@@ -53,7 +53,7 @@ export {
 } from './neighbour.ts';
 export type { ForwardingEntry, Neighbour } from './neighbour.ts';
 export type { Message } from './wire.ts';
-export { addressBytes, readAddress } from './wire.ts';
+export { addressBytes, macBytes, readAddress } from './wire.ts';
 export { listenToTraces, type TraceEvent } from './nftrace.ts';
 export * from './nftables.ts';
 export {
@@ -65,3 +65,4 @@ export {
 export type { ConntrackEntry } from './conntrack.ts';
 export { abortConnections, listeningSockets, type SocketEnds } from './tcp-sockets.ts';
 export * from './nft-counters.ts';
+export * from './nft-headers.ts';

@@ -18,7 +18,7 @@ import {
 import type { Attribute, Message } from './wire.ts';
 
 /**
- * nftables objects and expressions as netlink messages, for `Netlink.transact`. Only what load balancing needs is covered. Numbers
+ * nftables objects and expressions as netlink messages, for `Netlink.transact`. Only what load balancing and the gateways need is covered. Numbers
  * are in network byte order.
  */
 
@@ -57,13 +57,13 @@ const message = {
   newElements: 12,
   deleteElements: 14,
 } as const;
-const hookNumbers = { prerouting: 0, input: 1, output: 3 } as const;
+const hookNumbers = { prerouting: 0, input: 1, output: 3, postrouting: 4 } as const;
 const setFlag = { anonymous: 1, constant: 2, map: 8 };
 /** Data types by which `nft` prints values. The kernel interprets only verdicts. */
 const valueType = { number: 4, ipv4: 7, ipv6: 8, verdict: 0xffffff00 } as const;
 const verdictRegister = 0;
-const register = 1;
-const secondRegister = 2;
+export const register = 1;
+export const secondRegister = 2;
 const jumpCode = -3;
 
 const u32be = (value: number): Uint8Array => Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);

@@ -59,6 +59,8 @@ const partsOf = (family: Family) => {
     /** Virtual address -> the chain of its service. */
     services: { table, name: 'services' },
     output: { table, name: 'output' },
+    /** Balances the connections that the container forwards for others, as a VPN server does. */
+    prerouting: { table, name: 'prerouting' },
     idle: { table, name: 'idle' },
     /** Task address -> the virtual address that its connections appear to come from. */
     sources: { table, name: 'sources' },
@@ -176,20 +178,21 @@ function beginning(family: Family, nameServer: NameServerHandle): KernelRequest[
 }
 
 function tableObjects(family: Family): KernelRequest[] {
-  const { table, addresses, services, output, idle } = partsOf(family);
+  const { table, addresses, services, output, prerouting, idle } = partsOf(family);
   return [
     newTable(table),
     newAddressSet(addresses, 'set'),
     newAddressSet(services, 'chains'),
     newChain(output, { type: 'nat', priority: destinationNat }),
+    newChain(prerouting, { type: 'nat', priority: destinationNat + 1, at: 'prerouting' }),
     newChain(idle, { type: 'filter', priority: 0 }),
   ];
 }
 
 function balancingRules(family: Family): KernelRequest[] {
-  const { addresses, services, output, idle } = partsOf(family);
+  const { addresses, services, output, prerouting, idle } = partsOf(family);
   return [
-    newRule(output, [loadDestination(family), jumpBy(services.name)]),
+    ...[output, prerouting].map((chain) => newRule(chain, [loadDestination(family), jumpBy(services.name)])),
     // Reject packets that are still addressed to a virtual IP after DNAT, which means that it has no backend. An immediate error is better
     // than a timeout.
     newRule(idle, [loadDestination(family), isNotIn(addresses.name), acceptPacket]),

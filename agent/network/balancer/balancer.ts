@@ -1,15 +1,8 @@
 import type { Clock, Input } from '../../../proto/base/index.ts';
-import {
-  Netlink,
-  changedTable,
-  deleteConntrackEntries,
-  endsTransaction,
-  multicastGroup,
-  type Message,
-} from '../../host/index.ts';
+import { Netlink, deleteConntrackEntries } from '../../host/index.ts';
 import { changeOf, planBalancer, type VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';
-import { kernelChanges } from '../start-reconciler.ts';
+import { OwnTable } from '../own-table.ts';
 import { repairCounts } from '../namespaces/repair-counts.ts';
 import type { NameServerHandle } from '../types.ts';
 
@@ -26,36 +19,25 @@ export interface BalancerOptions {
   readonly offset: number;
 }
 
-/**
- * Writes a container's nftables table, which redirects DNS to its name server and virtual IPs to tasks. The kernel reports each transaction
- * on the table. If there are more transactions than the agent made, another program has changed the table, and the agent rewrites it.
- */
+/** Writes a container's nftables table, which redirects DNS to its name server and virtual IPs to tasks. */
 export class Balancer {
   readonly drift: Input;
   readonly #options: BalancerOptions;
+  readonly #table: OwnTable;
   /** The table's content; undefined when it is unknown. */
   #applied: readonly VirtualService[] | undefined;
-  #ownTransactions = 0;
-  #reportedTransactions = 0;
-  /** Whether the transaction whose notifications are arriving has changed this table. */
-  #touchesTable = false;
   #isNew: boolean;
 
   constructor(clock: Clock, options: BalancerOptions) {
     this.#options = options;
     this.#isNew = options.isNew;
-    this.drift = kernelChanges(clock, {
-      namespacePath: options.namespace,
-      protocol: 'netfilter',
-      groups: [multicastGroup.netfilter],
-      matters: (messages) => this.#countTransactions(messages),
-    });
+    this.#table = new OwnTable(clock, options.namespace, balancerTable);
+    this.drift = this.#table.drift;
   }
 
   /** Updates the container's table to match `services`. Calls must not overlap. */
   async apply(services: readonly VirtualService[]): Promise<void> {
-    if (this.#reportedTransactions > this.#ownTransactions) {
-      this.#ownTransactions = this.#reportedTransactions;
+    if (this.#table.takeDrift()) {
       this.#applied = undefined;
       repairCounts.balancer++;
     }
@@ -69,7 +51,7 @@ export class Balancer {
     this.#isNew = false;
     using netlink = Netlink.open(namespace, 'netfilter');
     await netlink.transact(requests);
-    this.#ownTransactions++;
+    this.#table.wrote();
     this.#applied = services;
     if (before === undefined) return;
     // Delete the conntrack entries of removed tasks, because established UDP flows would otherwise keep going to them.
@@ -79,16 +61,5 @@ export class Balancer {
       netlink,
       (entry) => retired.has(entry.replySource) || senders.has(entry.replyDestination),
     );
-  }
-
-  /** Counts the reported transactions on this table, and returns whether another program may have changed it. */
-  #countTransactions(messages: readonly Message[] | undefined): boolean {
-    if (messages === undefined) this.#reportedTransactions = this.#ownTransactions + 1;
-    for (const message of messages ?? []) {
-      const isEnd = endsTransaction(message);
-      if (isEnd && this.#touchesTable) this.#reportedTransactions++;
-      this.#touchesTable = !isEnd && (this.#touchesTable || changedTable(message) === balancerTable);
-    }
-    return this.#reportedTransactions > this.#ownTransactions;
   }
 }

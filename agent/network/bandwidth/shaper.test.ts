@@ -16,6 +16,7 @@ import {
 } from '../../host/index.ts';
 import { withoutPrefixLength } from '../records.ts';
 import { ask, eventually } from '../testing/lab.ts';
+import { testLayout } from '../testing/policies.ts';
 import { applyOrExplain, shaperOf } from './shaper.ts';
 import { ShapedLab, sandboxRequest } from './testing/shaped-lab.ts';
 
@@ -162,7 +163,7 @@ test('a running container gets, changes and loses its limits, and keeps its inte
   await assertLimited(connections);
   assert.match(await inside(limited, 'ip route'), /192\.0\.2\.0\/24 dev eth0/);
   await lab.host.call('limitBandwidth', 'limited', { outboundBitsPerSecond: 100e9 });
-  assert.deepEqual(await limitsOf(limited, 'eth1'), ['outbound 100Gbit']);
+  assert.deepEqual(await limitsOf(limited, testLayout.singleInterface ? 'eth0' : 'eth1'), ['outbound 100Gbit']);
   await lab.host.call('limitBandwidth', 'limited', {});
   assert.deepEqual(await limitsOf(limited), []);
   assert.doesNotMatch(await inside(shaperOf(limited), 'tc qdisc'), /tbf/);

@@ -1,8 +1,9 @@
 import { formatCidr, type ObservedDevice } from '../../../proto/model/index.ts';
 import { Netlink, mainTable, parseRoute, routeDump } from '../../host/index.ts';
+import { innerOf } from '../gateway/addresses.ts';
 import { parseSubnets } from '../ip.ts';
 import { readAddresses, readLinks } from '../namespaces/kernel.ts';
-import type { EndpointRecord } from '../records.ts';
+import { byGatewayPriority, type EndpointRecord } from '../records.ts';
 
 export interface ContainerNetworkState {
   readonly devices: readonly ObservedDevice[];
@@ -37,10 +38,9 @@ export async function readInside(path: string, endpoints: readonly EndpointRecor
  * Chooses one default route per address family, through the network with the highest gateway priority. In a tie, the first network wins.
  */
 export function defaultRoutes(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
-  const priority = ({ attachment }: EndpointRecord): number => attachment.gatewayPriority ?? 0;
-  const inOrder = [...endpoints].sort((one, other) => priority(other) - priority(one));
+  const inOrder = byGatewayPriority(endpoints).map(innerOf);
   return (['gatewayIpv4', 'gatewayIpv6'] as const).flatMap((family) => {
-    const first = inOrder.find(({ endpoint }) => endpoint[family] !== '')?.endpoint;
+    const first = inOrder.find((endpoint) => endpoint[family] !== '');
     const destination = family === 'gatewayIpv4' ? '0.0.0.0/0' : '::/0';
     return first === undefined ? [] : [{ device: first.device, destination, gateway: first[family] }];
   });
@@ -67,7 +67,7 @@ export function missingRoutes(
 /** Describes each interface, address or route that the container should have but lacks. */
 export function containerNetworkDrift(endpoints: readonly EndpointRecord[], inside: ContainerNetworkState): string[] {
   const routes = missingRoutes(endpoints, inside).map(({ destination }) => `no route to ${destination}`);
-  const devices = endpoints.flatMap(({ endpoint }) => {
+  const devices = endpoints.map(innerOf).flatMap((endpoint) => {
     const device = inside.devices.find((each) => each.name === endpoint.device);
     if (device === undefined) return [`interface ${endpoint.device} is missing`];
     const missing = [endpoint.ipv4, endpoint.ipv6].filter((each) => each !== '' && !device.addresses.includes(each));

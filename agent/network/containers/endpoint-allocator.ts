@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { Cidr } from '../../../proto/model/network/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from '../ip.ts';
@@ -7,12 +7,19 @@ import type { NetworkModel } from '../model.ts';
 import { nextAddress } from '../address-pool.ts';
 import {
   addressesOf,
+  endpointsOf,
+  gatewayOf,
+  isGatewayName,
+  isOverlay,
+  isRouted,
   withoutPrefixLength,
   type EndpointRecord,
   type NetworkRecord,
   type SubnetRecord,
 } from '../records.ts';
 import { proxySandboxId, type AttachmentRequest, type Endpoint, type SandboxRequest } from '../types.ts';
+
+type EndpointOwner = Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname' | 'previous' | 'sysctls'>;
 
 const cachedAddressesOf = memoize(addressesOf);
 
@@ -31,7 +38,7 @@ export class EndpointAllocator {
 
   /** Allocates a container's endpoint on one network. `others` are the container's endpoints that are not yet in the model. */
   choose(
-    request: Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname' | 'previous'>,
+    request: EndpointOwner,
     attachment: AttachmentRequest,
     device: string,
     others: readonly EndpointRecord[] = [],
@@ -45,11 +52,15 @@ export class EndpointAllocator {
     const taken = this.#takenOn(network, others);
     const previous = request.previous?.[network.id];
     const address = (family: Family): string => this.#address(network, attachment, family, taken, previous?.[family]);
-    const [ipv4, ipv6] = [address('ipv4'), address('ipv6')];
+    // A gateway bridge always has IPv6, but the kernel refuses the address if the container has turned IPv6 off.
+    const skipsIpv6 = isGatewayName(network.name) && turnsOffIpv6(request.sysctls);
+    const [ipv4, ipv6] = [address('ipv4'), skipsIpv6 ? '' : address('ipv6')];
     // On a bridge, keep the previous MAC address with the previous IP address, because peers have cached it. On macvlan, the parent refuses
     // that MAC address until the old interface is gone.
     const keptMac = network.driver === 'bridge' && ipv4 === previous?.ipv4 ? previous.mac : undefined;
     const names = [request.containerName, ...attachment.aliases, request.containerId.slice(0, 12), request.hostname];
+    const isProxy = request.containerId === proxySandboxId;
+    const hasGateway = isOverlay(network) ? isRouted(network) && !isProxy : !network.internal;
     const endpoint: Endpoint = {
       networkId: network.id,
       networkName: network.name,
@@ -58,13 +69,29 @@ export class EndpointAllocator {
       mac: attachment.mac ?? keptMac ?? newMac(network, ipv4),
       ipv4,
       ipv6,
-      gatewayIpv4: gatewayOf(network, 'ipv4'),
-      gatewayIpv6: gatewayOf(network, 'ipv6'),
+      gatewayIpv4: hasGateway ? gatewayOf(network, 'ipv4') : '',
+      gatewayIpv6: hasGateway && !skipsIpv6 ? gatewayOf(network, 'ipv6') : '',
       aliases: attachment.aliases,
-      dnsNames: request.containerId === proxySandboxId ? [] : [...new Set(names.filter((name) => name !== ''))],
+      dnsNames: isProxy ? [] : [...new Set(names.filter((name) => name !== ''))],
     };
     const port = network.driver === 'macvlan' ? '' : `tsv${randomBytes(6).toString('hex').slice(0, 11)}`;
     return { endpoint, port, attachment };
+  }
+
+  /** Adds an outer endpoint on a gateway bridge to an endpoint of a routed overlay network. */
+  withOuter(
+    request: EndpointOwner,
+    record: EndpointRecord,
+    bridge: string,
+    others: readonly EndpointRecord[],
+  ): EndpointRecord {
+    const { endpoint: chosen, attachment } = this.choose(request, { network: bridge, aliases: [] }, '', others);
+    // An endpoint that lacks its network's IPv6 has no address for which the outer one could stand.
+    const lacksIpv6 = record.endpoint.ipv6 === '' && record.endpoint.gatewayIpv6 !== '';
+    const endpoint = lacksIpv6 ? { ...chosen, ipv6: '', gatewayIpv6: '' } : chosen;
+    const hash = createHash('sha256').update(record.endpoint.networkId).digest('hex');
+    const mac = `06${hash.slice(0, 10).replaceAll(/../g, ':$&')}`;
+    return { ...record, outer: { endpoint: { ...endpoint, mac }, port: `tsg${hash.slice(0, 11)}`, attachment } };
   }
 
   #takenOn(network: NetworkRecord, others: readonly EndpointRecord[]): Set<string> {
@@ -73,9 +100,8 @@ export class EndpointAllocator {
       ...Object.values(reserved),
     ]);
     const taken = new Set(reservedAddresses);
-    for (const { endpoints } of [...this.#model.sandboxes.values(), { endpoints: others }])
-      for (const { endpoint } of endpoints)
-        if (endpoint.networkId === network.id) for (const address of cachedAddressesOf(endpoint)) taken.add(address);
+    for (const { endpoint } of endpointsOf(network.id, [...this.#model.sandboxes.values(), { endpoints: others }]))
+      for (const address of cachedAddressesOf(endpoint)) taken.add(address);
     return taken;
   }
 
@@ -124,6 +150,9 @@ export class EndpointAllocator {
   }
 }
 
+const turnsOffIpv6 = (sysctls: SandboxRequest['sysctls']): boolean =>
+  ['all', 'default'].some((scope) => Number(sysctls[`net.ipv6.conf.${scope}.disable_ipv6`] ?? 0) !== 0);
+
 function subnetOf(subnets: readonly SubnetRecord[], address: string): Cidr | undefined {
   return parseSubnets(subnets.map(({ cidr }) => cidr)).find((each) => subnetHas(each, address));
 }
@@ -143,11 +172,6 @@ function fixedAddress(
   if (taken.has(wanted))
     throw new AppError('addressUnavailable', `address ${wanted} is already in use on network ${network.name}`);
   return `${wanted}/${subnet.prefix}`;
-}
-
-function gatewayOf(network: NetworkRecord, family: Family): string {
-  if (network.internal || network.driver === 'overlay') return '';
-  return network.subnets.find(({ cidr }) => familyOf(cidr) === family)?.gateway ?? '';
 }
 
 /**

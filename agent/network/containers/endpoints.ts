@@ -1,6 +1,6 @@
 import { problemsOfLimitedNetwork } from '../../../proto/model/network/bandwidth.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { Netlink, changeLink, changePort, isNamespace, removeLink, type PortChange } from '../../host/index.ts';
+import { Netlink, changeLink, changePort, isNamespace, removeLink } from '../../host/index.ts';
 import { applyLimits, attachShaped, detachShaped, unshapedEndpoints } from '../bandwidth/shaper.ts';
 import type { BaseContext } from '../base-context.ts';
 import type { Context } from '../context.ts';
@@ -9,18 +9,26 @@ import { containerNetworkDrift, missingRoutes, readInside } from './container-st
 import type { NamespaceReconciler } from '../namespaces/namespace-reconciler.ts';
 import { readLinks } from '../namespaces/kernel.ts';
 import { overlayBridge, overlayMtu } from '../namespaces/overlay-plan.ts';
-import { configureDevice, limitDevice, attachMacvlan, attachVeth, flushNeighbours, setRoutes } from './attach.ts';
+import {
+  configureDevice,
+  limitDevice,
+  attachMacvlan,
+  attachVeth,
+  flushNeighbours,
+  portOptionsOf,
+  setRoutes,
+} from './attach.ts';
 import { rateOf } from './rate-option.ts';
 import {
   addressesOf,
   isBridge,
-  isIccEnabled,
   isOverlay,
+  outerOf,
   type EndpointRecord,
   type NetworkRecord,
   type SandboxRecord,
 } from '../records.ts';
-import { bridgeCallsIptables } from '../underlay/sysctl.ts';
+import { innerOf } from '../gateway/addresses.ts';
 
 export async function attachEndpoint(context: Context, sandbox: SandboxRecord, record: EndpointRecord): Promise<void> {
   const { path, request } = sandbox;
@@ -46,7 +54,7 @@ export async function attachEndpoint(context: Context, sandbox: SandboxRecord, r
       if (isBridge(network)) await flushNeighbours(netlink, bridge, addressesOf(endpoint));
     });
   }
-  await configureDevice(path, endpoint);
+  await configureDevice(path, innerOf(record));
   if (rate === undefined) return;
   using inside = Netlink.open(path);
   await limitDevice(inside, endpoint.device, rate);
@@ -76,18 +84,9 @@ function macvlanMode({ name, options }: NetworkRecord): 'private' | 'vepa' | 'br
   return mode;
 }
 
-/**
- * Returns the bridge port options for a network's containers. If iptables sees bridged frames, a connection to a published port stays on
- * the bridge and needs hairpin mode, and firewall rules isolate the containers. Otherwise port isolation separates the containers, and
- * published ports are routed through the host.
- */
-function portOptionsOf(network: NetworkRecord): PortChange {
-  return { hairpin: true, isolated: !isIccEnabled(network) && !bridgeCallsIptables() };
-}
-
 /** Reconfigures all ports after a change of bridge-nf-call-iptables. */
 export async function configureBridgePorts({ model, hostNetlink }: BaseContext): Promise<void> {
-  const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
+  const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints.map(outerOf));
   const changes = endpoints.flatMap(({ endpoint, port }) => {
     const network = model.networks.get(endpoint.networkId);
     return network === undefined || !isBridge(network) ? [] : [changePort(port, portOptionsOf(network))];
@@ -155,7 +154,7 @@ export async function repairEndpoints(context: Context, sandbox: SandboxRecord):
   if (lost.length === 0) return [];
   for (const record of endpoints) {
     if (before.devices.some(({ name }) => name === record.endpoint.device))
-      await configureDevice(path, record.endpoint);
+      await configureDevice(path, innerOf(record));
     else await attachEndpoint(context, sandbox, record);
   }
   await setRoutes(path, missingRoutes(endpoints, await readInside(path, endpoints)));

@@ -25,7 +25,7 @@ import { repairCounts } from '../namespaces/repair-counts.ts';
 import { NameTables } from '../names/name-source.ts';
 import { configureDevice, setRoutes } from './attach.ts';
 import { networksOverlap } from '../networks.ts';
-import { addressesOf, gatewayNetworkName, isGatewayName } from '../records.ts';
+import { addressesOf, gatewayNetworkName, isGatewayName, isOverlay, isRouted } from '../records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from '../records.ts';
 import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from '../names/resolver-files.ts';
 import { setSysctls } from '../underlay/sysctl.ts';
@@ -60,7 +60,7 @@ export class Sandboxes {
   readonly #reconcilers = new Map<string, ContainerReconciler>();
   readonly #mtus: Reconciler;
   #nextOffset = 0;
-  #programmedGateway: NetworkRecord | undefined;
+  readonly #programmedGateways = new WeakSet<NetworkRecord>();
 
   constructor(context: Context, options: SandboxesOptions) {
     const { model } = context;
@@ -108,8 +108,8 @@ export class Sandboxes {
       this.#refuseOverlap(before, attachment);
       const attachments = [...before.endpoints.map((record) => record.attachment), attachment];
       const hasGateway = attachments.some(({ network }) => isGatewayName(network));
-      if (containerId !== proxySandboxId && (!hasGateway || attachment.network === gatewayNetworkName))
-        await this.#prepareGateway(attachments);
+      const needsBridge = !hasGateway || attachment.network === gatewayNetworkName;
+      if (containerId !== proxySandboxId) await this.#prepareGateways(needsBridge ? attachments : [], [attachment]);
       const added = this.#choose(before.request, [attachment], before.endpoints);
       const after = { ...before, endpoints: [...before.endpoints, ...added] };
       this.#context.model.reserveSandbox(after);
@@ -272,7 +272,7 @@ export class Sandboxes {
     const { model, namespaces } = this.#context;
     const path = join(namespaces, request.containerId);
     await this.#context.policies.expectEndpoints(request.attachments);
-    await this.#prepareGateway(request.attachments);
+    await this.#prepareGateways(request.attachments, request.attachments);
     const endpoints = this.#choose(request, request.attachments, []);
     const ports = this.#hostPorts.reserve(request.containerId, request.ports);
     const record: SandboxRecord = { request, path, endpoints, ports };
@@ -315,19 +315,25 @@ export class Sandboxes {
   }
 
   /**
-   * Creates and programs the gateway bridge, if the attachments need one. Call this before `#choose`, which is synchronous and cannot wait
-   * for the gateway.
+   * Creates and programs the gateway bridges for a container's extra endpoint, if its `attachments` need one, and for the outer endpoints
+   * of the `added` attachments. Call this before `#choose`, which is synchronous and cannot wait for them.
    */
-  async #prepareGateway(attachments: readonly AttachmentRequest[]): Promise<void> {
-    const { networks, host, firewall } = this.#context;
+  async #prepareGateways(
+    attachments: readonly AttachmentRequest[],
+    added: readonly AttachmentRequest[],
+  ): Promise<void> {
+    const { model, networks, host, firewall } = this.#context;
     // Compare the name, because the gateway network may not exist yet and cannot be looked up like other networks.
-    const asked = attachments.some(({ network }) => network === gatewayNetworkName);
-    if (!asked && !this.#needsGateway(attachments)) return;
-    const gateway = await networks.gateway(attachments);
-    if (gateway === this.#programmedGateway) return;
-    // Wait for a new gateway's bridge and firewall rules, because its traffic is dropped until the rules exist.
-    await Promise.all([host.applied(), firewall.applied()]);
-    this.#programmedGateway = gateway;
+    const isGateway = ({ network }: AttachmentRequest): boolean => network === gatewayNetworkName;
+    const routed = added.filter((one) => !isGateway(one) && isRouted(model.network(one.network))).map((one) => [one]);
+    const hasExtra = attachments.some(isGateway) || this.#needsGateway(attachments);
+    for (const avoided of hasExtra ? [attachments, ...routed] : routed) {
+      const gateway = await networks.gateway(avoided);
+      if (this.#programmedGateways.has(gateway)) continue;
+      // Wait for a new gateway's bridge and firewall rules, because its traffic is dropped until the rules exist.
+      await Promise.all([host.applied(), firewall.applied()]);
+      this.#programmedGateways.add(gateway);
+    }
   }
 
   /**
@@ -346,37 +352,39 @@ export class Sandboxes {
   }
 
   #needsGateway(attachments: readonly AttachmentRequest[]): boolean {
-    return attachments.some((attachment) => this.#isOpenOverlay(attachment));
+    return attachments.some((attachment) => this.#needsExtraEndpoint(attachment));
   }
 
-  #isOpenOverlay({ network }: AttachmentRequest): boolean {
-    const { driver, internal } = this.#context.model.network(network);
-    return driver === 'overlay' && !internal;
+  #needsExtraEndpoint({ network }: AttachmentRequest): boolean {
+    const { driver, internal, singleInterface = false } = this.#context.model.network(network);
+    return driver === 'overlay' && !internal && !singleInterface;
   }
 
   /**
-   * Allocates the endpoints for the attachments. A container on an overlay network also gets a gateway interface for outbound traffic and
-   * published ports. The caller must reserve the result before it awaits anything, or two containers could get the same address.
+   * Allocates the endpoints for the attachments. An overlay network's outside traffic needs an endpoint on a gateway bridge too: an outer
+   * endpoint, or with Swarm's layout an extra interface. The caller must reserve the result before it awaits anything, or two containers could get the same address.
    */
   #choose(
     request: SandboxRequest,
     attachments: readonly AttachmentRequest[],
     present: readonly EndpointRecord[],
   ): EndpointRecord[] {
-    const open = attachments.filter((attachment) => this.#isOpenOverlay(attachment));
+    const { model, networks } = this.#context;
+    const open = attachments.filter((attachment) => this.#needsExtraEndpoint(attachment));
     const wanted = [...present.map(({ attachment }) => attachment), ...attachments];
     const needsGateway =
       request.containerId !== proxySandboxId &&
       open.length > 0 &&
       !wanted.some(({ network }) => isGatewayName(network));
     const gatewayPriority = Math.max(0, ...open.map((attachment) => attachment.gatewayPriority ?? 0));
-    const gateways = needsGateway
-      ? [{ network: this.#context.networks.gatewayNameFor(wanted), aliases: [], gatewayPriority }]
-      : [];
+    const gateways = needsGateway ? [{ network: networks.gatewayNameFor(wanted), aliases: [], gatewayPriority }] : [];
     const chosen: EndpointRecord[] = [];
     for (const attachment of [...attachments, ...gateways]) {
       const device = freeDevice([...present, ...chosen]);
-      chosen.push(this.#endpointAllocator.choose(request, attachment, device, chosen));
+      const record = this.#endpointAllocator.choose(request, attachment, device, chosen);
+      const needsOuter = isOverlay(model.network(attachment.network)) && record.endpoint.gatewayIpv4 !== '';
+      const bridge = needsOuter ? networks.gatewayNameFor([attachment]) : undefined;
+      chosen.push(bridge === undefined ? record : this.#endpointAllocator.withOuter(request, record, bridge, chosen));
     }
     return chosen;
   }
@@ -467,14 +475,15 @@ export class Sandboxes {
    * Saves a sandbox whose interfaces exist, and waits until its routes, network policies, load balancing and firewall rules are applied.
    */
   async #commit(reserved: SandboxRecord, options?: { isNew: boolean }): Promise<SandboxRecord> {
-    const { model, firewall } = this.#context;
+    const { model, firewall, overlays } = this.#context;
     const { path, endpoints, request } = reserved;
     await setRoutes(path, defaultRoutes(endpoints));
     const isStarted = reserved.nameServer !== undefined || this.#reconcilers.has(request.containerId);
     const record = isStarted || endpoints.length === 0 ? reserved : await this.#startServices(reserved, options);
     await model.saveSandbox(record);
     await this.#context.policies.protect(record, options);
-    await this.#reconcilers.get(request.containerId)?.applied();
+    const routed = endpoints.flatMap(({ endpoint, outer }) => (outer === undefined ? [] : endpoint.networkId));
+    await Promise.all([this.#reconcilers.get(request.containerId)?.applied(), overlays.routed(routed)]);
     if (model.isExposed(record)) await firewall.applied();
     // Announce here and not on adoption, because an adopted container's address may have moved to another node in the meantime.
     await this.#reconcilers.get(request.containerId)?.announcer.announce();
@@ -529,7 +538,7 @@ export class Sandboxes {
     return mergeSettings(this.#options.dns, this.#options.resolver.settings);
   }
 
-  /** The host's address as this container sees it: the gateway of its first bridge, or 127.0.0.1 in host network mode. */
+  /** The host's address as this container sees it: the gateway of its first network that has one, or 127.0.0.1 in host network mode. */
   #hostGateway({ endpoints, path }: SandboxRecord): string {
     if (path === '') return '127.0.0.1';
     const reachable = endpoints.find(({ endpoint }) => endpoint.gatewayIpv4 !== '');

@@ -3,6 +3,7 @@ import { isNamespace, type ObservedBalance } from '../../host/index.ts';
 import { translations, type VirtualService } from '../balancer/balancer-plan.ts';
 import { readBalancer, readTranslations } from '../balancer/balancer-rules.ts';
 import { containerNetworkDrift, readInside } from '../containers/container-state.ts';
+import { innerOf } from '../gateway/addresses.ts';
 import type { SandboxRecord } from '../records.ts';
 
 export interface ContainerView {
@@ -36,11 +37,17 @@ export async function observeContainer(
       : [`connections from ${task} should appear to come from virtual IP ${virtual}`],
   );
   const assigned = new Set(endpoints.flatMap(({ endpoint }) => [endpoint.ipv4, endpoint.ipv6]));
-  const unassigned = inside.devices.flatMap(({ addresses }) => addresses).filter((address) => !assigned.has(address));
+  // Leave out the substitute IPv6 addresses, at which no other container can be reached.
+  const substitutes = new Set(endpoints.map((record) => innerOf(record).ipv6)).difference(assigned);
+  const devices = inside.devices.map((one) => ({
+    ...one,
+    addresses: one.addresses.filter((each) => !substitutes.has(each)),
+  }));
+  const unassigned = devices.flatMap(({ addresses }) => addresses).filter((address) => !assigned.has(address));
   return {
     container: {
       ...common,
-      devices: inside.devices,
+      devices,
       ...(unassigned.length === 0 ? {} : { unassignedAddresses: unassigned }),
     },
     balances,

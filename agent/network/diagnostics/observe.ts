@@ -102,7 +102,7 @@ async function observeNetwork(
   const outer = new Map(wireguard.tunnel?.peers.map(({ tunnelAddress, vtep }) => [tunnelAddress, vtep]));
   const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, outer.get(vtep) ?? vtep]));
   const remote = kernel.neighbours.map(({ address, mac }) => ({ address, mac, vtep: vteps.get(mac) ?? '' }));
-  const desired = overlayState(network, model.states.get(id), model.cluster(), [...model.sandboxes.values()]);
+  const desired = overlayState(network, model.host());
   return {
     network: { ...common, ports: portsOf(kernel, overlayBridge), remote, virtualAddresses },
     differences: planNamespace(desired, kernel).map((step) => `network ${name}: ${describeStep(step)}`),

@@ -1,6 +1,6 @@
-import { endpointsOf } from '../namespaces/host-plan.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkModel } from '../model.ts';
+import { endpointsOf } from '../records.ts';
 import { clusterNames, composeContainerAt, localNames, resolveName, type Answer, type NameTable } from './names.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { withoutPrefixLength, type EndpointRecord } from '../records.ts';

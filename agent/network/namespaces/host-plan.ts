@@ -7,13 +7,14 @@ import { isTurnedOff, masqueradeOption } from '../../../proto/model/network/netw
 import { mainTable } from '../../host/index.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from '../firewall/firewall-plan.ts';
 import { ingressMark, ingressMask, type IngressPeer } from '../firewall/peer-rules.ts';
-import { isAddress, parseSubnet } from '../ip.ts';
+import { canonical, isAddress, parseSubnet } from '../ip.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
 import { meshPorts } from '../ports/mesh-ports.ts';
 import type { NetworkIndex } from '../network-index.ts';
-import { emptyNamespace, type LinkState, type NamespaceState } from './plan.ts';
+import { emptyNamespace, type AddressState, type LinkState, type NamespaceState } from './plan.ts';
 import { withoutPrefixLength, isGatewayName, providesGateway, isBridge, isIccEnabled } from '../records.ts';
-import type { EndpointRecord, NetworkRecord, SandboxRecord } from '../records.ts';
+import { byGatewayPriority, endpointsOf, outerOf } from '../records.ts';
+import type { EndpointRecord, NetworkRecord, SandboxRecord, SubnetRecord } from '../records.ts';
 import { tunnelAddressOf, wireguardMtu } from '../wireguard/addressing.ts';
 
 /** PURE. The desired state of the host's namespace: bridges, the ingress interface, return routes to other nodes, and iptables rules. */
@@ -41,6 +42,8 @@ export interface HostModel {
   readonly sandboxes: readonly SandboxRecord[];
   readonly cluster: Cluster;
   readonly uplinkMtu: number;
+  /** Whether the kernel supports IPv6. */
+  readonly hasIpv6: boolean;
   readonly adoptedMacs: ReadonlyMap<string, string>;
 }
 
@@ -53,7 +56,7 @@ const localVtepOf = ({ self, localVtep }: Cluster): string =>
 export const defaultMtu = 1500;
 
 /** The agent's first routing table holds the routes to other nodes. One table per node number follows. */
-const firstTable = 0x54530000;
+export const firstTable = 0x54530000;
 const lastTable = firstTable + 0xffff;
 /**
  * The priorities of the agent's policy routing rules. Both are evaluated before the main table, and the routes to nodes come before the
@@ -66,7 +69,7 @@ export const ownsTable = (table: number): boolean => firstTable <= table && tabl
 
 /** Whether an interface name in the host's namespace is one of the agent's. Bridges with user-defined names are not recognized. */
 export const ownsHostLink = (name: string): boolean =>
-  name === ingressDevice || isGatewayName(name) || /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
+  name === ingressDevice || isGatewayName(name) || /^ts(0$|-[0-9a-f]{11}$|[vg][0-9a-f]{11}$)/.test(name);
 
 /** The MTU inside a VXLAN tunnel: the underlay's MTU minus the IP, UDP, VXLAN and Ethernet headers. */
 function tunnelMtu(underlayMtu: number, vtep: string): number {
@@ -104,7 +107,7 @@ export function hostState(model: HostModel): NamespaceState {
   return {
     ...ingress,
     links: [...bridges.flatMap((network) => bridgeLinks(network, model)), ...ingress.links],
-    addresses: [...bridges.flatMap(bridgeAddresses), ...ingress.addresses],
+    addresses: [...bridges.flatMap(({ device, subnets }) => gatewayAddresses(device, subnets)), ...ingress.addresses],
     routes: [...(ingress.rules.length === 0 ? [] : bridges.flatMap(bridgeRoutes)), ...ingress.routes],
   };
 }
@@ -133,21 +136,20 @@ function bridgeMac({ id }: NetworkRecord): string {
 function bridgeLinks(network: NetworkRecord, { sandboxes, uplinkMtu, adoptedMacs }: HostModel): LinkState[] {
   const common = { mtu: mtuOf(network, uplinkMtu), up: true, mac: '' };
   const mac = adoptedMacs.get(network.device) ?? bridgeMac(network);
-  const ports = endpointsOf(network.id, sandboxes).filter(({ port }) => port !== '');
+  const ports = new Set(endpointsOf(network.id, sandboxes).flatMap(({ port }) => port || []));
   return [
     { ...common, name: network.device, kind: 'bridge', master: '', mac },
-    ...ports.map(({ port }) => ({ ...common, name: port, kind: 'port', master: network.device }) as const),
+    ...ports.values().map((port) => ({ ...common, name: port, kind: 'port', master: network.device }) as const),
   ];
 }
 
-export function endpointsOf(networkId: string, sandboxes: readonly SandboxRecord[]): EndpointRecord[] {
-  return sandboxes.flatMap(({ endpoints }) => endpoints.filter(({ endpoint }) => endpoint.networkId === networkId));
-}
-
-function bridgeAddresses({ device, subnets }: NetworkRecord): { readonly device: string; readonly address: string }[] {
+export function gatewayAddresses(
+  device: string,
+  subnets: readonly Pick<SubnetRecord, 'cidr' | 'gateway'>[],
+): AddressState[] {
   return subnets.flatMap(({ cidr, gateway }) => {
     const length = parseSubnet(cidr)?.prefix;
-    return length === undefined || gateway === '' ? [] : [{ device, address: `${gateway}/${length}` }];
+    return length === undefined || gateway === '' ? [] : [{ device, address: `${canonical(gateway)}/${length}` }];
   });
 }
 
@@ -271,12 +273,14 @@ function bridgeRules(network: NetworkRecord): BridgeRules {
   };
 }
 
-/** The container's addresses on the first bridge through which the host reaches it. */
+/** The addresses at which the host reaches a container. They belong to the network that replies take, which has its default route. */
 export function gatewayEndpointOf(
   endpoints: readonly EndpointRecord[],
   isGateway: (networkId: string) => boolean,
 ): { ipv4: string; ipv6: string } {
-  const reachable = endpoints.filter(({ endpoint }) => isGateway(endpoint.networkId));
+  const reachable = byGatewayPriority(endpoints)
+    .map(outerOf)
+    .filter(({ endpoint }) => isGateway(endpoint.networkId));
   const first = (family: 'ipv4' | 'ipv6'): string =>
     withoutPrefixLength(reachable.find(({ endpoint }) => endpoint[family] !== '')?.endpoint[family] ?? '');
   return { ipv4: first('ipv4'), ipv6: first('ipv6') };

@@ -66,10 +66,13 @@ test('increments give the same steps, backends and names as planning from scratc
       underlayMtu: 1500,
       localVtep: '',
     };
+    const host = { networks: [], sandboxes: [], uplinkMtu: 1500, hasIpv6: true, adoptedMacs: new Map() };
+    const wholeState = (cluster: Cluster) =>
+      overlayState(network, { ...host, cluster: { ...cluster, states: new Map([[network.id, rebuilt()]]) } });
     for (const { toggledNode, ...change } of changes) {
-      const first = overlayState(network, rebuilt(), before, []);
+      const first = wholeState(before);
       const steps = applyIncrement(network, index, before, stateOf({ ...change, incremental: true }));
-      const second = overlayState(network, rebuilt(), before, []);
+      const second = wholeState(before);
       assertSameItems(steps, planNamespace(second, first));
       assertSameItems(index.balances(), rebuilt().balances());
       assert.deepEqual(answersOf(index), answersOf(rebuilt()));
@@ -78,10 +81,7 @@ test('increments give the same steps, backends and names as planning from scratc
       const others = before.peers.filter(({ nodeId }) => nodeId !== node.nodeId);
       const after = { ...before, peers: others.length < before.peers.length ? others : [...others, node] };
       const peerChange = { before, after, nodeIds: [node.nodeId] };
-      assertSameItems(
-        planOverlayPeers(network, peerChange),
-        planNamespace(overlayState(network, rebuilt(), after, []), second),
-      );
+      assertSameItems(planOverlayPeers(network, peerChange), planNamespace(wholeState(after), second));
       assertSameItems(planHostPeers(peerChange), planNamespace(ingressState(after), ingressState(before)));
       before = after;
     }

@@ -75,7 +75,7 @@ export async function readNamespace({ netlink }: NetlinkSockets, scope: Scope): 
   const names = new Map(links.map((link) => [link.index, link.name]));
   const own = links.filter((link) => linkKinds[link.kind] !== undefined && scope.ownsLink(link.name));
   const tunnelDevices = own.filter((link) => link.kind === 'vxlan');
-  const addressed = own.filter((link) => link.kind !== 'veth');
+  const addressed = own.filter((link) => link.kind !== 'veth' || link.masterIndex === 0);
   const [addresses, neighbours, tunnels, routing] = await Promise.all([
     readOwnAddresses(netlink, addressed),
     Promise.all(tunnelDevices.map((link) => readNeighbours(netlink, link))),

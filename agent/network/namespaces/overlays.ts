@@ -1,24 +1,29 @@
 import { join } from 'node:path';
 import type { Reconciler } from '../../../proto/base/index.ts';
 import { deleteNamespace } from '../../host/index.ts';
+import { Gateway } from '../gateway/gateway.ts';
+import { ownsTable } from './host-plan.ts';
 import { planOverlayPeers } from './increments.ts';
 import { ensureNamespace } from './kernel.ts';
 import { NamespaceReconciler, type NamespaceContext } from './namespace-reconciler.ts';
 import { overlayState } from './overlay-plan.ts';
 import { startReconciler } from '../start-reconciler.ts';
-import { isOverlay, type NetworkRecord } from '../records.ts';
+import { isOverlay, isRouted, type NetworkRecord } from '../records.ts';
 import { skipBridgeFirewall } from '../underlay/sysctl.ts';
 
 export const overlayNamespaceOf = (networkId: string): string => `overlay-${networkId}`;
 
-/** Keeps a namespace, with its reconciler, for each overlay network in the model. */
+/** Keeps a namespace, with its reconciler and its gateway, for each overlay network in the model. */
 export class Overlays {
   readonly #context: NamespaceContext;
+  readonly #host: NamespaceReconciler;
   readonly #namespaces = new Map<string, NamespaceReconciler>();
+  readonly #gateways = new Map<string, Gateway>();
   readonly #reconciler: Reconciler;
 
-  constructor(context: NamespaceContext) {
+  constructor(context: NamespaceContext, host: NamespaceReconciler) {
     this.#context = context;
+    this.#host = host;
     this.#reconciler = startReconciler(context, 'failed to create or remove the namespace of an overlay network', {
       inputs: [context.model.changes.network],
       reconcile: () => this.#reconcile(),
@@ -31,6 +36,12 @@ export class Overlays {
     await Promise.all(networkIds.flatMap((id) => this.#namespaces.get(id)?.applied() ?? []));
   }
 
+  /** Resolves when the gateways of these networks route for the containers in the model. */
+  async routed(networkIds: readonly string[]): Promise<void> {
+    await this.#reconciler.applied();
+    await Promise.all(networkIds.flatMap((id) => this.#gateways.get(id)?.applied() ?? []));
+  }
+
   reconciler(networkId: string): NamespaceReconciler | undefined {
     return this.#namespaces.get(networkId);
   }
@@ -38,20 +49,26 @@ export class Overlays {
   /** Stops all reconcilers, but leaves the overlay namespaces in place. */
   stop(): void {
     void this.#reconciler.stop();
-    for (const namespace of this.#namespaces.values()) namespace.stop();
+    for (const each of [...this.#gateways.values(), ...this.#namespaces.values()]) each.stop();
   }
 
   #reconcile(): void {
     const { networks } = this.#context.model;
     for (const [id, namespace] of this.#namespaces) {
       if (networks.has(id)) continue;
+      this.#gateways.get(id)?.stop();
+      this.#gateways.delete(id);
       namespace.stop();
       deleteNamespace(namespace.path);
       this.#namespaces.delete(id);
     }
-    for (const network of networks.values())
-      if (isOverlay(network) && !this.#namespaces.has(network.id))
-        this.#namespaces.set(network.id, this.#open(network));
+    for (const network of networks.values().filter(isOverlay)) {
+      const { id: networkId } = network;
+      const overlay = this.#namespaces.get(networkId) ?? this.#open(network);
+      this.#namespaces.set(networkId, overlay);
+      if (isRouted(network) && !this.#gateways.has(networkId))
+        this.#gateways.set(networkId, new Gateway(this.#context, { networkId, overlay, host: this.#host }));
+    }
   }
 
   #open(first: NetworkRecord): NamespaceReconciler {
@@ -64,8 +81,8 @@ export class Overlays {
     return new NamespaceReconciler(this.#context, {
       name: `overlay ${name}`,
       path,
-      scope: { ownsLink: (link) => link !== 'lo' },
-      desired: () => overlayState(current(), model.states.get(id), model.cluster(), [...model.sandboxes.values()]),
+      scope: { ownsLink: (link) => link !== 'lo', ...(isRouted(first) && { ownsTable }) },
+      desired: () => overlayState(current(), model.host()),
       inputs: [
         cluster,
         underlay,

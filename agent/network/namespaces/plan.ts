@@ -16,7 +16,7 @@ export interface VxlanState {
 export interface LinkState {
   readonly name: string;
   /**
-   * The link's type. A `port` is the end of a container's veth that is attached to the bridge. It is created with the container, and a plan
+   * The link's type. A `port` is one end of the veth of a container or a gateway. It is created with that container or gateway, and a plan
    * only configures it.
    */
   readonly kind: 'bridge' | 'vxlan' | 'port';

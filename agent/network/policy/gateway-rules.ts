@@ -158,12 +158,15 @@ function addList(table: Table, direction: PolicyDirection, rules: readonly Polic
 function bindingTable(guards: readonly Guard[]): Table {
   const table = emptyTable('bridge');
   const { chains } = table;
-  for (const { record } of guards) chains.set(record.port, { rules: bindingRules(record, 'meta pkttype host accept') });
+  // An outer endpoint needs no chain, because its container is bound on the overlay, and its gateway sends only for its own containers.
+  const attached = guards.filter(({ record }) => record.endpoint.device !== '');
+  for (const { record } of attached)
+    chains.set(record.port, { rules: bindingRules(record, 'meta pkttype host accept') });
   const ports = addMap(
     table,
     'ports',
     'ifname',
-    guards.map(({ record: { port } }) => [`"${port}"`, `goto ${port}`]),
+    attached.map(({ record: { port } }) => [`"${port}"`, `goto ${port}`]),
   );
   const macs = addMap(
     table,

@@ -1,6 +1,7 @@
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { parseAddress } from '../../../proto/model/network/cidr.ts';
 import type { NetworkPolicy, PolicyDirection, PolicyRule } from '../../../proto/model/network/policy.ts';
+import { innerOf } from '../gateway/addresses.ts';
 import { familyOf } from '../ip.ts';
 import { withoutPrefixLength, type EndpointRecord, type SandboxRecord } from '../records.ts';
 
@@ -53,7 +54,8 @@ export function macOf({ mac }: { readonly mac: string }): string {
  * dropped, as are ARP and neighbour discovery messages that would divert another container's traffic. Link-local addresses are allowed only
  * for neighbour discovery, unless `hasLinkLocal` is set.
  */
-export function bindingRules({ endpoint }: EndpointRecord, pass: string, { hasLinkLocal = false } = {}): string[] {
+export function bindingRules(record: EndpointRecord, pass: string, { hasLinkLocal = false } = {}): string[] {
+  const endpoint = innerOf(record);
   const [ipv4, ipv6] = [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)];
   const mac = macOf(endpoint);
   return [

@@ -11,6 +11,7 @@ import {
   type ConntrackEntry,
   type SocketEnds,
 } from '../../host/index.ts';
+import { innerAddress } from '../gateway/addresses.ts';
 import { canonical, familyOf } from '../ip.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkIndex } from '../network-index.ts';
@@ -154,7 +155,7 @@ export async function reviewGateway(changed: readonly Guard[], nodes: Nodes): Pr
   const parties = new Map(
     changed.flatMap((guard) => {
       const policy = policyFrom(guard.policy.audit, (direction) => gatewayRulesOf(guard, direction, nodes));
-      return addressesOf(guard.record.endpoint).map((one) => [canonical(one), { policy, path: guard.sandbox.path }]);
+      return addressesOf(guard.record.endpoint).map((one) => [canonical(one), { policy, guard }]);
     }),
   );
   // As in the tables, `allow-to` applies before DNAT and `allow-from` after it.
@@ -175,12 +176,21 @@ export async function reviewGateway(changed: readonly Guard[], nodes: Nodes): Pr
   const denied = new Map<string, SocketEnds[]>();
   using netlink = Netlink.open(undefined, 'netfilter');
   for (const entry of await readConntrackEntries(netlink))
-    for (const { path, isClient } of deniedEnds(entry)) {
+    for (const { guard, isClient } of deniedEnds(entry)) {
+      const { path, endpoints } = guard.sandbox;
+      // Translate with this endpoint's gateway alone, because the host has another address on each of the container's networks.
+      const inner = (address: string): string =>
+        innerAddress(
+          endpoints.filter(({ outer }) => outer === guard.record),
+          address,
+        );
       const { protocol, replySource, replyDestination, replySourcePort, replyDestinationPort } = entry;
       denied
         .set(path, denied.get(path) ?? [])
         .get(path)
-        ?.push(...socketOf(entry, isClient));
+        ?.push(
+          ...socketOf(entry, isClient).map((one) => ({ ...one, address: inner(one.address), peer: inner(one.peer) })),
+        );
       if (isClient || isSymmetric(entry)) continue;
       const reply = [replySource, replyDestination, protocol, replySourcePort, replyDestinationPort];
       commands.push(addElement('inet', `ended-${familyOf(replySource)}`, reply));

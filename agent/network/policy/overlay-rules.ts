@@ -27,16 +27,26 @@ export interface OverlayPolicies {
   readonly rejectFamily: RejectFamily;
 }
 
+const groupBit = '01:00:00:00:00:00';
 const hasPorts = 'meta l4proto { udp, sctp }';
 const ownKey = 'ether saddr . ether daddr . meta l4proto . th sport . th dport';
 const replyKey = 'ether daddr . ether saddr . meta l4proto . th dport . th sport';
 const passOf = { 'allow-to': 'goto allow-from', 'allow-from': 'goto admit' } as const;
-/** Rules that accept packets of established connections, so that only packets which open a connection reach the policy lists. */
-const entryRules = ['tcp flags & (syn | ack) != syn accept', 'meta l4proto != tcp jump exempt'];
+/**
+ * Rules that accept packets of established connections, so that only packets which open a connection reach the policy lists. They also
+ * accept packets for the gateway, which the host's tables judge.
+ */
+const entryRules = [
+  'tcp flags & (syn | ack) != syn accept',
+  'meta pkttype host accept',
+  'meta l4proto != tcp jump exempt',
+];
+/** The mark of a denied frame on its way to the netdev table. A container cannot set it, because a veth clears marks. */
+const deniedMark = 1;
 export const rejectRules = ['meta l4proto tcp reject with tcp reset', 'reject with icmpx type admin-prohibited'];
 const denyRules: Record<RejectFamily, readonly string[]> = {
   bridge: rejectRules,
-  netdev: [`ether daddr set ${overlayBridgeMac} accept`],
+  netdev: [`meta mark set ${deniedMark} ether daddr set ${overlayBridgeMac} accept`],
   none: ['drop'],
 };
 
@@ -69,7 +79,7 @@ export function overlayTables(policies: OverlayPolicies): Table[] {
  * copies would need another hook that slows down all frames.
  */
 function portRules(record: EndpointRecord, pass: string): string[] {
-  return bindingRules(record, `meta pkttype other ${pass}`, { hasLinkLocal: true });
+  return bindingRules(record, `ether daddr & ${groupBit} == 00:00:00:00:00:00 ${pass}`, { hasLinkLocal: true });
 }
 
 /**
@@ -165,7 +175,7 @@ function refusalTable(): Table {
   const table = emptyTable('netdev');
   table.chains.set('ingress', {
     hook: `ingress device "${overlayBridge}" priority 0`,
-    rules: [`ether daddr != ${overlayBridgeMac} accept`, 'ether daddr set 02:74:73:00:00:02', ...rejectRules],
+    rules: [`meta mark != ${deniedMark} accept`, 'ether daddr set 02:74:73:00:00:02', ...rejectRules],
   });
   return table;
 }

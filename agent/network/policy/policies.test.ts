@@ -9,7 +9,15 @@ import { probeEchoMark } from '../../../proto/model/network/probe-marks.ts';
 import { run, runOrThrow } from '../../host/index.ts';
 import { setSysctls } from '../underlay/sysctl.ts';
 import { TestLab, ask, eventually, resolve, type TestHost } from '../testing/lab.ts';
-import { testNetwork, testNode, testPolicy, testRequest, testState, testTask } from '../testing/policies.ts';
+import {
+  testLayout,
+  testNetwork,
+  testNode,
+  testPolicy,
+  testRequest,
+  testState,
+  testTask,
+} from '../testing/policies.ts';
 
 /* Needs root. Two hosts behind a router, and a machine outside. Every container listens on ports 80 and 81, and `db` publishes 80 as 8080. */
 
@@ -44,6 +52,13 @@ const pings = async (networkNamespace: string, address: string, waitSeconds = 10
   (await run('busybox', ['ping', '-c1', `-W${waitSeconds}`, address], { networkNamespace })).code === 0;
 const addressOf = async (task: NetworkEndpoint, selector: string): Promise<string> =>
   /inet6? ([^/]+)/.exec(await sh(box(task), `ip -o address show ${selector}`))?.[1] ?? '';
+/** The address at which the task's host sees it. */
+async function outerAddressOf(task: NetworkEndpoint): Promise<string> {
+  const bridge = (await hostOf(task).call('listNetworks')).find(({ name }) => name === 'ts_gwbridge');
+  return bridge?.containers.find(({ id }) => id === task.id)?.endpoint.ipv4.split('/')[0] ?? '';
+}
+/** The interface that has a container's default route. */
+const exit = testLayout.singleInterface ? 'eth0' : 'eth1';
 
 async function spread(policies: Record<string, NetworkPolicy>, all: readonly NetworkEndpoint[] = tasks): Promise<void> {
   const endpoints = all.map((task) => ({
@@ -255,7 +270,7 @@ test('allow-to limits outbound traffic, the host itself and published ports, but
   assert.equal(await tryPort(box(far), outside.ipv4, 81), 'open');
   const counted = await denials(2);
   assert.equal(counted.length, 5);
-  assert.ok(counted.includes(`allow-to of web: ${await addressOf(web, 'dev eth1')} 10.77.9.2 6/81 x1`));
+  assert.ok(counted.includes(`allow-to of web: ${await outerAddressOf(web)} 10.77.9.2 6/81 x1`));
   assert.deepEqual(await resolve(box(web), 'db.1.task11'), [db.ipv4]);
   const nameServer = await datagrams(t, lab.client, 53);
   await send((await datagrams(t, box(web))).socket, 'query', 53, outside.ipv4);
@@ -264,17 +279,19 @@ test('allow-to limits outbound traffic, the host itself and published ports, but
 
 test('another address on the gateway bridge does not escape allow-to', async (t) => {
   await spread({ web: testPolicy({ to: ['external udp 5021'] }) });
-  const forged = (await addressOf(web, 'dev eth1')).replace(/\d+$/, '200');
+  const forged = (await addressOf(web, `dev ${exit}`)).replace(/\d+$/, '200');
   const [closed, open] = [await datagrams(t, lab.client, 5020), await datagrams(t, lab.client, 5021)];
-  await sh(box(web), `ip address add ${forged}/32 dev eth1`);
+  await sh(box(web), `ip address add ${forged}/32 dev ${exit}`);
   await send((await datagrams(t, box(web), 0, forged)).socket, 'forged', 5020, outside.ipv4);
-  await sh(box(web), `ip address del ${forged}/32 dev eth1`);
+  await sh(box(web), `ip address del ${forged}/32 dev ${exit}`);
   await send((await datagrams(t, box(web))).socket, 'real', 5021, outside.ipv4);
   await receives(open.received, ['real']);
   assert.deepEqual(closed.received, []);
   const linkLocal = /fe80[^/]+/.exec(await sh(host(2).namespace, 'ip -o address show dev ts_gwbridge scope link'))?.[0];
-  await eventually(async () => assert.ok(await pings(box(far), `${linkLocal}%eth1`, 1)));
-  assert.equal(await pings(box(web), `${linkLocal}%eth1`, 1), false);
+  // Only with Swarm's layout does a container share a link with the host.
+  if (!testLayout.singleInterface)
+    await eventually(async () => assert.ok(await pings(box(far), `${linkLocal}%eth1`, 1)));
+  assert.equal(await pings(box(web), `${linkLocal}%${exit}`, 1), false);
 });
 
 for (const value of ['0', '1'])
@@ -294,7 +311,7 @@ for (const value of ['0', '1'])
       [lab.client, host(2).address, 8080],
       [lab.client, 'fd77:2::2', 8080],
       [host(1).namespace, '127.0.0.1', 8080],
-      [host(1).namespace, await addressOf(db, 'dev eth1'), 80],
+      [host(1).namespace, await outerAddressOf(db), 80],
       [box(near), host(1).address, 8080],
       [box(far), host(2).address, 8080],
     ] as const;
@@ -306,8 +323,8 @@ for (const value of ['0', '1'])
     assert.deepEqual(await outcomes(), Array(7).fill(refused));
     await spread({ db: testPolicy({ from: ['10.77.9.0/24 tcp 80'] }) });
     assert.deepEqual(await outcomes(), ['open', 'open', ...Array(5).fill(refused)]);
-    assert.equal(await pings(box(near), await addressOf(db, 'dev eth1'), 1), false);
-    assert.equal(await pings(box(near), `${await addressOf(db, 'dev eth1 scope link')}%eth1`, 1), false);
+    assert.equal(await pings(box(near), await outerAddressOf(db), 1), false);
+    assert.equal(await pings(box(near), `${await addressOf(db, `dev ${exit} scope link`)}%${exit}`, 1), false);
     await spread({ db: testPolicy({ from: [], audit: true }) });
     await forgetDenials();
     assert.deepEqual(await outcomes(), Array(7).fill('open'));
@@ -388,7 +405,7 @@ test('a task waits for its policy, and inherits no connection with its address',
   const old = testTask('old', { host: 1, number: 20 });
   await spread({}, [...tasks, old]);
   await start(old);
-  const ipv4 = await addressOf(old, 'dev eth1');
+  const ipv4 = await outerAddressOf(old);
   const server = await datagrams(t, lab.client, 5030);
   server.socket.on('message', (message, { address, port }) => server.socket.send(message, port, address));
   const first = await datagrams(t, box(old), 5031);
@@ -404,7 +421,7 @@ test('a task waits for its policy, and inherits no connection with its address',
   await host(1).call('warnings');
   await spread({}, [...tasks, next]);
   await starting;
-  assert.equal(await addressOf(next, 'dev eth1'), ipv4);
+  assert.equal(await outerAddressOf(next), ipv4);
   await send((await datagrams(t, box(next), 5031)).socket, 'next', 5030, outside.ipv4);
   assert.equal(await tryPort(box(next), db.ipv4, 80), refused);
   await eventually(async () => assert.match((await denials(1)).join(), /allow-to of next: \S+ 10.77.9.2 17\/5030 x1/));
@@ -530,8 +547,6 @@ test('an encrypted network has the same rules', async () => {
 
 test('without policies, nothing is left of them', async () => {
   await spread({});
-  for (const number of [1, 2]) {
-    assert.equal(await sh(overlayOf(number), 'nft list ruleset'), '');
-    assert.doesNotMatch(await sh(host(number).namespace, 'nft list tables'), /policy/);
-  }
+  for (const namespace of [1, 2].flatMap((number) => [overlayOf(number), host(number).namespace]))
+    assert.doesNotMatch(await sh(namespace, 'nft list tables'), /policy/);
 });

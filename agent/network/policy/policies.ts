@@ -4,12 +4,18 @@ import { isEqual } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { Netlink, deleteConntrackEntries } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
-import { endpointsOf } from '../namespaces/host-plan.ts';
 import { canonical } from '../ip.ts';
 import { overlayNamespaceOf, type Overlays } from '../namespaces/overlays.ts';
 import { attempted } from '../start-reconciler.ts';
 import { RecordStore } from '../record-store.ts';
-import { addressesOf, isGatewayName, type EndpointRecord, type SandboxRecord } from '../records.ts';
+import {
+  addressesOf,
+  endpointsOf,
+  isGatewayName,
+  outerOf,
+  type EndpointRecord,
+  type SandboxRecord,
+} from '../records.ts';
 import type { AttachmentRequest } from '../types.ts';
 import { gatewayDenial, overlayDenial, type Denial } from './denials.ts';
 import { gatewayTables } from './gateway-rules.ts';
@@ -259,8 +265,8 @@ export class Policies {
 
   #gatewayGuards(sandbox: SandboxRecord): Guard[] {
     const [guard] = this.#overlayGuards(sandbox);
-    const record = sandbox.endpoints.find(({ endpoint }) => isGatewayName(endpoint.networkName));
-    return guard === undefined || record === undefined ? [] : [{ ...guard, record }];
+    const records = sandbox.endpoints.map(outerOf).filter(({ endpoint }) => isGatewayName(endpoint.networkName));
+    return guard === undefined ? [] : records.map((record) => ({ ...guard, record }));
   }
 
   #taskOf({ endpoint: { networkId, endpointId } }: EndpointRecord): NetworkEndpoint | undefined {

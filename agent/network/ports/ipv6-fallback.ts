@@ -1,6 +1,7 @@
 import type { Input, Reconciler } from '../../../proto/base/index.ts';
 import { Netlink, openSocket, type BoundSocket, type SocketOptions } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
+import { innerAddress } from '../gateway/addresses.ts';
 import { attempted, startReconciler, whenChanged } from '../start-reconciler.ts';
 import { fallbackRequests, type RelayedPort } from './fallback-rules.ts';
 import { relayTcp, relayUdp, type Relay } from './relay.ts';
@@ -96,7 +97,9 @@ export class Ipv6Fallback {
     );
     if (targets.length === 0) return undefined;
     const { ipv4, ipv6 } = model.gatewayAddresses(this.#containerId);
-    return ipv4 === '' || ipv6 === '' ? undefined : { namespace: sandbox.path, ipv4, ipv6, targets };
+    return ipv4 === '' || ipv6 === ''
+      ? undefined
+      : { namespace: sandbox.path, ipv4, ipv6: innerAddress(sandbox.endpoints, ipv6), targets };
   }
 
   #closeRelays(): void {

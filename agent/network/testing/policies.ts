@@ -22,6 +22,9 @@ export const testNode = (number: number): NodeAddress => ({
   },
 });
 
+/** The layout of the tests' networks. A file that repeats other files' tests with Swarm's layout changes it before it loads them. */
+export const testLayout = { singleInterface: true };
+
 /** It has the subnets `10.NUMBER.0.0/24` and `fd0NUMBER::/64`. */
 export const testNetwork = (number: number): Network => ({
   id: `net${number}`,
@@ -31,6 +34,7 @@ export const testNetwork = (number: number): Network => ({
   vni: 4096 + number,
   error: '',
   removing: false,
+  ...testLayout,
   subnets: [
     { cidr: `10.${number}.0.0/24`, gateway: `10.${number}.0.1`, range: '' },
     { cidr: `fd0${number}::/64`, gateway: `fd0${number}::1`, range: '' },

@@ -79,6 +79,25 @@ export function tuneGatewayBridge(device: string): void {
   }
 }
 
+/**
+ * Makes a namespace a router. Call it before its interfaces are created: without duplicate address detection, their link-local addresses
+ * work at once, and the kernel needs those to forward IPv6.
+ */
+export function tuneRouter(namespace: string): void {
+  const settings = {
+    'ipv4/ip_forward': 1,
+    'ipv4/conf/all/rp_filter': 0,
+    'ipv4/conf/default/rp_filter': 0,
+    'ipv6/conf/all/forwarding': 1,
+    'ipv6/conf/default/accept_dad': 0,
+    'ipv6/conf/default/disable_ipv6': 0,
+  };
+  inNamespace(namespace, () => {
+    for (const [name, value] of Object.entries(settings))
+      if (existsSync(`${netDirectory}/${name}`)) writeIfOther(`${netDirectory}/${name}`, `${value}`);
+  });
+}
+
 function writeIfOther(path: string, value: string): void {
   if (readFileSync(path, 'utf8').trim() !== value) writeFileSync(path, value);
 }

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { copyIntervalMsDefault } from '../../../proto/model/data/replication-options.ts';
+import { problemsOfLayout } from '../../../proto/model/network/layout.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseCount, parseNanoseconds } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
@@ -14,6 +15,7 @@ import { withUnsupported } from '../shared/unsupported.ts';
 type SwarmSpec = DataPathSpec &
   Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft' | 'Audit', Record<string, number>>> & {
     MeshSubnet?: string;
+    NetworkLayout?: string;
     EncryptionConfig?: { AutoLockManagers: boolean };
   };
 
@@ -22,7 +24,7 @@ export const noExternalCa = 'the managers sign node certificates themselves';
 function setting(
   flags: string,
   description: string,
-  section: Exclude<keyof SwarmSpec, 'DataPath' | 'EncryptionConfig' | 'MeshSubnet'>,
+  section: Exclude<keyof SwarmSpec, 'DataPath' | 'EncryptionConfig' | 'MeshSubnet' | 'NetworkLayout'>,
   key: string,
   min = 1,
 ): Flag<SwarmSpec> {
@@ -89,6 +91,16 @@ const settings: readonly Flag<SwarmSpec>[] = [
     description: 'IPv4 /16 for the routing mesh (default: 10.255.0.0/16, unless a host network overlaps it)',
     apply: (spec, text) => void (spec.MeshSubnet = text),
   },
+  {
+    flags: '--network-layout <layout>',
+    description:
+      'layout of overlay networks that are created from now on: compose gives a container one interface, and swarm adds another for outside traffic (default for a new cluster: compose)',
+    apply: (spec, text) => {
+      const [problem] = problemsOfLayout('--network-layout', text);
+      if (problem !== undefined) throw new AppError('invalid', problem);
+      spec.NetworkLayout = text;
+    },
+  },
 ];
 
 /** The flags that `cluster init` and `cluster update` share. */
@@ -120,6 +132,8 @@ export function updateCommand(context: Context): Command {
     const body = applySettings(command, swarm.Spec);
     if (command.getOptionValue('copyInterval') !== undefined)
       await requireSupported(context, 'ClusterSpec', { copyIntervalMs: copyIntervalMsDefault });
+    const { networkLayout } = command.opts<{ networkLayout?: string }>();
+    if (networkLayout !== undefined) await requireSupported(context, 'ClusterSpec', { networkLayout });
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
     if (body.EncryptionConfig?.AutoLockManagers && !hadAutolock)
       printMessage(context.io, unlockInstructions(await fetchUnlockKey(engine)));

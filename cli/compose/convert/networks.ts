@@ -5,6 +5,7 @@ import { checkNetworkOptions } from '../../../proto/model/network/network-option
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { Fields } from '../fields.ts';
 import { problemsOfEncryptedOption } from '../../../proto/model/network/encryption.ts';
+import { problemsOfLayoutOption } from '../../../proto/model/network/layout.ts';
 import type { Conversion } from '../project.ts';
 import { tableOf, type Entry, type Table } from '../tree.ts';
 import { freeRange } from '../../../proto/model/network/free-range.ts';
@@ -67,7 +68,8 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     subnets: fields.section('ipam', subnetsOf) ?? [],
   };
   for (const { message } of checkNetworkOptions(spec)) conversion.warn(fields.positionOf('driver_opts'), message);
-  for (const problem of problemsOfEncryptedOption(spec)) fields.refuse('driver_opts', problem);
+  for (const problem of [...problemsOfEncryptedOption(spec), ...problemsOfLayoutOption(spec)])
+    fields.refuse('driver_opts', problem);
   if (fields.parsed('enable_ipv4', parseFlag) === false)
     conversion.warn(fields.positionOf('enable_ipv4'), 'enable_ipv4: false has no effect: networks always have IPv4');
   fields.finish();

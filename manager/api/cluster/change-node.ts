@@ -125,6 +125,7 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   // Keep the settings that the request lacks, because Docker's clients and older ones send the spec back without them.
   for (const key of ['auditRetentionMs', 'previewsMax', 'rebalanceDelayMs', 'copyIntervalMs'] as const)
     if (cluster.spec[key] !== undefined) spec[key] ??= cluster.spec[key];
+  if (cluster.spec.networkLayout !== undefined) spec.networkLayout ??= cluster.spec.networkLayout;
   setAutolock(tx, spec.autolock === true);
   const { forceRotate = 0 } = cluster.spec;
   // Keep the stored `forceRotate` counter if the request has none, because older clients do not know the field.

@@ -1,6 +1,7 @@
 import type { NetworkSpec } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
 import { containersOn } from '../../../proto/model/network/attachable.ts';
 import { parseEncryptedOption } from '../../../proto/model/network/encryption.ts';
+import { getsSingleInterface } from '../../../proto/model/network/layout.ts';
 import {
   containsAddress,
   isEqual,
@@ -15,6 +16,7 @@ import {
 } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { requireSupported } from '../cluster/feature-gate.ts';
 import { wireguardPortConflicts } from './data-path-port.ts';
 import { refuseUsed } from '../objects/refuse-used.ts';
 import { refuse, type ObjectChange } from '../objects/object-change.ts';
@@ -26,9 +28,11 @@ export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK
   const spec = { ...object.spec, driver: object.spec.driver === '' ? 'overlay' : object.spec.driver };
   refuse(problemsOfNetwork(spec));
   refuse(problemsWithOthers(tx.view, spec));
-  if (parseEncryptedOption(spec.driverOptions) !== true) return tx.create('NETWORK', { spec });
-  refuse(wireguardPortConflicts(tx.view));
-  return tx.create('NETWORK', { spec, encrypted: true });
+  const encrypted = parseEncryptedOption(spec.driverOptions) === true;
+  if (encrypted) refuse(wireguardPortConflicts(tx.view));
+  const singleInterface = getsSingleInterface(spec, tx.view.cluster()?.spec);
+  if (singleInterface) requireSupported(tx.view, 'Network', { singleInterface });
+  return tx.create('NETWORK', { spec, ...(encrypted && { encrypted }), ...(singleInterface && { singleInterface }) });
 }
 
 /**

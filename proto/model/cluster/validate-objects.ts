@@ -2,6 +2,7 @@ import type { ClusterSpec } from '../../gen/tallship/v1/ClusterSpec.ts';
 import type { DataSpec } from '../../gen/tallship/v1/DataSpec.ts';
 import type { NodeSpec } from '../../gen/tallship/v1/NodeSpec.ts';
 import { problemsOfCopyInterval } from '../data/replication-options.ts';
+import { problemsOfLayout } from '../network/layout.ts';
 import { bitsOf, parseCidr } from '../network/cidr.ts';
 import { problemsOfAuditRetention } from '../rights/audit.ts';
 import { problemsOfOutageTimings } from './outage.ts';
@@ -38,6 +39,7 @@ export function problemsOfCluster(spec: ClusterSpec): string[] {
     ...problemsOfOutageTimings(spec),
     ...problemsOfAuditRetention(spec),
     ...problemsOfCopyInterval(spec),
+    ...problemsOfLayout('the network layout', spec.networkLayout),
   ];
   const { heartbeatPeriodMs: period, certificateLifetimeMs: lifetime, addressPools } = spec;
   if (period !== undefined && (period < heartbeatMs.min || period > heartbeatMs.max)) {

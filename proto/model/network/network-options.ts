@@ -1,6 +1,7 @@
 /** The driver options of networks: those that each driver supports, and what happens to the others. */
 import type { NetworkSpecInput } from '../../gen/tallship/v1/NetworkSpec.ts';
 import type { Finding } from '../labels/check.ts';
+import { layoutOption } from './layout.ts';
 
 const bridge = 'com.docker.network.bridge';
 export const bridgeNameOption = `${bridge}.name`;
@@ -9,7 +10,7 @@ export const masqueradeOption = `${bridge}.enable_ip_masquerade`;
 
 const mtu = ['com.docker.network.driver.mtu', 'mtu'];
 const honoured: ReadonlyMap<string, readonly string[]> = new Map([
-  ['overlay', ['encrypted', ...mtu]],
+  ['overlay', ['encrypted', layoutOption, ...mtu]],
   ['bridge', [bridgeNameOption, iccOption, masqueradeOption, ...mtu]],
   ['macvlan', ['parent', 'macvlan_mode', ...mtu]],
 ]);

@@ -2,6 +2,7 @@ import type { NetworkSpec } from '../../gen/tallship/v1/NetworkSpec.ts';
 import type { Subnet } from '../../gen/tallship/v1/Subnet.ts';
 import { bitsOf, containsAddress, formatAddress, overlaps, parseAddress, parseCidr, type Cidr } from './cidr.ts';
 import { problemsOfEncryptedOption } from './encryption.ts';
+import { problemsOfLayoutOption } from './layout.ts';
 import { problemsOfLabels, problemsOfName } from '../validate-name.ts';
 
 /** Drivers that a cluster network may have. `host` and `none` exist once and are made with the cluster. */
@@ -16,6 +17,7 @@ export function problemsOfNetwork(spec: NetworkSpec): string[] {
     ...problemsOfLabels(spec.labels),
     ...problemsOfDriver(spec),
     ...problemsOfEncryptedOption(spec),
+    ...problemsOfLayoutOption(spec),
     ...spec.subnets.flatMap(problemsOfSubnet),
     ...ownOverlaps(spec.subnets),
   ];

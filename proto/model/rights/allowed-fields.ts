@@ -127,7 +127,7 @@ const specs = {
   network: {
     ...allow('name', 'labels', 'internal', 'attachable', 'ipv6'),
     driver: matching(/^overlay$/),
-    driverOptions: keysMatching(/^(encrypted|mtu|com\.docker\.network\.driver\.mtu)$/),
+    driverOptions: keysMatching(/^(encrypted|layout|mtu|com\.docker\.network\.driver\.mtu)$/),
     subnets: false,
   },
   data: allow('name', 'labels', 'data', 'templateDriver'),

@@ -89,6 +89,11 @@ export interface ClusterSpecInput {
    * an earlier release lacks the field, and copies every 30 seconds. An update without this field keeps the setting.
    */
   'copyIntervalMs'?: (number | string | Long);
+  /**
+   * The layout of overlay networks that are created without the driver option `layout`: `compose` or `swarm`. A cluster from an
+   * earlier release lacks the field, and uses `swarm`. An update without this field keeps the setting.
+   */
+  'networkLayout'?: (string);
 }
 
 export interface ClusterSpec {
@@ -176,4 +181,9 @@ export interface ClusterSpec {
    * an earlier release lacks the field, and copies every 30 seconds. An update without this field keeps the setting.
    */
   'copyIntervalMs'?: (number);
+  /**
+   * The layout of overlay networks that are created without the driver option `layout`: `compose` or `swarm`. A cluster from an
+   * earlier release lacks the field, and uses `swarm`. An update without this field keeps the setting.
+   */
+  'networkLayout'?: (string);
 }

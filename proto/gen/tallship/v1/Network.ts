@@ -32,6 +32,11 @@ export interface NetworkInput {
    * never cleared.
    */
   'encrypted'?: (boolean);
+  /**
+   * True if the overlay network has the layout `compose`, in which a container's one interface also leads out of the network. Otherwise the
+   * container gets a second interface for that, as in Swarm. It is decided when the network is created.
+   */
+  'singleInterface'?: (boolean);
 }
 
 export interface Network {
@@ -61,4 +66,9 @@ export interface Network {
    * never cleared.
    */
   'encrypted'?: (boolean);
+  /**
+   * True if the overlay network has the layout `compose`, in which a container's one interface also leads out of the network. Otherwise the
+   * container gets a second interface for that, as in Swarm. It is decided when the network is created.
+   */
+  'singleInterface'?: (boolean);
 }

@@ -1,0 +1,185 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { after, before, test } from 'node:test';
+import { run, runOrThrow } from '../../host/index.ts';
+import { TestLab, ask, eventually } from '../testing/lab.ts';
+import { testNetwork, testNode, testRequest, testState, testTask } from '../testing/policies.ts';
+
+/*
+ * Needs root. One host, and a machine outside. Network 1 has IPv6, network 2 has none, network 3 is internal, and network 4 has Swarm's
+ * layout. hosts.test.ts and policy/policies.test.ts cover what both layouts share.
+ */
+
+const lab = new TestLab();
+const host = () => lab.hosts[0] ?? assert.fail();
+const sh = async (networkNamespace: string, script: string): Promise<string> =>
+  (await runOrThrow('sh', ['-ec', script], { networkNamespace })).stdout.trim();
+const pings = async (networkNamespace: string, address: string, ...options: string[]): Promise<boolean> =>
+  (await run('busybox', ['ping', '-c1', '-W1', ...options, address], { networkNamespace })).code === 0;
+
+const networks = [
+  testNetwork(1),
+  { ...testNetwork(2), subnets: testNetwork(2).subnets.slice(0, 1) },
+  { ...testNetwork(3), spec: { ...testNetwork(3).spec, internal: true } },
+  { ...testNetwork(4), singleInterface: false },
+];
+const taskOn = (network: number, number: number) => ({
+  ...testTask('web', { host: 1, number, network }),
+  ...(network === 2 && { ipv6: '' }),
+});
+const service = { id: 'web', name: 'web', aliases: [], mode: 'VIP' as const, ipv4: '10.1.0.2', ipv6: '' };
+
+/** Starts a container on some networks, and publishes its port 80 as 8000 + `number` if it has a way out. */
+async function start(number: number, numbers: readonly number[], change: object = {}): Promise<string> {
+  const attachments = numbers.flatMap((one) => testRequest(taskOn(one, number), `net${one}`).attachments);
+  const ports = (['tcp', 'udp'] as const).map((protocol) => ({
+    protocol,
+    containerPort: 80,
+    hostPort: 8000 + number,
+    hostIp: '',
+  }));
+  const own = { containerId: `c${number}`, attachments, ports: numbers.join() === '3' ? [] : ports };
+  return (await host().call('setUp', { ...testRequest(taskOn(1, number)), ...own, ...change })).namespacePath;
+}
+
+async function outerAddressOf(containerId: string, family: 'ipv4' | 'ipv6'): Promise<string> {
+  const bridge = (await host().call('listNetworks')).find(({ name }) => name === 'ts_gwbridge');
+  return bridge?.containers.find(({ id }) => id === containerId)?.endpoint[family].split('/')[0] ?? '';
+}
+
+let [dual, plain] = ['', ''];
+
+before(async () => {
+  await lab.start(1);
+  await host().call('applyNodes', [testNode(1)]);
+  for (const network of networks) {
+    const isFirst = network.id === 'net1';
+    const state = testState(network.id, isFirst ? [taskOn(1, 11)] : []);
+    await host().call('applyNetwork', network, { ...state, services: isFirst ? [service] : [] });
+  }
+  [dual, plain] = [await start(11, [1]), await start(12, [2])];
+  await lab.serve(dual, 80, 'dual', ['10.1.0.11', 'fd01::11']);
+  await lab.serve(plain, 80, 'plain');
+  await lab.serve(lab.client, 80, 'outside');
+  await lab.serve(host().namespace, 81, 'host');
+});
+
+after(() => lab.stop());
+
+test('a container has one interface, which has its default route and its published ports', async () => {
+  assert.deepEqual((await sh(dual, 'ip -br link')).match(/^\w+/gm), ['lo', 'eth0']);
+  assert.match(await sh(dual, 'ip route get 192.0.2.1'), /via 10\.1\.0\.1 dev eth0 src 10\.1\.0\.11 /);
+  assert.equal(await ask(lab.client, '10.77.1.2', 8011), 'dual 10.77.9.2');
+  assert.equal(await ask(lab.client, 'fd77:1::2', 8011), 'dual fd77:9::2');
+  assert.equal(await ask(dual, '10.77.9.2', 80), 'outside 10.77.1.2');
+  assert.equal(await ask(dual, 'fd77:9::2', 80), 'outside fd77:1::2');
+  assert.deepEqual((await host().call('observe')).differences, []);
+});
+
+test('the gateway address stands for the host, which has no route to the subnet', async () => {
+  assert.equal(await ask(host().namespace, '127.0.0.1', 8011), 'dual 10.1.0.1');
+  for (const from of [dual, plain]) assert.equal(await ask(from, '10.77.1.2', 8011), 'dual 10.1.0.1');
+  for (const address of ['10.1.0.1', 'fd01::1', '10.77.1.2', '172.18.0.1'])
+    assert.match(await ask(dual, address, 81), /^host /, address);
+  assert.doesNotMatch(await sh(host().namespace, 'ip route show table all'), /10\.1\.0\.|fd01:/);
+});
+
+test('a network without IPv6 still serves IPv6 clients, and reaches IPv6 hosts', async () => {
+  assert.equal(await ask(lab.client, 'fd77:1::2', 8012), 'plain fd77:9::2');
+  assert.equal(await ask(plain, 'fd77:9::2', 80), 'outside fd77:1::2');
+  await lab.serve(await start(13, [2]), 80, 'only IPv4', ['0.0.0.0']);
+  assert.equal(await ask(lab.client, 'fd77:1::2', 8013), 'only IPv4 10.2.0.1');
+});
+
+for (const network of [2, 4])
+  test(`a container on network ${network} can turn IPv6 off`, async () => {
+    const attachments = testRequest({ ...taskOn(network, 20 + network), ipv6: '' }, `net${network}`).attachments;
+    const path = await start(20 + network, [], { attachments, sysctls: { 'net.ipv6.conf.all.disable_ipv6': '1' } });
+    assert.equal(await ask(path, '10.77.9.2', 80), 'outside 10.77.1.2');
+  });
+
+test('the gateway connects no two containers, and an internal network has none', async () => {
+  const outer = await outerAddressOf('c11', 'ipv4');
+  const [neighbour, internal, swarm] = [await start(14, [1]), await start(15, [3]), await start(16, [4])];
+  assert.ok(await pings(host().namespace, outer));
+  assert.ok(await pings(neighbour, '10.1.0.11'));
+  await sh(neighbour, 'ip route add 10.1.0.11 via 10.1.0.1');
+  await sh(internal, 'ip route add default via 10.3.0.1');
+  const attempts = [neighbour, plain, internal, swarm].flatMap((from) =>
+    ['10.1.0.11', outer].map((to) => pings(from, to)),
+  );
+  assert.deepEqual(await Promise.all([...attempts, pings(internal, '10.77.9.2')]), Array(9).fill(false));
+});
+
+test('published ports follow the default route of a container on several networks', async () => {
+  const attachments = [3, 4, 2, 1].flatMap((one) =>
+    testRequest(taskOn(one, 17), `net${one}`).attachments.map((own) => ({
+      ...own,
+      gatewayPriority: one === 1 ? 5 : 0,
+    })),
+  );
+  const path = await start(17, [], { attachments });
+  await lab.serve(path, 80, 'many');
+  const works = async (gateway: string): Promise<void> => {
+    assert.equal(await ask(lab.client, '10.77.1.2', 8017), 'many 10.77.9.2');
+    assert.equal(await ask(host().namespace, '127.0.0.1', 8017), `many ${gateway}`);
+    for (const address of ['10.2.0.1', '172.18.0.1']) assert.match(await ask(path, address, 81), /^host /);
+  };
+  await works('10.1.0.1');
+  await host().call('disconnect', 'c17', 'net1');
+  await works('10.2.0.1');
+});
+
+for (const [address, target, any] of [
+  ['10.77.1.2', '10.77.9.2', '0.0.0.0'],
+  ['fd77:1::2', 'fd77:9::2', '::'],
+] as const)
+  test(`ICMP errors and fragments pass the gateway in both directions, with ${address}`, async () => {
+    const signal = AbortSignal.timeout(20_000);
+    const isRefused = async (from: string, to: string, port: number): Promise<void> => {
+      const socket = await lab.datagrams(from, 0, any);
+      socket.connect(port, to, () => socket.send('?'));
+      assert.equal((await once(socket, 'error', { signal }))[0].code, 'ECONNREFUSED');
+    };
+    // Over IPv6, a relay listens on the published port in the program's place.
+    if (any === '::') await isRefused(host().namespace, await outerAddressOf('c12', 'ipv6'), 9);
+    else await isRefused(lab.client, address, 8012);
+    await isRefused(plain, target, 9);
+    const [server, client] = [await lab.datagrams(dual, 80, any), await lab.datagrams(lab.client, 0, any)];
+    server.on('message', (message, from) => server.send(message, from.port, from.address));
+    await eventually(async () => {
+      // The first datagram may only teach the client the overlay's MTU.
+      client.send(Buffer.alloc(4000, 7), 8011, address);
+      const [echo] = await once(client, 'message', { signal: AbortSignal.timeout(500) });
+      assert.deepEqual(echo, Buffer.alloc(4000, 7));
+    });
+    await eventually(async () => {
+      client.send(Buffer.alloc(1450), 8011, address);
+      assert.match(await sh(lab.client, `ip route get ${address}`), /mtu 1450/);
+    });
+  });
+
+test('what a container forwards reaches virtual IPs and the outside', async () => {
+  const [vpn, client] = [await start(18, [1], { sysctls: { 'net.ipv4.ip_forward': '1' } }), lab.namespace('roaming')];
+  await sh(
+    vpn,
+    `ip link add tunnel up type veth peer name tunnel netns ${client}; ip address add 10.8.0.1/24 dev tunnel
+    iptables -t nat -A POSTROUTING -s 10.8.0.0/24 -o eth0 -j MASQUERADE`,
+  );
+  await sh(client, 'ip link set tunnel up; ip address add 10.8.0.2/24 dev tunnel; ip route add default via 10.8.0.1');
+  assert.equal(await ask(client, '10.1.0.2', 80), 'dual 10.1.0.18');
+  assert.equal(await ask(client, '10.77.9.2', 80), 'outside 10.77.1.2');
+});
+
+test('the uplink goes with the last container, and returns with the next', async () => {
+  const overlay = `${lab.directory}/host1/run/namespaces/overlay-net2`;
+  for (const number of [12, 13, 17, 22]) await host().call('tearDown', `c${number}`);
+  await eventually(async () =>
+    assert.doesNotMatch(await sh(overlay, 'ip -br link; nft list ruleset'), /^up0|elements/m),
+  );
+  for (let round = 0; round < 3; round++) {
+    assert.equal(await ask(await start(19, [2]), '10.77.9.2', 80), 'outside 10.77.1.2');
+    await host().call('tearDown', 'c19');
+  }
+  assert.deepEqual(await host().call('warnings'), []);
+});
