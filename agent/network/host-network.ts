@@ -16,7 +16,9 @@ import type { BaseContext } from './base-context.ts';
 import type { Context } from './context.ts';
 import { ImportedPorts } from './ports/imported-ports.ts';
 import { Firewall } from './firewall/firewall.ts';
-import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './namespaces/host-plan.ts';
+import { uplinkPortOf } from './gateway/addresses.ts';
+import { hostStateWithUplinks } from './gateway/gateway-plan.ts';
+import { firewallState, ingressDevice, ownsHostLink, ownsTable } from './namespaces/host-plan.ts';
 import { HostResolver } from './names/host-resolver.ts';
 import { HostSettings } from './underlay/host-settings.ts';
 import { planHostPeers } from './namespaces/increments.ts';
@@ -30,7 +32,7 @@ import { PathMonitor } from './paths/path-monitor.ts';
 import { Policies } from './policy/policies.ts';
 import type { AddressPool } from './address-pool.ts';
 import { attempted } from './start-reconciler.ts';
-import { endpointsOf, isGatewayName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
+import { endpointsOf, isGatewayName, isBridge, isOverlay, isRouted, type NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './names/resolver-files.ts';
 import { Sandboxes } from './containers/sandboxes.ts';
 import { raiseNeighbourLimits } from './underlay/sysctl.ts';
@@ -132,6 +134,7 @@ export class HostNetwork implements ContainerNetwork {
       desired: () => ({ ...firewallState(model.host()), restricted: hostSettings.restricted() }),
       devices: () => [
         ...[...model.networks.values()].filter(isBridge).map(({ device }) => device),
+        ...[...model.networks.values()].filter(isRouted).map(uplinkPortOf),
         ...(model.cluster().self === undefined ? [] : [ingressDevice]),
       ],
       inputs: [
@@ -158,7 +161,7 @@ export class HostNetwork implements ContainerNetwork {
       name: 'host',
       path: '',
       scope: { ownsLink: (name) => model.ownsLink(name), ownsTable },
-      desired: () => hostState(model.host()),
+      desired: () => hostStateWithUplinks(model.host()),
       inputs: [changes.cluster, changes.underlay, changes.network],
       increments: (enqueue) => [changes.peers.filter((change) => enqueue(planHostPeers(change)))],
       onRead: () => hostSettings.onRead(),

@@ -43,12 +43,12 @@ export interface NetworkRecord {
 
 export interface EndpointRecord {
   readonly endpoint: Endpoint;
-  /** The name of the bridge port, which is the outer end of the container's veth. It is empty for macvlan. */
+  /** The name of the bridge port, which is the outer end of the container's veth. It is empty for macvlan, and for an outer endpoint. */
   readonly port: string;
   readonly attachment: AttachmentRequest;
   /**
-   * The endpoint on a gateway bridge that stands for this one outside its overlay network. It has no interface in the container: the
-   * network's gateway translates the addresses, and all of the network's containers share its bridge port and its MAC address.
+   * The endpoint on a gateway bridge that stands for this one outside its overlay network. It has only addresses, and neither an
+   * interface nor a bridge port: the host routes them to the network's gateway, which translates them.
    */
   readonly outer?: EndpointRecord;
 }

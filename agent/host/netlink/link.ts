@@ -53,6 +53,8 @@ export interface NewLink {
   readonly mtu?: number;
   readonly up?: boolean;
   readonly masterIndex?: number;
+  /** Turns off ARP and neighbour discovery, also for a veth's peer. The link then sends every frame to its own MAC address. */
+  readonly noArp?: boolean;
   /** A descriptor of the namespace in which to create the link. A VXLAN's UDP socket stays in the netlink socket's namespace. */
   readonly namespace?: number;
 }
@@ -79,24 +81,32 @@ const knownAttributes: ReadonlySet<number> = new Set(Object.values(attribute));
 const infoAttribute = { kind: 1, data: 2, slaveKind: 4, slaveData: 5 };
 const vxlanAttribute = { id: 1, local: 4, learning: 7, port: 15, proxy: 11, local6: 17 };
 const upFlag = 1;
+const noArpFlag = 0x80;
 /**
  * Gives a veth one transmit and one receive queue (IFLA_NUM_TX_QUEUES, IFLA_NUM_RX_QUEUES). By default, the kernel creates one queue per
  * CPU and then waits for an RCU grace period to disable all but the first.
  */
 const singleQueue: readonly Attribute[] = [31, 32].map((type) => ({ type, value: u32(1) }));
 
+interface LinkHeader {
+  readonly index?: number;
+  readonly up?: boolean | undefined;
+  readonly noArp?: boolean | undefined;
+}
+
 /** struct ifinfomsg, whose last field says which flags are given. */
-function header({ index = 0, up }: { readonly index?: number; readonly up?: boolean | undefined }): Buffer {
+function header({ index = 0, up, noArp }: LinkHeader): Buffer {
   const buffer = Buffer.alloc(16);
+  const arpFlags = noArp === true ? noArpFlag : 0;
   buffer.writeInt32LE(index, 4);
-  buffer.writeUInt32LE(up === true ? upFlag : 0, 8);
-  buffer.writeUInt32LE(up === undefined ? 0 : upFlag, 12);
+  buffer.writeUInt32LE((up === true ? upFlag : 0) | arpFlags, 8);
+  buffer.writeUInt32LE((up === undefined ? 0 : upFlag) | arpFlags, 12);
   return buffer;
 }
 
 export function createLink(link: NewLink): KernelRequest {
   const info: Attribute[] = [{ type: infoAttribute.kind, value: text(link.kind.kind) }];
-  const data = kindData(link.kind);
+  const data = kindData(link);
   if (data.length > 0) info.push({ type: infoAttribute.data, value: data });
   const attributes: Attribute[] = [
     ...commonAttributes(link),
@@ -108,7 +118,7 @@ export function createLink(link: NewLink): KernelRequest {
     action: `create ${link.kind.kind} ${link.name}`,
     type: linkMessage.create,
     flags: requestFlag.create | requestFlag.exclusive,
-    body: Buffer.concat([header({ up: link.up }), encodeAttributes(attributes)]),
+    body: Buffer.concat([header({ up: link.up, noArp: link.noArp }), encodeAttributes(attributes)]),
   };
 }
 
@@ -122,7 +132,7 @@ function commonAttributes(link: LinkChange): Attribute[] {
   ];
 }
 
-function kindData(kind: LinkKind): Attribute[] {
+function kindData({ kind, noArp }: NewLink): Attribute[] {
   switch (kind.kind) {
     case 'bridge':
     case 'wireguard':
@@ -132,7 +142,7 @@ function kindData(kind: LinkKind): Attribute[] {
       return [
         {
           type: 1,
-          value: Buffer.concat([header({}), encodeAttributes([...commonAttributes(kind.peer), ...singleQueue])]),
+          value: Buffer.concat([header({ noArp }), encodeAttributes([...commonAttributes(kind.peer), ...singleQueue])]),
         },
       ];
     case 'macvlan':

@@ -15,9 +15,7 @@ import {
 import type { LinkKind, PortChange } from '../../host/index.ts';
 import type { ContainerRoute } from './container-state.ts';
 import { readLink, readLinkIndex, withNamespace } from '../namespaces/kernel.ts';
-import { isIccEnabled, type NetworkRecord } from '../records.ts';
 import type { Endpoint } from '../types.ts';
-import { bridgeCallsIptables } from '../underlay/sysctl.ts';
 
 const loopbackIndex = 1;
 
@@ -34,15 +32,6 @@ export interface VethConfig extends InterfaceConfig {
   readonly port: string;
   readonly bridge: string;
   readonly portOptions: PortChange | undefined;
-}
-
-/**
- * Returns the bridge port options for a network's containers. If iptables sees bridged frames, a connection to a published port stays on
- * the bridge and needs hairpin mode, and firewall rules isolate the containers. Otherwise port isolation separates the containers, and
- * published ports are routed through the host.
- */
-export function portOptionsOf(network: NetworkRecord): PortChange {
-  return { hairpin: true, isolated: !isIccEnabled(network) && !bridgeCallsIptables() };
 }
 
 /** Creates a veth pair between a bridge in the socket's namespace and the container. A leftover link with the port's name is replaced. */

@@ -1,6 +1,9 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import type { Cidr } from '../../../proto/model/network/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { uplinkMac } from '../gateway/addresses.ts';
+import { ipv6MtuMin } from '../gateway/gateway-plan.ts';
+import { overlayMtu } from '../namespaces/host-plan.ts';
 import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from '../ip.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkModel } from '../model.ts';
@@ -86,12 +89,12 @@ export class EndpointAllocator {
     others: readonly EndpointRecord[],
   ): EndpointRecord {
     const { endpoint: chosen, attachment } = this.choose(request, { network: bridge, aliases: [] }, '', others);
-    // An endpoint that lacks its network's IPv6 has no address for which the outer one could stand.
-    const lacksIpv6 = record.endpoint.ipv6 === '' && record.endpoint.gatewayIpv6 !== '';
-    const endpoint = lacksIpv6 ? { ...chosen, ipv6: '', gatewayIpv6: '' } : chosen;
-    const hash = createHash('sha256').update(record.endpoint.networkId).digest('hex');
-    const mac = `06${hash.slice(0, 10).replaceAll(/../g, ':$&')}`;
-    return { ...record, outer: { endpoint: { ...endpoint, mac }, port: `tsg${hash.slice(0, 11)}`, attachment } };
+    const { networkId, ipv6, gatewayIpv6 } = record.endpoint;
+    // An outer IPv6 address needs an inner one: the endpoint's own, or on a network without IPv6 a substitute.
+    const mtu = overlayMtu(this.#model.network(networkId), this.#model.cluster());
+    const hasIpv6 = (ipv6 !== '' || gatewayIpv6 === '') && mtu >= ipv6MtuMin;
+    const endpoint = { ...chosen, mac: uplinkMac, ...(!hasIpv6 && { ipv6: '', gatewayIpv6: '' }) };
+    return { ...record, outer: { endpoint, port: '', attachment } };
   }
 
   #takenOn(network: NetworkRecord, others: readonly EndpointRecord[]): Set<string> {

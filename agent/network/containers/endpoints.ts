@@ -1,34 +1,27 @@
 import { problemsOfLimitedNetwork } from '../../../proto/model/network/bandwidth.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { Netlink, changeLink, changePort, isNamespace, removeLink } from '../../host/index.ts';
+import { Netlink, changeLink, changePort, isNamespace, removeLink, type PortChange } from '../../host/index.ts';
 import { applyLimits, attachShaped, detachShaped, unshapedEndpoints } from '../bandwidth/shaper.ts';
 import type { BaseContext } from '../base-context.ts';
 import type { Context } from '../context.ts';
-import { mtuOf } from '../namespaces/host-plan.ts';
+import { mtuOf, overlayMtu } from '../namespaces/host-plan.ts';
 import { containerNetworkDrift, missingRoutes, readInside } from './container-state.ts';
 import type { NamespaceReconciler } from '../namespaces/namespace-reconciler.ts';
 import { readLinks } from '../namespaces/kernel.ts';
-import { overlayBridge, overlayMtu } from '../namespaces/overlay-plan.ts';
-import {
-  configureDevice,
-  limitDevice,
-  attachMacvlan,
-  attachVeth,
-  flushNeighbours,
-  portOptionsOf,
-  setRoutes,
-} from './attach.ts';
+import { overlayBridge } from '../namespaces/overlay-plan.ts';
+import { configureDevice, limitDevice, attachMacvlan, attachVeth, flushNeighbours, setRoutes } from './attach.ts';
 import { rateOf } from './rate-option.ts';
 import {
   addressesOf,
   isBridge,
+  isIccEnabled,
   isOverlay,
-  outerOf,
   type EndpointRecord,
   type NetworkRecord,
   type SandboxRecord,
 } from '../records.ts';
 import { innerOf } from '../gateway/addresses.ts';
+import { bridgeCallsIptables } from '../underlay/sysctl.ts';
 
 export async function attachEndpoint(context: Context, sandbox: SandboxRecord, record: EndpointRecord): Promise<void> {
   const { path, request } = sandbox;
@@ -84,9 +77,18 @@ function macvlanMode({ name, options }: NetworkRecord): 'private' | 'vepa' | 'br
   return mode;
 }
 
+/**
+ * Returns the bridge port options for a network's containers. If iptables sees bridged frames, a connection to a published port stays on
+ * the bridge and needs hairpin mode, and firewall rules isolate the containers. Otherwise port isolation separates the containers, and
+ * published ports are routed through the host.
+ */
+function portOptionsOf(network: NetworkRecord): PortChange {
+  return { hairpin: true, isolated: !isIccEnabled(network) && !bridgeCallsIptables() };
+}
+
 /** Reconfigures all ports after a change of bridge-nf-call-iptables. */
 export async function configureBridgePorts({ model, hostNetlink }: BaseContext): Promise<void> {
-  const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints.map(outerOf));
+  const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
   const changes = endpoints.flatMap(({ endpoint, port }) => {
     const network = model.networks.get(endpoint.networkId);
     return network === undefined || !isBridge(network) ? [] : [changePort(port, portOptionsOf(network))];

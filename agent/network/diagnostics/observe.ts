@@ -2,7 +2,8 @@ import { sleep } from '../../../proto/base/index.ts';
 import type { Observation, ObservedNetwork } from '../../../proto/model/index.ts';
 import type { Context } from '../context.ts';
 import { describeStep } from '../namespaces/describe-step.ts';
-import { hostState, vxlanPortOf } from '../namespaces/host-plan.ts';
+import { hostStateWithUplinks } from '../gateway/gateway-plan.ts';
+import { vxlanPortOf } from '../namespaces/host-plan.ts';
 import { observeContainer, type ContainerView } from './observe-container.ts';
 import { overlayBridge, overlayState } from '../namespaces/overlay-plan.ts';
 import { planNamespace, type NamespaceState } from '../namespaces/plan.ts';
@@ -57,7 +58,7 @@ async function readKernel(context: Context): Promise<Observation> {
   const networks = await Promise.all(
     [...model.networks.values()].map((network) => observeNetwork(context, network, kernel, containers)),
   );
-  const steps = planNamespace(hostState(model.host()), kernel);
+  const steps = planNamespace(hostStateWithUplinks(model.host()), kernel);
   return {
     nodeId: model.nodeId,
     vtep: cluster.self?.network.vtepAddress ?? '',

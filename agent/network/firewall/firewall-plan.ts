@@ -3,6 +3,7 @@ import { hookCommands, hookRules, synPackets, userChain, type HookRule } from '.
 import { canonical, families, familyOf, type Family } from '../ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
 import type { IngressPeer } from './peer-rules.ts';
+import { gatewayPrefix } from '../gateway/addresses.ts';
 import { isGatewayName } from '../records.ts';
 
 /**
@@ -172,10 +173,12 @@ export function firewallPatch(applied: readonly Table[], desired: readonly Table
  */
 function forwardRules({ bridges, ingress }: FirewallState): string[] {
   const internal = bridges.filter((bridge) => bridge.internal);
-  // Put the rules of gateway bridges first, because a gateway bridge carries the traffic of all overlay networks.
-  const open = bridges
-    .filter((bridge) => !bridge.internal)
-    .sort((a, b) => Number(isGatewayName(b.device)) - Number(isGatewayName(a.device)));
+  // Match all gateway bridges and uplinks at once, and first, because they carry the traffic of all overlay networks.
+  const gateways = bridges.filter(({ device }) => isGatewayName(device)).slice(0, 1);
+  const open = [
+    ...gateways.map((bridge) => ({ ...bridge, device: `${gatewayPrefix}+` })),
+    ...bridges.filter((bridge) => !bridge.internal && !isGatewayName(bridge.device)),
+  ];
   const devices = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
   const within = ({ device, isIccEnabled }: BridgeRules): string[] =>
     isIccEnabled ? [`-i ${device} -o ${device} -j ACCEPT`] : [];

@@ -5,8 +5,15 @@ import type { Endpoint } from '../types.ts';
 
 /** PURE. The addresses on both sides of an overlay network's gateway. */
 
-/** The gateway's interface that leads to the gateway bridge. */
+/** The uplink is the veth between a gateway and the host. This is the name of the gateway's end. */
 export const uplinkDevice = 'up0';
+/** The MAC address of both ends of every uplink. They use no ARP, and so send each frame to their own address. */
+export const uplinkMac = '02:74:73:00:00:03';
+/** The start of the names of gateway bridges and of the host's ends of uplinks, by which firewall rules match both. */
+export const gatewayPrefix = 'ts_gw';
+
+export const uplinkPortOf = ({ vni }: NetworkRecord): string => `${gatewayPrefix}-${vni}`;
+export const isUplinkPort = (name: string): boolean => name.startsWith(`${gatewayPrefix}-`);
 
 /**
  * On a network without IPv6, a container still needs an IPv6 address to serve IPv6 clients and to reach IPv6 hosts. It gets its IPv4

@@ -37,9 +37,12 @@ const hasType = ([first, last]: readonly [number, number]): NftExpression[] => [
   nft.isBetween(Buffer.of(first), Buffer.of(last)),
 ];
 
-/** Ends the rule unless the map has the field's address. */
-const lookUp = (field: PacketField, side: Side): NftExpression[] => [nft.loadField(field), nft.loadMapped(side)];
-const translate = (field: PacketField, side: Side): NftExpression[] => [...lookUp(field, side), nft.storeField(field)];
+/** Replaces an address with its counterpart on one side. The rule ends if it has none. */
+const translate = (field: PacketField, side: Side): NftExpression[] => [
+  nft.loadField(field),
+  nft.loadMapped(side),
+  nft.storeField(field),
+];
 
 function chainsOf(family: Family, network: NetworkRecord): Record<string, NftExpression[][]> {
   const [source, destination] = [nft.addressField(family, 'source'), nft.addressField(family, 'destination')];
@@ -51,31 +54,29 @@ function chainsOf(family: Family, network: NetworkRecord): Record<string, NftExp
     nft.isBetween(nft.addressBytes(first), nft.addressBytes(last)),
   ];
   const swap = family === 'ipv4' ? [[...nft.swapChecksums]] : [];
+  const { gateway } = subnets[0] ?? {};
   return {
     prerouting: [
-      ...(family === 'ipv6' ? [[...isIcmp(family), ...hasType(neighbourDiscovery), nft.acceptPacket]] : []),
       [...fromHost, ...translate(destination, 'inner'), nft.acceptPacket],
       [...fromHost, nft.dropPacket],
       // Frames between containers get here if br_netfilter was loaded since the namespace was last read.
       [nft.loadField(nft.destinationMac), nft.differsFrom(nft.macBytes(overlayBridgeMac)), nft.acceptPacket],
-      [...lookUp(source, 'outer'), nft.jumpTo('leave')],
-      [nft.dropPacket],
-    ],
-    leave: [
-      ...subnets
-        .slice(0, 1)
-        .map(({ gateway }) => [...isFor(gateway), ...translate(destination, 'outer'), nft.acceptPacket]),
-      // Never route from one container to another, because network policies judge only the frames that go there directly.
       ...parseSubnets(subnets.map(({ cidr }) => cidr)).map((subnet) => {
         const at = (offset: bigint): string => formatAddress({ family: subnet.family, value: subnet.base + offset });
-        return [...isFor(at(0n), at(sizeOf(subnet) - 1n)), nft.dropPacket];
+        return [...isFor(at(0n), at(sizeOf(subnet) - 1n)), nft.jumpTo('subnet')];
       }),
-      [...lookUp(destination, 'inner'), nft.dropPacket],
-      [nft.acceptPacket],
+    ],
+    subnet: [
+      ...(family === 'ipv6' ? [[...isIcmp(family), ...hasType(neighbourDiscovery), nft.acceptPacket]] : []),
+      ...(gateway === undefined ? [] : [[...isFor(gateway), ...translate(destination, 'outer'), nft.acceptPacket]]),
+      // Never route from one container to another, because network policies judge only the frames that go there directly.
+      [nft.dropPacket],
     ],
     postrouting: [
       [...isIcmp(family), nft.jumpTo('icmp')],
-      ...sides.map((side) => [...towards(side), ...translate(source, side)]),
+      [...towards('outer'), ...translate(source, 'outer'), nft.acceptPacket],
+      [...towards('outer'), nft.dropPacket],
+      translate(source, 'inner'),
     ],
     icmp: icmp[family].errors.map((types) => [...hasType(types), nft.jumpTo('error')]),
     error: [...swap, [nft.jumpTo('quoted')], ...swap],

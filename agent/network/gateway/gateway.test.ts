@@ -98,6 +98,20 @@ for (const network of [2, 4])
     assert.equal(await ask(path, '10.77.9.2', 80), 'outside 10.77.1.2');
   });
 
+test('a network whose MTU is too small for IPv6 works without it', async () => {
+  const spec = { ...testNetwork(5).spec, driverOptions: { mtu: '1200' } };
+  await host().call(
+    'applyNetwork',
+    { ...testNetwork(5), spec, subnets: testNetwork(5).subnets.slice(0, 1) },
+    testState('net5', []),
+  );
+  const path = await start(25, [], { attachments: testRequest({ ...taskOn(5, 25), ipv6: '' }, 'net5').attachments });
+  await lab.serve(path, 80, 'small'.repeat(1000), ['0.0.0.0']);
+  for (const address of ['10.77.1.2', 'fd77:1::2'])
+    assert.match(await ask(lab.client, address, 8025), /^(small){1000} /);
+  assert.deepEqual((await host().call('observe')).differences, []);
+});
+
 test('the gateway connects no two containers, and an internal network has none', async () => {
   const outer = await outerAddressOf('c11', 'ipv4');
   const [neighbour, internal, swarm] = [await start(14, [1]), await start(15, [3]), await start(16, [4])];

@@ -1,16 +1,16 @@
 import type { Reconciler } from '../../../proto/base/index.ts';
-import { KernelError, Netlink, addAddress, changeLink, removeAddress, replaceRoute } from '../../host/index.ts';
+import { Netlink, createLink, removeLink } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
-import { attachVeth, flushNeighbours, portOptionsOf } from '../containers/attach.ts';
-import { mtuOf } from '../namespaces/host-plan.ts';
-import { readLinkIndex } from '../namespaces/kernel.ts';
+import { overlayMtu } from '../namespaces/host-plan.ts';
+import { readLinkIndex, withNamespace } from '../namespaces/kernel.ts';
 import type { NamespaceReconciler } from '../namespaces/namespace-reconciler.ts';
+import { planNamespace, type Step } from '../namespaces/plan.ts';
 import { repairCounts } from '../namespaces/repair-counts.ts';
 import { OwnTable } from '../own-table.ts';
-import { endpointsOf, type EndpointRecord } from '../records.ts';
+import { endpointsOf, type NetworkRecord } from '../records.ts';
 import { startReconciler } from '../start-reconciler.ts';
-import { tuneRouter } from '../underlay/sysctl.ts';
-import { translationsOf, uplinkDevice, type Translation } from './addresses.ts';
+import { tuneGatewayBridge, tuneRouter } from '../underlay/sysctl.ts';
+import { translationsOf, uplinkDevice, uplinkMac, uplinkPortOf, type Translation } from './addresses.ts';
 import { uplinkState } from './gateway-plan.ts';
 import { gatewayTable, mapRequests, tableRequests } from './gateway-table.ts';
 
@@ -26,7 +26,7 @@ const missingFrom = (other: Translations | undefined, own: Translations | undefi
   [...(own?.values() ?? [])].filter(({ inner, outer }) => other?.get(inner)?.outer !== outer);
 
 /**
- * Connects this host's containers on one overlay network to a gateway bridge. It creates the uplink and applies each container's addresses.
+ * Connects this host's containers on one overlay network to the host. It creates the uplink, and applies each container's translation and route.
  * The reconcilers of the two namespaces repair these, and remove the uplink after the last container.
  */
 export class Gateway {
@@ -69,82 +69,59 @@ export class Gateway {
 
   async #reconcile(): Promise<void> {
     const { model } = this.#context;
-    const { networkId, overlay } = this.#options;
+    const { networkId, overlay, host } = this.#options;
+    const network = model.networks.get(networkId);
+    if (network === undefined) return;
     const sandboxes = model.sandboxesOn(networkId);
-    const endpoints = endpointsOf(networkId, sandboxes);
-    const outer = endpoints.find((record) => record.outer !== undefined)?.outer;
     this.#containerIds = new Set(sandboxes.map(({ request }) => request.containerId));
-    this.#port = outer?.port ?? '';
+    this.#port = uplinkPortOf(network);
     if (this.#table.takeDrift()) {
       this.#applied = undefined;
       repairCounts.overlay++;
     }
-    const [before, after] = [this.#applied, translationsOf(endpoints)];
-    if (outer === undefined && before === undefined) return;
+    const [before, after] = [this.#applied, translationsOf(endpointsOf(networkId, sandboxes))];
+    if (after.size === 0 && before === undefined) return;
     const [removed, added] = [missingFrom(after, before), missingFrom(before, after)];
     this.#applied = undefined;
     // Write the table before the uplink exists, so that no packet leaves untranslated.
-    if (before === undefined || removed.length + added.length > 0) {
+    if (removed.length + added.length > 0) {
       using netfilter = Netlink.open(overlay.path, 'netfilter');
-      await netfilter.transact([
-        ...(before ? [] : tableRequests(model.network(networkId))),
-        ...mapRequests(removed, added),
-      ]);
+      await netfilter.transact([...(before ? [] : tableRequests(network)), ...mapRequests(removed, added)]);
       this.#table.wrote();
     }
-    await overlay.exclusive(async (netlink) => {
-      const uplink = await (outer === undefined ? findUplink(netlink) : this.#connect(netlink, outer, added));
-      if (uplink === undefined) return;
-      const { index, isNew } = uplink;
-      await netlink.applyAll(
-        [
-          ...uplinkState(removed).addresses.map(({ address }) => removeAddress({ index, address })),
-          ...uplinkState(isNew ? after.values() : added).addresses.map(({ address }) => addAddress({ index, address })),
-          changeLink(index, { up: true }, uplinkDevice),
-          // Always set the routes, because the kernel deletes an interface's routes with its last address.
-          ...uplinkState(after.values()).routes.map((route) => replaceRoute({ ...route, index })),
-        ],
-        // The uplink may be removed meanwhile if no container is left.
-        outer === undefined ? ['EADDRNOTAVAIL', 'ENODEV'] : ['EADDRNOTAVAIL'],
-      );
-    });
+    const isNew = after.size > 0 && (await this.#createUplink(network));
+    const cluster = model.cluster();
+    const from = uplinkState(network, cluster, isNew ? [] : removed);
+    const to = uplinkState(network, cluster, isNew ? [...after.values()] : added);
+    const stepsOf = (end: keyof typeof to): Step[] =>
+      planNamespace({ ...to[end], links: [] }, { ...from[end], links: [] });
+    const up: Step[] =
+      to.overlay.routes.length === 0 ? [] : [{ do: 'change link', name: uplinkDevice, change: { up: true } }];
+    await overlay.change([...up, ...stepsOf('overlay')]);
+    await host.change(stepsOf('host'));
     this.#applied = after;
   }
 
-  /** Creates the uplink if it is missing, and makes the host forget the MAC addresses that the new outer addresses had before. */
-  #connect(netlink: Netlink, { endpoint, port }: EndpointRecord, added: readonly Translation[]): Promise<Uplink> {
-    const { model } = this.#context;
+  /** Creates the uplink unless it exists, and returns whether it did. */
+  #createUplink(network: NetworkRecord): Promise<boolean> {
     const { overlay, host } = this.#options;
-    const bridge = model.network(endpoint.networkId);
-    const addresses = added.flatMap(({ outer, isHost }) => (isHost ? [] : outer));
-    return host.exclusive(async (hostNetlink) => {
-      if (addresses.length > 0) await flushNeighbours(hostNetlink, bridge.device, addresses);
-      const present = await findUplink(netlink);
-      if (present !== undefined) return present;
-      await attachVeth(hostNetlink, {
-        namespace: overlay.path,
-        device: uplinkDevice,
-        mac: endpoint.mac,
-        mtu: mtuOf(bridge, model.uplinks.mtu),
-        port,
-        bridge: bridge.device,
-        portOptions: portOptionsOf(bridge),
-      });
-      return { index: await readLinkIndex(netlink, uplinkDevice), isNew: true };
-    });
-  }
-}
-
-interface Uplink {
-  readonly index: number;
-  readonly isNew: boolean;
-}
-
-async function findUplink(netlink: Netlink): Promise<Uplink | undefined> {
-  try {
-    return { index: await readLinkIndex(netlink, uplinkDevice), isNew: false };
-  } catch (error) {
-    if (error instanceof KernelError && error.errno === 'ENODEV') return undefined;
-    throw error;
+    const link = { mac: uplinkMac, mtu: overlayMtu(network, this.#context.model.cluster()) };
+    const name = uplinkPortOf(network);
+    // Hold off both reconcilers, because either may still be removing the uplink of the previous containers.
+    return overlay.exclusive((inside) =>
+      host.exclusive(async (netlink) => {
+        if (await readLinkIndex(inside, uplinkDevice).catch(() => 0)) return false;
+        await withNamespace(overlay.path, (namespace) => {
+          const kind = { kind: 'veth', peer: { ...link, name: uplinkDevice, namespace } } as const;
+          // An earlier network with the same VNI may have left its end.
+          return netlink.applyAll(
+            [removeLink(name), createLink({ ...link, name, kind, up: true, noArp: true })],
+            ['ENODEV'],
+          );
+        });
+        tuneGatewayBridge(name);
+        return true;
+      }),
+    );
   }
 }

@@ -6,6 +6,7 @@ import { defaultDataPathPort } from '../../../proto/model/network/address-plan.t
 import { isTurnedOff, masqueradeOption } from '../../../proto/model/network/network-options.ts';
 import { mainTable } from '../../host/index.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from '../firewall/firewall-plan.ts';
+import { isUplinkPort } from '../gateway/addresses.ts';
 import { ingressMark, ingressMask, type IngressPeer } from '../firewall/peer-rules.ts';
 import { canonical, isAddress, parseSubnet } from '../ip.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
@@ -69,7 +70,10 @@ export const ownsTable = (table: number): boolean => firstTable <= table && tabl
 
 /** Whether an interface name in the host's namespace is one of the agent's. Bridges with user-defined names are not recognized. */
 export const ownsHostLink = (name: string): boolean =>
-  name === ingressDevice || isGatewayName(name) || /^ts(0$|-[0-9a-f]{11}$|[vg][0-9a-f]{11}$)/.test(name);
+  name === ingressDevice ||
+  isGatewayName(name) ||
+  isUplinkPort(name) ||
+  /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
 
 /** The MTU inside a VXLAN tunnel: the underlay's MTU minus the IP, UDP, VXLAN and Ethernet headers. */
 function tunnelMtu(underlayMtu: number, vtep: string): number {
@@ -99,6 +103,13 @@ export function transportOf(cluster: Cluster, encrypted: boolean): Transport {
     return { local: localVtepOf(cluster), mtu: tunnelMtu(underlayMtu, vtep), vtepOf: (node) => node.vtepAddress };
   const local = self === undefined ? '' : tunnelAddressOf(self.network);
   return { local, mtu: tunnelMtu(wireguardMtu(underlayMtu, vtep), local), vtepOf: tunnelAddressOf };
+}
+
+export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
+  const encrypted = isEncrypted(network, cluster);
+  const { mtu } = transportOf(cluster, encrypted);
+  // Cap an explicit MTU on an encrypted network, because it may have been set before encryption was turned on.
+  return encrypted ? Math.min(mtu, network.mtu || mtu) : network.mtu || mtu;
 }
 
 export function hostState(model: HostModel): NamespaceState {
@@ -136,10 +147,10 @@ function bridgeMac({ id }: NetworkRecord): string {
 function bridgeLinks(network: NetworkRecord, { sandboxes, uplinkMtu, adoptedMacs }: HostModel): LinkState[] {
   const common = { mtu: mtuOf(network, uplinkMtu), up: true, mac: '' };
   const mac = adoptedMacs.get(network.device) ?? bridgeMac(network);
-  const ports = new Set(endpointsOf(network.id, sandboxes).flatMap(({ port }) => port || []));
+  const ports = endpointsOf(network.id, sandboxes).filter(({ port }) => port !== '');
   return [
     { ...common, name: network.device, kind: 'bridge', master: '', mac },
-    ...ports.values().map((port) => ({ ...common, name: port, kind: 'port', master: network.device }) as const),
+    ...ports.map(({ port }) => ({ ...common, name: port, kind: 'port', master: network.device }) as const),
   ];
 }
 

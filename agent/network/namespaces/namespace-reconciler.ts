@@ -139,6 +139,13 @@ export class NamespaceReconciler {
     });
   }
 
+  /** Applies steps towards the desired state at once, without a comparison, and throws the first error. */
+  async change(steps: readonly Step[]): Promise<void> {
+    if (steps.length === 0) return;
+    const [error] = await this.exclusive(() => applySteps(this.#sockets, steps));
+    if (error !== undefined) throw error;
+  }
+
   /** Reads the agent's part of the namespace. */
   observe(): Promise<NamespaceState> {
     return this.#queue.run(() => readNamespace(this.#sockets, this.#options.scope));

@@ -1,8 +1,8 @@
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
-import { innerSubnets, translationsOf, uplinkDevice } from '../gateway/addresses.ts';
-import { uplinkState } from '../gateway/gateway-plan.ts';
+import { innerSubnets } from '../gateway/addresses.ts';
+import { ipv6MtuMin, uplinkOf } from '../gateway/gateway-plan.ts';
 import { familyOf } from '../ip.ts';
-import { gatewayAddresses, isEncrypted, peersById, transportOf, vxlanPortOf } from './host-plan.ts';
+import { gatewayAddresses, isEncrypted, overlayMtu, peersById, transportOf, vxlanPortOf } from './host-plan.ts';
 import type { Cluster, HostModel } from './host-plan.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { emptyNamespace, type NamespaceState } from './plan.ts';
@@ -18,38 +18,26 @@ export const overlayBridge = 'br0';
 export const overlayBridgeMac = '02:74:73:00:00:01';
 export const tunnelDevice = 'vx0';
 
-export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
-  const encrypted = isEncrypted(network, cluster);
-  const { mtu } = transportOf(cluster, encrypted);
-  // Cap an explicit MTU on an encrypted network, because it may have been set before encryption was turned on.
-  return encrypted ? Math.min(mtu, network.mtu || mtu) : network.mtu || mtu;
-}
-
-export function overlayState(
-  network: NetworkRecord,
-  { cluster, sandboxes, uplinkMtu, hasIpv6 }: HostModel,
-): NamespaceState {
+export function overlayState(network: NetworkRecord, model: HostModel): NamespaceState {
+  const { cluster, sandboxes, hasIpv6 } = model;
   const state = cluster.states.get(network.id);
   const endpoints = endpointsOf(network.id, sandboxes);
-  const translations = translationsOf(endpoints);
-  const { addresses, routes } = uplinkState(translations.values());
+  const uplink = uplinkOf(network, model).overlay;
   const { local } = transportOf(cluster, isEncrypted(network, cluster));
   const common = { mtu: overlayMtu(network, cluster), up: true, mac: '' };
   const ports = endpoints.map(({ port }) => ({ ...common, name: port, kind: 'port', master: overlayBridge }) as const);
   const vxlan = { vni: network.vni, local, port: vxlanPortOf(cluster.self), proxy: true };
   const tunnel = { ...common, name: tunnelDevice, kind: 'vxlan', master: overlayBridge, vxlan } as const;
-  const uplink = { ...common, name: uplinkDevice, kind: 'port', master: '', mtu: uplinkMtu } as const;
-  const gateways = isRouted(network)
-    ? innerSubnets(network).filter(({ cidr }) => hasIpv6 || familyOf(cidr) === 'ipv4')
-    : [];
+  const isUsable = (cidr: string): boolean => familyOf(cidr) === 'ipv4' || (hasIpv6 && common.mtu >= ipv6MtuMin);
+  const gateways = isRouted(network) ? innerSubnets(network).filter(({ cidr }) => isUsable(cidr)) : [];
   return {
     ...remoteEntries(network, state, cluster, [...(state?.endpoints.values() ?? [])]),
-    addresses: [...gatewayAddresses(overlayBridge, gateways), ...addresses],
-    routes,
+    addresses: gatewayAddresses(overlayBridge, gateways),
+    routes: uplink.routes,
     links: [
       { ...common, name: overlayBridge, kind: 'bridge', master: '', mac: overlayBridgeMac },
       ...(local === '' ? [] : [tunnel]),
-      ...(translations.size === 0 ? [] : [uplink]),
+      ...uplink.links,
       ...ports,
     ],
   };

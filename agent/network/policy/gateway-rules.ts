@@ -1,7 +1,8 @@
 import { matchesPeer, type PolicyDirection, type PolicyRule } from '../../../proto/model/network/policy.ts';
 import { ingressAddresses, ingressDevice, type Cluster } from '../namespaces/host-plan.ts';
 import { families, type Family } from '../ip.ts';
-import { gatewayNetworkName, withoutPrefixLength } from '../records.ts';
+import { gatewayPrefix } from '../gateway/addresses.ts';
+import { withoutPrefixLength } from '../records.ts';
 import { addCounting } from './counters.ts';
 import { advertisedAddress, asNumber, bindingRules, macOf, neighbourDiscovery, rulesOf } from './guard.ts';
 import type { Guard } from './guard.ts';
@@ -10,7 +11,7 @@ import { addMap, emptyTable, flowSetOf, setOf, type Chain, type Table } from './
 
 /** PURE. The policy tables of the host's namespace, for the containers' interfaces on the gateway bridges. */
 
-const gateways = `"${gatewayNetworkName}*"`;
+const gateways = `"${gatewayPrefix}*"`;
 const isUndecided = 'ct state new,invalid,untracked';
 const isForged = `iifname "ts*" iifname != "${ingressDevice}" fib saddr . iif oif missing`;
 
@@ -159,7 +160,7 @@ function bindingTable(guards: readonly Guard[]): Table {
   const table = emptyTable('bridge');
   const { chains } = table;
   // An outer endpoint needs no chain, because its container is bound on the overlay, and its gateway sends only for its own containers.
-  const attached = guards.filter(({ record }) => record.endpoint.device !== '');
+  const attached = guards.filter(({ record }) => record.port !== '');
   for (const { record } of attached)
     chains.set(record.port, { rules: bindingRules(record, 'meta pkttype host accept') });
   const ports = addMap(

@@ -298,12 +298,12 @@ for (const value of ['0', '1'])
   test(`allow-from covers published ports and the host, with bridge-nf-call-iptables=${value}`, async () => {
     const settings = { 'net.bridge.bridge-nf-call-iptables': value, 'net.bridge.bridge-nf-call-ip6tables': '0' };
     for (const each of lab.hosts) setSysctls(each.namespace, settings);
-    // The agent reads the sysctl after any change of its links.
+    // The agent reads the sysctl after any change of its links. Only with Swarm's layout does the bridge have ports that depend on it.
     await sh(host(1).namespace, `ip link set ts_gwbridge txqueuelen 50${value}`);
     await eventually(async () =>
       assert.match(
         await sh(host(1).namespace, 'bridge -d link'),
-        value === '0' ? /isolated on/ : /^(?![^]*isolated on)/,
+        value === '0' && !testLayout.singleInterface ? /isolated on/ : /^(?![^]*isolated on)/,
       ),
     );
     const clients = [

@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { Notifier, type Reconciler } from '../../../proto/base/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { configureBridgePorts } from '../containers/endpoints.ts';
+import { uplinkPortOf } from '../gateway/addresses.ts';
 import { ingressDevice } from '../namespaces/host-plan.ts';
 import { families, type Family } from '../ip.ts';
 import { attempted, startReconciler, whenChanged } from '../start-reconciler.ts';
-import { isBridge } from '../records.ts';
+import { isBridge, isRouted } from '../records.ts';
 import { bridgeCallsIptables, enableForwarding, isForwardingDisabled, tuneGatewayBridge } from './sysctl.ts';
 
 /**
@@ -48,7 +49,9 @@ export class HostSettings {
     this.#reads.notify();
     const bridges = [...model.networks.values()].filter(isBridge);
     try {
-      for (const device of [ingressDevice, ...bridges.map((network) => network.device)]) tuneGatewayBridge(device);
+      const uplinks = [...model.networks.values()].filter(isRouted).map(uplinkPortOf);
+      for (const device of [ingressDevice, ...uplinks, ...bridges.map((network) => network.device)])
+        tuneGatewayBridge(device);
     } catch (error) {
       report('failed to set bridge sysctls', { error });
     }
