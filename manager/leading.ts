@@ -12,6 +12,7 @@ import { moveProtocol, type MoveReply, type MoveStep } from '../proto/model/data
 import { submitDeployment } from './api/stacks/deployments.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import {
+  serviceScaler,
   stackWriter,
   startEvents,
   startOneOffCollector,
@@ -161,7 +162,7 @@ export function startLeading({
       restoreLabels: restoreMountLabels,
       requests,
     }),
-    startAutoscaler({ ...common('autoscaler'), ...(stats && { stats }) }),
+    startAutoscaler({ ...common('autoscaler'), scale: serviceScaler(raft), ...(stats && { stats }) }),
     startRebalancer(common('rebalancer')),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startDeployer({

@@ -7,7 +7,6 @@ import {
   lackingPlacement,
   parseAddress,
   parseCidr,
-  sizeOf,
   type Network,
   type Service,
 } from '../../proto/model/index.ts';
@@ -16,6 +15,7 @@ import { ingressNetworkOf, runsProxy } from '../../proto/model/routes/ingress-no
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import type { Transaction, View } from '../store/index.ts';
+import { AddressPool } from './address-pool.ts';
 import { meshSubnet } from './mesh.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { PortRegistry } from './port-registry.ts';
@@ -106,45 +106,67 @@ function addressProblem(view: View, service: Service, networkId: string, address
   return holder && `address ${address} of network ${name} is used by service ${holder.spec.name}; choose another one`;
 }
 
-/** Describes each network that needs more addresses in `after` than in `before`, and more than its subnets contain. */
-export function capacityProblems(before: View, after: View): string[] {
-  return after.list('NETWORK').flatMap((network) => {
+/** Describes the fixed addresses that other services took while one of `services` had no replica, if it has one in `after`. */
+export function takenAddresses(before: View, after: View, services: readonly Service[]): string[] {
+  return services.flatMap((service) => {
+    const old = before.get('SERVICE', service.id)?.spec;
+    if (old?.replicas !== 0 || service.spec.replicas === 0) return [];
+    return service.spec.task.networks.flatMap((attachment) =>
+      staticAddressesOf([attachment], attachment.network)
+        .filter((address) => staticAddressesOf(old.task.networks, attachment.network).includes(address))
+        .flatMap((address) => addressProblem(after, service, attachment.network, address) ?? [])
+        .map((problem) => `service ${service.spec.name}: ${problem}`),
+    );
+  });
+}
+
+export interface CapacityProblem {
+  readonly message: string;
+  /** False if the services would not fit even if they had the network to themselves. */
+  readonly canEverFit: boolean;
+}
+
+/** Describes each network of `services` that needs more addresses in `after` than in `before`, and more than its subnets contain. */
+export function capacityProblems(before: View, after: View, services: readonly Service[]): CapacityProblem[] {
+  const ids = new Set(services.map(({ id }) => id));
+  const networkIds = new Set(services.flatMap(({ spec }) => spec.task.networks.map(({ network }) => network)));
+  return [...networkIds].flatMap((networkId) => {
+    const network = after.get('NETWORK', networkId);
+    if (network === undefined) return [];
     const capacity = capacityOf(network);
-    const neededIn = (view: View): number => addressesNeeded(view, network.id) + proxiesOn(view, network.id, capacity);
+    const neededIn = (view: View): number =>
+      addressesNeeded(view, network, view.servicesUsing(networkId)) + proxiesOn(view, networkId, capacity);
     const needed = neededIn(after);
-    if (needed <= capacity || needed <= neededIn(before)) return [];
+    if (needed <= capacity) return [];
+    // Leave out global services, because their number of tasks changes with the nodes.
+    const ownIn = (view: View): Service[] =>
+      view.servicesUsing(networkId).filter(({ id, spec }) => ids.has(id) && !isGlobal(spec.mode));
+    const own = ownIn(after);
+    const canEverFit =
+      addressesNeeded(after, network, own) <= Math.max(capacity, addressesNeeded(before, network, ownIn(before)));
+    if (canEverFit && needed <= neededIn(before)) return [];
     const users =
-      proxiesOn(after, network.id, capacity) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
-    const subnets = network.subnets.map(({ cidr }) => cidr).join(', ');
-    return [
-      `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}; use a network with a larger subnet`,
-    ];
+      proxiesOn(after, networkId, capacity) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
+    const subnets = network.subnets.map(({ cidr, range }) => range || cidr).join(', ');
+    const message = `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}${describeRoom(own, needed - capacity)}; use a network with a larger subnet`;
+    return { message, canEverFit };
   });
 }
 
-/**
- * For each network of a service, returns how many more tasks have room in its subnets, and the message to show when the network is full.
- */
-export function spareAddresses(view: View, { spec }: Service): { count: number; reason: string }[] {
-  return spec.task.networks
-    .flatMap(({ network }) => view.get('NETWORK', network) ?? [])
-    .map((network) => {
-      const capacity = capacityOf(network);
-      const count = capacity - addressesNeeded(view, network.id) - proxiesOn(view, network.id, capacity);
-      return { count, reason: `network ${network.spec.name} has no free address` };
-    });
+/** Says how many replicas of the largest service fit, if reducing that service alone is enough to save `excess` addresses. */
+function describeRoom(services: readonly Service[], excess: number): string {
+  const specs = services.map(({ spec }) => spec).filter(({ mode }) => mode === 'REPLICATED');
+  const [largest] = specs.toSorted((a, b) => b.replicas - a.replicas);
+  if (largest === undefined || largest.replicas <= excess) return '';
+  return `, so service ${largest.name} has room for ${largest.replicas - excess} of its ${largest.replicas} replicas`;
 }
 
-/**
- * The number of usable IPv4 addresses in a network, excluding the network, broadcast and gateway addresses. Infinity if it has no IPv4
- * subnet.
- */
+/** The number of IPv4 addresses that the allocator can choose from in a network. Infinity if it has no IPv4 subnet. */
 function capacityOf({ subnets }: Network): number {
-  const sizes = subnets.flatMap(({ cidr: text }) => {
-    const cidr = parseCidr(text);
-    return cidr?.family === 4 ? [Number(sizeOf(cidr)) - 3] : [];
-  });
-  return sizes.length === 0 ? Infinity : sizes.reduce((sum, size) => sum + size, 0);
+  const pools = subnets
+    .filter(({ cidr }) => parseCidr(cidr)?.family === 4)
+    .map((one) => new AddressPool(one, () => false));
+  return pools.length === 0 ? Infinity : pools.reduce((sum, pool) => sum + pool.size - pool.usedCount, 0);
 }
 
 function proxiesOn(view: View, networkId: string, capacity: number): number {
@@ -159,13 +181,16 @@ function proxiesOn(view: View, networkId: string, capacity: number): number {
 }
 
 /**
- * Counts the addresses that a network's services need for their virtual IPs and tasks. Job tasks are not counted, because they release
+ * Counts the addresses that services need on a network for their virtual IPs and tasks. Job tasks are not counted, because they release
  * their addresses when they finish and can run one after another.
  */
-function addressesNeeded(view: View, networkId: string): number {
-  const counts = view.servicesUsing(networkId).map(({ spec }) => {
+function addressesNeeded(view: View, { id, subnets }: Network, services: readonly Service[]): number {
+  // A fixed address normally lies outside a subnet's range, where it takes none of the addresses that `capacityOf` counts.
+  const hasRange = subnets.some(({ range }) => range !== '');
+  const counts = services.map(({ spec }) => {
     const virtual = spec.endpointMode === 'DNSRR' ? 0 : 1;
-    if (isJob(spec.mode)) return virtual;
+    const isOutside = hasRange && spec.task.networks.some(({ network, ipv4 }) => network === id && ipv4 !== '');
+    if (isJob(spec.mode) || isOutside) return virtual;
     if (!isGlobal(spec.mode)) return virtual + spec.replicas;
     const nodes = view.list('NODE').filter(({ status }) => status.state === 'READY');
     return virtual + nodes.filter((node) => lackingPlacement(node, spec.task) === undefined).length;

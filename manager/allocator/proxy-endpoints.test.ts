@@ -135,7 +135,7 @@ it('counts the ingress nodes when it predicts that a network is too small', asyn
     tx.create('SERVICE', { spec: { name: 'web', labels, replicas: 3, task: { networks: [{ network: 'small' }] } } }),
   );
   assert.match(
-    capacityProblems(before, store.view()).join(),
+    capacityProblems(before, store.view(), store.view().list('SERVICE'))[0]?.message ?? '',
     /needs 6 addresses for its tasks, virtual IPs and ingress nodes, but has 5/,
   );
 });

@@ -13,7 +13,6 @@ import { planRemoval } from '../deployments/index.ts';
 import { listPreviews } from '../previews/index.ts';
 import { listData, listShortfalls } from '../protection/index.ts';
 import type { RaftNode } from '../raft/index.ts';
-import { findDuplicateRoutes, findSideEffects } from '../routes/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { anonymousHolders, changeWarnings, reasonsToStay, type LatestReports } from '../volumes/index.ts';
@@ -21,8 +20,9 @@ import type { CheckpointReply, CheckpointStep } from '../../proto/model/data/che
 import type { Steps } from '../../proto/model/data/steps.ts';
 import { withProtection } from '../volumes/settings/index.ts';
 import { actorOf } from './rights/require-operator.ts';
-import { refuseLockedPlan, refuseLockedUpdate } from './stacks/variable-locks.ts';
-import { planChanges, type Changed } from './objects/change.ts';
+import { refuseLockedPlan } from './stacks/variable-locks.ts';
+import { admitChanges, type Admitted } from './admission/admit-changes.ts';
+import { mayClaim } from './admission/claims.ts';
 import { deploymentsOf, submitDeployment } from './stacks/deployments.ts';
 import { withRelocatedLabels } from './objects/labels.ts';
 import { ListPages } from './objects/list-pages.ts';
@@ -32,7 +32,6 @@ import { find } from '../../proto/rpc/objects/find.ts';
 import { historyOf, listRevisions, recordRevision } from './stacks/stack-history.ts';
 import { restoreRevision } from './stacks/restore-revision.ts';
 import { redactedVariables, stackVariables, updateVariables } from './stacks/stack-variables.ts';
-import { rollbackWarnings } from './services/change-service.ts';
 import { serveSync } from './objects/sync.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { listVolumeCopies } from './data/leftovers.ts';
@@ -40,7 +39,7 @@ import { finishImport } from './stacks/imports.ts';
 import { adoptVolume, forgetVolume, mergeVolume, moveVolume, planVolumes, updateVolume } from './data/volumes.ts';
 import { watchDeployment } from './stacks/watch-deployment.ts';
 import { watchObjects } from './objects/watch.ts';
-import { parseChange, refuse } from './objects/object-change.ts';
+import { parseChange } from './objects/object-change.ts';
 
 const changesMax = 10_000;
 
@@ -101,18 +100,13 @@ function objectMethods({
       if (changes.length > changesMax)
         throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
       const requests = changes.map((change) => parseChange(withRelocatedLabels(store.view(), change)));
-      const warnings = await checkChanges({ store, raft, openTunnel }, requests);
-      const isRollback = requests.every(({ action }) => action === 'ROLLBACK');
-      let changed: Changed[] = [];
-      let routeWarnings: string[] = [];
+      if (requests.some((change) => mayClaim(store.view(), change)))
+        await checkChanges({ store, raft, openTunnel }, requests);
+      let admitted: Admitted = { changed: [], warnings: [] };
       await store.update((tx) => {
-        changed = planChanges(tx, requests, raft.status());
-        const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
-        if (!isRollback) for (const service of services) refuseLockedUpdate(tx, service);
-        const effects = findSideEffects(tx.view, services, { isRollback });
-        refuse([...findDuplicateRoutes(tx.view, services), ...effects.errors]);
-        routeWarnings = [...effects.warnings, ...(isRollback ? rollbackWarnings(tx.view, services) : [])];
+        admitted = admitChanges(tx, requests, raft.status());
       }, actorOf(context));
+      const { changed, warnings } = admitted;
       const view = store.view();
       const status = raft.status();
       const objects = changed.map(({ kind, object }) => present(kind, view.get(kind, object.id) ?? object, status));
@@ -120,7 +114,7 @@ function objectMethods({
       return {
         objects,
         warnings: [
-          ...new Set([...warnings, ...routeWarnings]),
+          ...new Set(warnings),
           ...changeWarnings(view, serviceIds),
           ...stoppedWarnings(serviceIds.flatMap((id) => view.get('SERVICE', id) ?? [])),
         ],

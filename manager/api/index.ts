@@ -1,3 +1,4 @@
+export { serviceScaler } from './admission/admit-changes.ts';
 export { AuditLog } from './audit/audit-log.ts';
 export { createControl, type ControlOptions } from './control.ts';
 export { startEvents } from './events.ts';

@@ -4,13 +4,16 @@ import { isInCrashLoop } from '../../proto/model/services/crash-loop.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { isActive, isFailingCheck } from '../../proto/model/services/task-status.ts';
 import { problemsOfAutoscale } from '../../proto/model/services/validate-autoscale.ts';
-import { spareAddresses } from '../allocator/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
 import { roomFor } from '../scheduler/index.ts';
-import type { View } from '../store/index.ts';
+import { previewTransaction, type Transaction, type View } from '../store/index.ts';
 import { DataPreview } from '../volumes/index.ts';
 import { measure } from './measure.ts';
 import { planReplicas, type Recommendation } from './plan.ts';
 import { averagingMs, type Samples } from './samples.ts';
+
+/** Sets a service's replica count through the admission that every change passes. Throws an `AppError` if the count is refused. */
+export type ScaleService = (tx: Transaction, service: Service, replicas: number) => void;
 
 export interface Assessment {
   readonly replicas: number;
@@ -24,10 +27,22 @@ export interface Observations {
   readonly nowMs: number;
 }
 
+/** How many more replicas a service can have, and why it cannot have more. */
+interface Room {
+  readonly count: number;
+  readonly reason: string;
+}
+
 const following = 'following the load';
 
 /** Computes the replica count and the autoscale status that a service should have. Has no side effects. */
-export function assess(view: View, service: Service, policy: AutoscalePolicy, seen: Observations): Assessment {
+export function assess(
+  view: View,
+  service: Service,
+  policy: AutoscalePolicy,
+  seen: Observations,
+  scale: ScaleService,
+): Assessment {
   const { samples, nowMs } = seen;
   const { replicas } = service.spec;
   const stored = service.autoscale ?? { message: following, limited: false, lastChange: '', lastChangeAtMs: 0 };
@@ -44,7 +59,7 @@ export function assess(view: View, service: Service, policy: AutoscalePolicy, se
   const isUpdating = ['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   const mayShrink = isComplete && !isUpdating;
   const { history, ...plan } = planReplicas({ policy, replicas, metrics, mayShrink, history: seen.history }, nowMs);
-  const room = plan.replicas > replicas ? roomToGrow(view, service, tasks, plan.replicas - replicas) : undefined;
+  const room = plan.replicas > replicas ? roomToGrow(view, service, tasks, plan.replicas - replicas, scale) : undefined;
   const wanted = room === undefined ? plan.replicas : replicas + room.count;
   if (wanted !== replicas) {
     const message = `scaled from ${replicas} to ${wanted}: ${plan.reason}`;
@@ -77,12 +92,7 @@ function explainOff(view: View, { spec, stopped }: Service): string | undefined 
  * Returns how many more replicas could start, up to `wanted`, and what limits that number. Replicas that could only stay pending are not
  * added, because they would hold up the next deploy.
  */
-function roomToGrow(
-  view: View,
-  service: Service,
-  tasks: readonly Task[],
-  wanted: number,
-): { count: number; reason: string } {
+function roomToGrow(view: View, service: Service, tasks: readonly Task[], wanted: number, scale: ScaleService): Room {
   const [model] = tasks.toSorted((a, b) => b.specVersion - a.specVersion);
   if (model === undefined || 2 * failingCount(service, tasks) > service.spec.replicas)
     return { count: 0, reason: 'most replicas keep failing' };
@@ -91,12 +101,27 @@ function roomToGrow(
   // Leave room for one more task if the service updates in start-first order, because such an update cannot begin without it.
   const spare = service.spec.update.order === 'START_FIRST' ? 1 : 0;
   const nodes = roomFor(view, service, model, wanted + waiting + spare);
-  const limits = [{ ...nodes, count: nodes.count - waiting }, ...spareAddresses(view, service)];
-  const { count, reason } = limits.reduce((least, one) => (one.count < least.count ? one : least));
+  const { count, reason } = admittedPart(view, service, { ...nodes, count: nodes.count - waiting }, scale);
   return {
     count: Math.min(wanted, Math.max(0, count - spare)),
     reason: spare > 0 && count > 0 ? `the last place is kept for start-first updates; beyond it, ${reason}` : reason,
   };
+}
+
+/** Reduces `room` to the most replicas that admission accepts, which it finds by bisection. */
+function admittedPart(view: View, service: Service, room: Room, scale: ScaleService): Room {
+  let admitted = 0;
+  let limit = room;
+  for (let tried = room.count; admitted < limit.count; tried = Math.ceil((admitted + limit.count) / 2)) {
+    try {
+      previewTransaction(view, (tx) => scale(tx, service, service.spec.replicas + tried));
+      admitted = tried;
+    } catch (error) {
+      if (!(error instanceof AppError)) throw error;
+      limit = { count: tried - 1, reason: error.message.replaceAll('\n', '; ') };
+    }
+  }
+  return limit;
 }
 
 /** Counts the replicas that have no working task, including slots that the restart policy has stopped restarting. */

@@ -1,1 +1,2 @@
 export { startAutoscaler } from './loop.ts';
+export type { ScaleService } from './assess.ts';

@@ -12,7 +12,7 @@ export { memberServices, requireTurns, takeTurn, turnOf } from './member-groups.
 export { nodeForAgent, projectsDirectories, putInventory, putStorageRequest, storageOf } from './node-storage.ts';
 export type * from './placement-ports.ts';
 export { retainedContainers } from './stack-revisions.ts';
-export { previewTransaction } from './preview-transaction.ts';
+export { previewTransaction, viewAfter } from './preview-transaction.ts';
 export { identityOf, restartedTaskOf, saveHostname } from './slot-identity.ts';
 export {
   awaitedJobsAmong,

@@ -8,5 +8,10 @@ import type { View } from './view.ts';
 export function previewTransaction(view: View, build: (tx: Transaction) => void): View {
   const tx = new Transaction(view, { now: Date.now, newId });
   build(tx);
-  return tx.size === 0 ? view : applyActions(view, decodeFrozen('Transaction', tx.encode('')).actions).view;
+  return viewAfter(tx);
+}
+
+/** Returns the view that would result from committing the changes that `tx` has so far. Throws the same errors as a real commit. */
+export function viewAfter(tx: Transaction): View {
+  return tx.size === 0 ? tx.view : applyActions(tx.view, decodeFrozen('Transaction', tx.encode('')).actions).view;
 }

@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { manualScaleNote } from '../../../proto/model/stacks/kept-scale.ts';
@@ -167,22 +168,25 @@ export function scaleCommand(context: Context): Command {
   return withWaitFlags(command).action(async (requests: string[], flags: WaitFlags) => {
     const counts = requests.map(parseChange);
     const control = await context.control();
-    const services: Service[] = [];
+    const targets: { service: Service; count: number }[] = [];
+    for (const { reference, count } of counts)
+      targets.push({ service: await control.get('SERVICE', reference), count });
+    // If a service is named twice, the last count applies.
+    const edits = new Map(
+      targets.map(({ service, count }): [string, Edit] => [
+        service.id,
+        { service, edit: (spec) => setReplicas(spec, count) },
+      ]),
+    );
+    const written = await editServices(control, [...edits.values()]);
+    const services = written.map(({ service }) => service);
     // Whether any service scales up from zero replicas. Only then does the command also wait to see that the new tasks stay up; further
     // replicas of a running service do not need that.
-    let isNew = false;
-    const grown = new Set<string>();
-    for (const { reference, count } of counts) {
-      const scaled = await editService(control, reference, (spec) => {
-        isNew ||= spec.replicas === 0;
-        if (spec.replicas < count) grown.add(spec.name);
-        setReplicas(spec, count);
-      });
-      services.push(scaled.service);
-    }
-    for (const { spec } of services) {
-      print(context.io, `${spec.name} scaled to ${spec.replicas}`);
-      const remark = manualScaleNote(spec, spec.replicas);
+    const isNew = written.some(({ replaced }) => replaced.replicas === 0);
+    const grown = written.filter(({ service, replaced }) => replaced.replicas < service.spec.replicas);
+    for (const { service, count } of targets) {
+      print(context.io, `${service.spec.name} scaled to ${count}`);
+      const remark = manualScaleNote(service.spec, count);
       if (remark !== undefined) note(context.io, remark);
     }
     // Do not wait for services whose update is paused. Their tasks do not converge on the current spec until the update is resumed or
@@ -190,7 +194,7 @@ export function scaleCommand(context: Context): Command {
     const paused = services.filter(({ update }) => update.state.endsWith('_PAUSED'));
     for (const { spec, update } of paused) note(context.io, `warning: not waiting for ${spec.name}: ${update.message}`);
     const awaited = services.filter((one) => !paused.includes(one));
-    const monitored = awaited.filter(({ spec }) => grown.has(spec.name));
+    const monitored = grown.map(({ service }) => service).filter((one) => awaited.includes(one));
     await follow(context, awaited, flags, { settleMs: isNew ? defaultWait.settleMs : 0, monitored });
   });
 }
@@ -201,6 +205,7 @@ function parseChange(text: string): { reference: string; count: number } {
   return { reference, count: take(reference, parseCount(count)) };
 }
 
+/** Refuses a global service here, because the managers cannot tell its count of 0 from a request that sets no count. */
 export function setReplicas(spec: ServiceSpec, count: number): void {
   if (isGlobal(spec.mode)) {
     throw new AppError('invalid', `${spec.name} is global: it has one task on every node and cannot be scaled`);
@@ -208,35 +213,52 @@ export function setReplicas(spec: ServiceSpec, count: number): void {
   spec.replicas = count;
 }
 
+interface Edit {
+  /** The service as the command has read it. */
+  readonly service: Service;
+  readonly edit: (spec: ServiceSpec) => void | Promise<void>;
+}
+
+async function editService(control: Control, reference: string, edit: Edit['edit']): Promise<Written> {
+  const [written] = await editServices(control, [{ service: await control.get('SERVICE', reference), edit }]);
+  if (written === undefined) throw new AppError('internal', `the manager returned no result for ${reference}`);
+  return written;
+}
+
 /**
- * Applies `edit` to a service's latest spec and stores the result. Conflicts are expected, because other components write to the same
- * object. A retry applies the edit again only if someone else has changed the spec, and not if the first attempt was stored but its
- * response was lost.
+ * Applies each edit to its service's latest spec, and stores all results in one transaction. Conflicts are expected, because other
+ * components write to the same objects. A retry applies an edit again only if someone else has changed the spec, and not if the first
+ * attempt was stored but its response was lost.
  */
-async function editService(
-  control: Control,
-  reference: string,
-  edit: (spec: ServiceSpec) => void | Promise<void>,
-): Promise<Written> {
-  let service = await control.get('SERVICE', reference);
-  const names = await referenceNames(control, service.spec);
-  const edited = async ({ spec }: Service): Promise<ServiceSpec> => {
-    const copy = structuredClone(withNames(spec, names));
-    await edit(copy);
-    return copy;
-  };
-  let wanted = await edited(service);
-  let replaced = service.spec;
-  const [updated] = await control.change(async (again) => {
-    if (again) {
-      const before = service;
-      service = await control.get('SERVICE', service.id);
-      if (isEqual(withNames(service.spec, names), wanted)) return [];
-      if (isSpecChanged(service, before)) [wanted, replaced] = [await edited(service), service.spec];
+async function editServices(control: Control, edits: readonly Edit[]): Promise<Written[]> {
+  const drafts = await Promise.all(
+    edits.map(async ({ service, edit }) => {
+      const names = await referenceNames(control, service.spec);
+      const edited = async ({ spec }: Service): Promise<ServiceSpec> => {
+        const copy = structuredClone(withNames(spec, names));
+        await edit(copy);
+        return copy;
+      };
+      return { service, names, edited, wanted: await edited(service), replaced: service.spec };
+    }),
+  );
+  const objects = await control.change(async (again) => {
+    const changes: ChangeInput[] = [];
+    for (const draft of drafts) {
+      if (again) {
+        const before = draft.service;
+        draft.service = await control.get('SERVICE', before.id);
+        if (isEqual(withNames(draft.service.spec, draft.names), draft.wanted)) continue;
+        if (isSpecChanged(draft.service, before))
+          [draft.wanted, draft.replaced] = [await draft.edited(draft.service), draft.service.spec];
+      }
+      const { id, version } = draft.service;
+      changes.push({ action: 'UPDATE', object: { service: { id, version, spec: draft.wanted } } });
     }
-    return [{ action: 'UPDATE', object: { service: { id: service.id, version: service.version, spec: wanted } } }];
+    return changes;
   });
-  return { service: updated === undefined ? service : objectOfKind('SERVICE', updated), replaced };
+  const updated = new Map(objects.map((object) => objectOfKind('SERVICE', object)).map((one) => [one.id, one]));
+  return drafts.map(({ service, replaced }) => ({ service: updated.get(service.id) ?? service, replaced }));
 }
 
 /**

@@ -7,7 +7,8 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import { refuseUnencryptedAgent } from '../../dispatcher/network/node-encryption.ts';
 import { createMemoryStore, type Store } from '../../store/index.ts';
 import { updateEncryption } from './data-path-encryption.ts';
-import { refuseDataPathPort } from './data-path-port.ts';
+import { refuse } from '../objects/object-change.ts';
+import { dataPathPortProblems } from './data-path-port.ts';
 
 const on = { dataPathEncryption: true };
 const specOf = (spec: ClusterSpecInput): ClusterSpec => decode('ClusterSpec', encode('ClusterSpec', spec));
@@ -48,7 +49,7 @@ test('the WireGuard port can be published only while nothing is encrypted', asyn
     'ServiceSpec',
     encode('ServiceSpec', { name: 'game', ports: [{ protocol: 'UDP', publishedPort: 4790 }] }),
   );
-  const publish = (): Promise<unknown> => store.update((tx) => refuseDataPathPort(tx, spec));
+  const publish = (): Promise<unknown> => store.update((tx) => refuse(dataPathPortProblems(tx.view, spec)));
   await publish();
   await store.update((tx) => tx.create('SERVICE', { spec }));
   await assert.rejects(turnOn(store), /4790\/udp, which service game publishes/);

@@ -1,21 +1,21 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { wireguardPortOf } from '../../../proto/model/network/encryption.ts';
-import type { Transaction, View } from '../../store/index.ts';
-import { refuse } from '../objects/object-change.ts';
+import type { View } from '../../store/index.ts';
 
 const publishes = (ports: readonly PublishedPort[], port: number): boolean =>
   ports.some(({ protocol, publishedPort }) => protocol === 'UDP' && publishedPort === port);
 
-/** Refuses a service that publishes the cluster's own VXLAN or WireGuard port, because the service would capture all overlay traffic. */
-export function refuseDataPathPort({ view }: Transaction, { ports }: ServiceSpec): void {
+/** Reports a service that publishes the cluster's own VXLAN or WireGuard port, because the service would capture all overlay traffic. */
+export function dataPathPortProblems(view: View, { ports }: ServiceSpec): string[] {
   const port = view.cluster()?.spec.dataPathPort ?? 0;
   if (port !== 0 && publishes(ports, port)) {
-    refuse([`port ${port}/udp is the cluster's data path port; choose another port`]);
+    return [`port ${port}/udp is the cluster's data path port; choose another port`];
   }
   if (publishes(ports, wireguardPortOf(port)) && usesWireguard(view)) {
-    refuse([`port ${wireguardPortOf(port)}/udp carries the cluster's encrypted traffic; choose another port`]);
+    return [`port ${wireguardPortOf(port)}/udp carries the cluster's encrypted traffic; choose another port`];
   }
+  return [];
 }
 
 function usesWireguard(view: View): boolean {

@@ -1,19 +1,13 @@
 import type { KnownKind, ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { isolationErrors } from '../../previews/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
-import { claimRoutes } from '../../routes/index.ts';
 import type { Transaction } from '../../store/index.ts';
-import { DataPreview } from '../../volumes/index.ts';
-import { applyMountLabels } from '../../volumes/settings/index.ts';
+import { admitTransaction } from '../admission/transaction-rules.ts';
 import { createData, removeData, updateData } from '../secrets/change-secret.ts';
 import { createNetwork, removeNetwork, updateNetwork } from '../network/change-network.ts';
 import { removeNode, updateCluster, updateNode } from '../cluster/change-node.ts';
 import { createService, rollBackService, updateService } from '../services/change-service.ts';
-import { refuseDataPathPort } from '../network/data-path-port.ts';
-import { policyErrors } from '../network/network-policy.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
-import { collisionErrors } from '../rights/name-collisions.ts';
 import { References } from './references.ts';
 import { rotateData } from '../secrets/rotate-secret.ts';
 import { dropHistoryOfEmptyStacks } from '../stacks/stack-history.ts';
@@ -41,15 +35,8 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
     }
   }
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
-  const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
-  const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
-  refuse(isolationErrors(tx, services));
-  refuse(collisionErrors(tx, services));
-  refuse(claimRoutes(tx, services));
-  refuse(policyErrors(tx, services));
-  refuse(new DataPreview(tx.view, specs).errors(removed));
   const isRollback = requests.every(({ action, isRestored }) => action === 'ROLLBACK' || isRestored);
-  refuse(applyMountLabels(tx, services, isRollback));
+  admitTransaction(tx, services, isRollback);
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }
@@ -95,7 +82,6 @@ function plan(
 }
 
 const planService: Planner<'SERVICE'> = (tx, change, references) => {
-  refuseDataPathPort(tx, change.object.spec);
   if (change.action === 'CREATE') return createService(tx, change, references);
   const service = stored(tx, change);
   if (change.action === 'UPDATE') updateService(tx, service, change, references);

@@ -13,6 +13,8 @@ export interface ObjectChange<K extends KnownKind> {
   readonly isDeployed?: boolean;
   /** Whether the change is part of a stack's rollback. */
   readonly isRestored?: boolean;
+  /** Whether the autoscaler asks for the change. */
+  readonly isAutoscaled?: boolean;
 }
 
 export type AnyObjectChange = { [K in KnownKind]: ObjectChange<K> }[KnownKind];
@@ -30,4 +32,15 @@ export function refuse(problems: readonly string[]): void {
 
 export function parseDeployedChange(change: Change): AnyObjectChange {
   return { ...parseChange(change), isDeployed: true };
+}
+
+export function invalid(message: string): AppError {
+  return new AppError('invalid', message);
+}
+
+/** Throws one error that lists all problems, one per line. The first problem decides the error code, and so the exit code. */
+export function refuseAll(errors: readonly AppError[]): void {
+  const [first] = errors;
+  if (first === undefined) return;
+  throw new AppError(first.reason ?? first.code, [...new Set(errors.map(({ message }) => message))].join('\n'));
 }

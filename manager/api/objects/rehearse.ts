@@ -81,7 +81,7 @@ function createStandIn(tx: Transaction, kind: Named, name: string): void {
 }
 
 /** Simulates what the leader's components do after a write: free ports, finish removals, and choose subnets. */
-function settle(view: View): View {
+export function settle(view: View): View {
   const released = previewTransaction(view, (tx) => {
     for (const { id, removing, spec, ports } of view.list('SERVICE')) {
       const kept = ports.filter(({ protocol, mode, publishedPort, targetPort }) =>

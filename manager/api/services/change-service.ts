@@ -1,21 +1,11 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { hasBandwidthLimit, problemsOfLimitedNetwork } from '../../../proto/model/network/bandwidth.ts';
-import {
-  isEqual,
-  isJob,
-  isUpToDate,
-  optionsOf,
-  problemsOfService,
-  type Network,
-  type Service,
-} from '../../../proto/model/index.ts';
+import { isEqual, isJob, isUpToDate, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { autoscaleLabel, clampReplicas } from '../../../proto/model/services/autoscale.ts';
 import { isScaling, manualScaleProblem, withReplicas } from '../../../proto/model/stacks/kept-scale.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import { problemsOfAutoscale } from '../../../proto/model/services/validate-autoscale.ts';
 import { dockerHub, registryOf } from '../../../proto/model/images/registry.ts';
-import { problemsOfSecretVariables } from '../../../proto/model/stacks/secret-variables.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
@@ -30,77 +20,15 @@ import {
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { followProjectData, keepProjectData } from '../../volumes/index.ts';
 import { describeVolumeRollback } from '../../volumes/settings/index.ts';
+import { admitSpec } from '../admission/spec-rules.ts';
+import { addedProblems } from '../admission/stored-mistakes.ts';
 import { refuse, type ObjectChange } from '../objects/object-change.ts';
 import { reloadTasks } from './reload-tasks.ts';
 import type { References } from '../objects/references.ts';
 import { lockedValueWarnings } from '../stacks/variable-locks.ts';
 
-/** The network drivers on which a container's ports cannot be published on the host. */
-const unpublishable = ['macvlan', 'host', 'none'];
-
-/**
- * Converts a spec to its stored form, in which networks, secrets and configs are referenced by ID. Throws `invalid` if validation fails.
- */
-function prepare(spec: ServiceSpec, references: References): ServiceSpec {
-  const user = `service ${spec.name}`;
-  refuse([...problemsOfService(spec), ...missingReferences(spec, references, user)]);
-  const found = spec.task.networks.map((change) => references.resolve('NETWORK', change.network, user));
-  refuse(problemsOfNetworks(spec, found));
-  const networks = spec.task.networks.map((change, at) => ({ ...change, network: found[at]?.id ?? change.network }));
-  const { container } = spec.task;
-  refuse(problemsOfSecretVariables(container, (source) => references.resolve('SECRET', source, user).spec));
-  const secrets = container.secrets.map((file) => ({
-    ...file,
-    source: references.resolve('SECRET', file.source, user).id,
-  }));
-  const configs = container.configs.map((file) => ({
-    ...file,
-    source: references.resolve('CONFIG', file.source, user).id,
-  }));
-  return { ...spec, task: { ...spec.task, networks, container: { ...container, secrets, configs } } };
-}
-
-function missingReferences({ task }: ServiceSpec, references: References, user: string): string[] {
-  const wanted = [
-    ...task.networks.map(({ network }) => ['NETWORK', network] as const),
-    ...task.container.secrets.map(({ source }) => ['SECRET', source] as const),
-    ...task.container.configs.map(({ source }) => ['CONFIG', source] as const),
-  ];
-  return wanted.flatMap(([kind, reference]) => {
-    try {
-      references.resolve(kind, reference, user);
-      return [];
-    } catch (error) {
-      if (error instanceof AppError && error.code === 'invalid') return [error.message];
-      throw error;
-    }
-  });
-}
-
-function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): string[] {
-  const problems: string[] = [];
-  const alone = networks.find(({ spec: { driver } }) => driver === 'host' || driver === 'none');
-  if (alone !== undefined && networks.length > 1) {
-    problems.push(`service ${spec.name} cannot join network ${alone.spec.name} together with other networks`);
-  }
-  const isReachable = networks.length === 0 || networks.some(({ spec: { driver } }) => !unpublishable.includes(driver));
-  if (!isReachable && spec.ports.length > 0) {
-    const names = networks.map((network) => `${network.spec.name} (${network.spec.driver})`).join(', ');
-    const advice = alone === undefined ? 'add an overlay network' : 'remove the ports';
-    problems.push(`service ${spec.name} publishes ports, which network ${names} does not support; ${advice}`);
-  }
-  if (hasBandwidthLimit(spec.task.limits)) {
-    const unlimitable = networks.flatMap((network) => problemsOfLimitedNetwork(network.spec));
-    problems.push(...unlimitable.map((problem) => `service ${spec.name}: ${problem}`));
-  }
-  if (new Set(networks.map((network) => network.id)).size < networks.length) {
-    problems.push(`service ${spec.name} lists the same network twice`);
-  }
-  return problems;
-}
-
 export function createService(tx: Transaction, { object }: ObjectChange<'SERVICE'>, references: References): Service {
-  const spec = withinAutoscale(tx, prepare(object.spec, references));
+  const spec = withinAutoscale(tx, admitSpec(tx.view, object.spec, references));
   keepProjectData(tx, spec);
   return tx.create('SERVICE', { spec, ...planRuns(tx, spec) });
 }
@@ -109,11 +37,9 @@ export function createService(tx: Transaction, { object }: ObjectChange<'SERVICE
  * Validates the autoscale label, and clamps the replica count to its range. A mistake that is already stored does not block other changes.
  */
 function withinAutoscale(tx: Transaction, spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
-  const known = before === undefined ? [] : problemsOfAutoscale(before);
-  const problems = problemsOfAutoscale(spec);
-  refuse(problems.filter((one) => !known.includes(one)).map((one) => `service ${spec.name}: ${one}`));
+  refuse(addedProblems(problemsOfAutoscale, spec, before).map((one) => `service ${spec.name}: ${one}`));
   const policy = optionsOf(spec).autoscale;
-  if (policy === undefined || problems.length > 0) return spec;
+  if (policy === undefined || problemsOfAutoscale(spec).length > 0) return spec;
   if (clusterVersion(tx.view) >= label.autoscale.since)
     return { ...spec, replicas: clampReplicas(spec.replicas, policy) };
   if (before?.labels[autoscaleLabel] !== undefined) return spec;
@@ -124,8 +50,8 @@ function withinAutoscale(tx: Transaction, spec: ServiceSpec, before?: ServiceSpe
  * Validates a job's schedule and resets its scheduling state. After its creation and after each change, a scheduled job waits for its next
  * scheduled time.
  */
-function planRuns(tx: Transaction, spec: ServiceSpec): Pick<Service, 'scheduledAtMs' | 'waits'> {
-  refuse(problemsOfSchedule(spec, tx.nowMs));
+function planRuns(tx: Transaction, spec: ServiceSpec, before?: ServiceSpec): Pick<Service, 'scheduledAtMs' | 'waits'> {
+  refuse(addedProblems((one) => problemsOfSchedule(one, tx.nowMs), spec, before));
   return { scheduledAtMs: tx.nowMs, waits: optionsOf(spec).schedule !== undefined };
 }
 
@@ -136,18 +62,23 @@ function planRuns(tx: Transaction, spec: ServiceSpec): Pick<Service, 'scheduledA
 export function updateService(
   tx: Transaction,
   service: Service,
-  { object, isDeployed }: ObjectChange<'SERVICE'>,
+  { object, isDeployed, isAutoscaled }: ObjectChange<'SERVICE'>,
   references: References,
 ): void {
   if (service.removing) throw new AppError('notFound', `service ${service.spec.name} is being removed`);
   if (object.version !== 0 && object.version < Math.max(service.specVersion, service.scaledVersion ?? 0)) {
     throw new AppError('conflict', `service ${service.spec.name} was modified concurrently; reload it and try again`);
   }
-  const requested = keepCredentials(prepare(keepSecretVariables(object.spec, service.spec), references), service.spec);
+  const wanted = keepSecretVariables(object.spec, service.spec);
+  const requested = keepCredentials(admitSpec(tx.view, wanted, references, service.spec), service.spec);
   // Apply a change of only the replica count as scaling, which leaves the previous spec as it is. The exception is a deploy that sets the
   // count to 0: it may be making way for another service, and a rollback must then start this service again.
-  if (clusterVersion(tx.view) >= 3 && isScaling(requested, service.spec) && !(isDeployed && requested.replicas === 0))
+  if (clusterVersion(tx.view) >= 3 && isScaling(requested, service.spec) && !(isDeployed && requested.replicas === 0)) {
+    // The autoscaler keeps to the range itself, and also asks about one more replica, to leave room for a start-first update.
+    const problem = isAutoscaled ? undefined : manualScaleProblem(service.spec, requested.replicas);
+    if (problem !== undefined) refuse([problem]);
     return scale(tx, service, requested.replicas);
+  }
   const spec = withinAutoscale(tx, requested, service.spec);
   if (spec.name !== service.spec.name) {
     refuse([
@@ -182,8 +113,6 @@ function reroutesTasks(view: View, service: Service, spec: ServiceSpec): boolean
 }
 
 function scale(tx: Transaction, service: Service, replicas: number): void {
-  const problem = manualScaleProblem(service.spec, replicas);
-  if (problem !== undefined) refuse([problem]);
   scaleService(tx, service, replicas);
   // Scaling to 0 clears a paused update or rollback, because no task of either version remains.
   if (replicas === 0 && service.update.state.endsWith('_PAUSED')) tx.patch('SERVICE', service.id, { update: noUpdate });
@@ -195,7 +124,7 @@ export function rollBackService(tx: Transaction, service: Service, references: R
   if (previousSpec === undefined || service.removing) {
     throw new AppError('failedPrecondition', `service ${service.spec.name} has no previous spec to roll back to`);
   }
-  const spec = followProjectData(tx.view, prepare(previousSpec, references), service.spec);
+  const spec = followProjectData(tx.view, admitSpec(tx.view, previousSpec, references, service.spec), service.spec);
   replaceSpec(tx, service, { spec, update: rollbackStatus(spec) });
 }
 
@@ -248,7 +177,7 @@ export function replaceSpec(tx: Transaction, service: Service, { spec, update, s
     specVersion: 0,
     previousSpec: followProjectData(tx.view, previous, spec),
     update,
-    ...planRuns(tx, spec),
+    ...planRuns(tx, spec, service.spec),
   });
   retainSettings(tx, service);
   if (endsScaling) declareReplicas(tx, service.id);

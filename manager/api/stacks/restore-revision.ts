@@ -13,7 +13,8 @@ import type { RaftStatus } from '../../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../../volumes/index.ts';
 import { describeVolumeRollback } from '../../volumes/settings/index.ts';
 import { declareReplicas, markCompleted, replacesTasks } from '../../orchestrator/index.ts';
-import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { clusterVersion, viewAfter, type Transaction, type View } from '../../store/index.ts';
+import { checkCapacity } from '../admission/capacity.ts';
 import { planChanges } from '../objects/change.ts';
 import { rollbackStatus } from '../services/change-service.ts';
 import { lostPolicyWarnings } from '../network/network-policy.ts';
@@ -80,6 +81,7 @@ export function restoreRevision(
   return [
     ...warnings,
     ...idle,
+    ...checkCapacity('rollback', { before: view, after: viewAfter(tx), written }).warnings,
     ...describeVolumeRollback(view, written),
     ...lostPolicyWarnings(view, wanted.services),
     ...lockedValueWarnings(view, wanted.services),

@@ -121,10 +121,18 @@ function overrideWarnings(name: string, declared: Labels, effective: Labels): st
 
 /**
  * Stores the volume labels that the services declare in the same transaction as their specs, so that no task starts before the labels
- * apply. Returns the errors for which the specs must be refused.
+ * apply. Returns the errors for which the specs must be refused. If no label changes, the errors that `baseline` has too are left out.
  */
-export function applyMountLabels(tx: Transaction, services: readonly Service[], isRollback = false): string[] {
+export function applyMountLabels(
+  tx: Transaction,
+  services: readonly Service[],
+  { isRollback, baseline }: { readonly isRollback: boolean; readonly baseline: readonly Service[] },
+): string[] {
   const { changed, errors } = previewWritten(tx.view, services, isRollback);
+  if (errors.length > 0 && changed.size === 0) {
+    const known = previewWritten(tx.view, baseline, isRollback).errors;
+    return errors.filter((error) => !known.includes(error));
+  }
   for (const [id, settings] of errors.length === 0 ? changed : []) {
     tx.put('VOLUME_SETTINGS', { id, ...settings });
     retryPreparation(tx, id);

@@ -212,8 +212,24 @@ describe('the autoscaler', { concurrency: true }, () => {
       `service create --no-resolve-image --name shop_web --network small -l tallship.autoscale=${byCpu} web`,
     );
     shop.load.cpuCores = 20;
-    await shop.says(/^cannot scale up: network small has no free address$/);
+    await shop.says(/^cannot scale up: network small needs 6 addresses .* has 5 .* room for 4 of its 5 replicas; /);
     await shop.reaches(4);
+  });
+
+  it('does not give the last addresses to two services at once', async (t) => {
+    const { cluster, run, service } = await startDomainCluster(t);
+    const names = ['one', 'two'];
+    assert.match(await run('network create -d overlay --subnet 10.77.0.0/29 small'), /^0 /);
+    for (const name of names)
+      assert.match(await run(`service create --no-resolve-image --name ${name} --network small web`), /^0 /);
+    await cluster.store.update((tx) => {
+      const labels = { 'tallship.autoscale': byCpu };
+      for (const { id, spec } of names.map(service)) tx.patch('SERVICE', id, { spec: { ...spec, labels } });
+    });
+    await cluster.clock.advance(30_000);
+    const [limited, grown] = names.map(service).toSorted((a, b) => a.spec.replicas - b.spec.replicas);
+    assert.deepEqual([limited?.spec.replicas, grown?.spec.replicas], [1, 2]);
+    assert.match(limited?.autoscale?.message ?? '', /^cannot scale up: network small needs 6 addresses/);
   });
 
   it('is no reason for a repeated create to fail', async (t) => {

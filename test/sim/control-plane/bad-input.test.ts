@@ -75,5 +75,8 @@ test('a published port that another service has is refused by its number', async
 test('subnets that overlap are refused; a subnet that is full leaves the rest waiting with a reason', async () => {
   await run('network create --driver overlay --subnet 10.199.0.0/29 small');
   await expectRefusal('network create --driver overlay --subnet 10.199.0.0/24 large', /10\.199\.0\.0/);
-  await expectReason('many', '--replicas 20 --network small', /network small has no free address/);
+  await expectRefusal(`${create} many --replicas 20 --network small app`, /network small needs 21 addresses/);
+  await run(`${create} early --replicas 2 --network small app`);
+  await cluster.clock.advance(2000);
+  await expectReason('many', '--replicas 3 --network small', /network small has no free address/);
 });

@@ -48,7 +48,10 @@ export async function attachCli(
     .view()
     .managers()
     .map(({ id, manager }) => ({ ...manager, nodeId: id }));
-  const raft = { status: () => ({ members }) as unknown as RaftStatus, linearizableRead: async () => undefined };
+  const raft = {
+    status: () => ({ members, leading: true }) as unknown as RaftStatus,
+    linearizableRead: async () => undefined,
+  };
   const control = createControl({
     store: cluster.store,
     raft,

@@ -5,7 +5,7 @@ import type { StepCall } from '../../../proto/model/data/steps.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
-import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
+import { serviceScaler, stackWriter, startSweeper } from '../../../manager/api/index.ts';
 import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
 import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
 import { checkpointProtocol } from '../../../proto/model/data/checkpoint-steps.ts';
@@ -186,7 +186,7 @@ export class SimulatedCluster {
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
       startOrchestrator({ store, clock, log, proxies, requests, restoreLabels: restoreMountLabels }),
-      startAutoscaler({ store, clock, log, stats: this.stats }),
+      startAutoscaler({ store, clock, log, scale: serviceScaler(raft), stats: this.stats }),
       startRebalancer({ store, clock, log }),
       startSweeper({ store, clock, log }),
       startPreviewExpiry({

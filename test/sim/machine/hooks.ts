@@ -36,7 +36,11 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: /^agent\/backup\/tree-copy\.ts$/, name: /\/volume\/index\.ts$/, to: 'volume' },
   { from: /^agent\/(host\/files|backup\/staging)\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
   { from: /^cli\/client\/engine\.ts$/, name: /^node:net$/, to: 'net' },
-  { from: /^(agent\/(session|worker|legacy)|cli\/client)\//, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
+  {
+    from: /^(agent\/(session|worker|legacy|engine-api\/swarm)|cli\/client)\//,
+    name: /\/proto\/rpc\/index\.ts$/,
+    to: 'rpc',
+  },
 ];
 
 /** A change of a source file as it is loaded; for faults that are planted. */

@@ -1,0 +1,85 @@
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { securityOptionWarnings } from '../../../proto/model/containers/ignored-security-options.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import type { AppError } from '../../../proto/rpc/index.ts';
+import { allocationProblems } from '../../allocator/index.ts';
+import { checkPasswords, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
+import type { View } from '../../store/index.ts';
+import { DataPreview, leftBehind } from '../../volumes/index.ts';
+import { lostPolicyWarnings, policyWarnings } from '../network/network-policy.ts';
+import { checkChangedLabels } from '../objects/labels.ts';
+import { invalid, refuseAll, type AnyObjectChange } from '../objects/object-change.ts';
+import { checkCapacity, type Origin } from './capacity.ts';
+import { mayClaim } from './claims.ts';
+
+/** Everything that one request asks for. */
+export interface Request {
+  readonly origin: Origin;
+  readonly before: View;
+  readonly changes: readonly AnyObjectChange[];
+  /** The specs that the request's services are to have. A deploy also lists those that it leaves unchanged. */
+  readonly specs: readonly ServiceSpec[];
+  /** The services that the request removes, and the data that it carries over to new specs. */
+  readonly removal: Parameters<typeof leftBehind>[2];
+  /** The services of the Compose file that are not deployed. */
+  readonly inactiveServices?: readonly string[];
+}
+
+/** The result of planning all transactions of a request with `planChanges`. */
+export interface Outcome {
+  readonly after: View;
+  /** The services that were written or removed, in their final state. */
+  readonly written: readonly Service[];
+  /** The errors of the transactions that were refused. */
+  readonly errors: readonly AppError[];
+}
+
+export interface Verdict<T extends Outcome> {
+  readonly outcome: T;
+  readonly errors: readonly AppError[];
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Decides whether a request may change services. `plan` plans its transactions, and this function judges the state in which they end. The
+ * caller stores nothing unless `errors` is empty.
+ */
+export function admit<T extends Outcome>(request: Request, plan: () => T): Verdict<T> {
+  const { origin, before, changes, specs } = request;
+  const labels = checkChangedLabels(before, changes);
+  const left = leftBehind(before, specs, request.removal);
+  // A deploy lists all its problems at once. Any other request ends at the first error of `plan`, which may be a mere effect of these.
+  if (origin !== 'deploy') refuseAll([...labels.errors, ...left.errors].map(invalid));
+  const outcome = plan();
+  const { after, written } = outcome;
+  const passwords = checkPasswords(before, after, specs);
+  const capacity = checkCapacity(origin, { before, after, written }, new DataPreview(before, specs).plan().errors);
+  const effects = findSideEffects(before, written, { isRollback: origin === 'rollback' });
+  const problems = [
+    ...labels.errors,
+    ...passwords.errors,
+    ...(changes.some((change) => mayClaim(before, change)) ? allocationProblems(before, after) : []),
+    ...capacity.errors,
+    ...findDuplicateRoutes(before, written),
+    ...effects.errors,
+    ...left.errors,
+  ];
+  const warnings = [
+    ...labels.warnings,
+    ...passwords.warnings,
+    ...securityWarnings(specs),
+    ...left.warnings,
+    ...lostPolicyWarnings(before, specs),
+    ...policyWarnings(after, specs, request.inactiveServices),
+    ...capacity.warnings,
+    // A deploy's plan shows the effects on routes in lines of its own.
+    ...(origin === 'deploy' ? [] : effects.warnings),
+  ];
+  return { outcome, errors: [...outcome.errors, ...problems.map(invalid)], warnings };
+}
+
+function securityWarnings(specs: readonly ServiceSpec[]): string[] {
+  return specs.flatMap(({ name, task }) =>
+    securityOptionWarnings(task.container.securityOpt).map((warning) => `service ${name}: ${warning}`),
+  );
+}

@@ -1,0 +1,308 @@
+/** Makes each change of a table in every way that can make it, and expects the same verdict. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import type { Exchange } from '../../../agent/engine-api/http/exchange.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { accessLabel } from '../../../proto/model/data/data-access.ts';
+import { copiesLabel } from '../../../proto/model/data/replication-options.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { clockOf } from '../machine/clock.ts';
+import { startCliCluster, type CliCluster } from './cli-cluster.ts';
+
+// After `cluster.ts` has put the simulated machine in place.
+const { Cluster } = await import('../../../agent/engine-api/swarm/cluster.ts');
+const { serviceRoutes } = await import('../../../agent/engine-api/swarm/service-routes.ts');
+const { scaleStep } = await import('../../../cli/commands/dashboard-actions/plans.ts');
+
+interface Result {
+  readonly isAccepted: boolean;
+  readonly text: string;
+}
+
+/** The stack `s`, with the services `app` and `other`. The default subnet has five addresses. */
+interface Setup {
+  readonly app?: object;
+  readonly labels?: object;
+  readonly replicas?: number;
+  readonly other?: object;
+  readonly ipam?: object;
+  /** Changes the stored spec of `app` without a check, as an earlier release could have. */
+  readonly stored?: (spec: ServiceSpec) => ServiceSpec;
+}
+
+class Site {
+  readonly cli: CliCluster;
+  readonly #setup: Setup;
+
+  constructor(cli: CliCluster, setup: Setup) {
+    [this.cli, this.#setup] = [cli, setup];
+  }
+
+  static async start(t: TestContext, setup: Setup, version = formatVersion): Promise<Site> {
+    const site = new Site(await startCliCluster(version), setup);
+    t.after(site.cli.stop);
+    await site.accept(site.deploy(setup.replicas ?? 1));
+    await site.pass();
+    const { id, spec } = site.service();
+    const stored = setup.stored?.(spec);
+    if (stored) await site.cli.cluster.store.update((tx) => void tx.patch('SERVICE', id, { spec: stored }));
+    return site;
+  }
+
+  service(name = 's_app'): Service {
+    return this.cli.cluster.store.view().byName('SERVICE', name) ?? assert.fail(`no service ${name}`);
+  }
+
+  counts(): number[] {
+    return ['s_app', 's_other'].map((name) => this.service(name).spec.replicas);
+  }
+
+  pass(): Promise<void> {
+    return this.cli.cluster.clock.advance(5000);
+  }
+
+  async run(line: string, file?: object): Promise<Result> {
+    const { code, out, err } = await this.cli.tsctl(line, file);
+    return { isAccepted: code === 0, text: err + out };
+  }
+
+  async accept(pending: Promise<Result>): Promise<string> {
+    const { isAccepted, text } = await pending;
+    assert.ok(isAccepted, text);
+    return text;
+  }
+
+  deploy(replicas: number): Promise<Result> {
+    const { app, labels, other, ipam = { subnet: '10.77.0.0/29' } } = this.#setup;
+    return this.run('stack deploy --detach --no-resolve-image -c - s', {
+      services: { app: { image: 'app', ...app, deploy: { replicas, labels } }, other: { image: 'other', ...other } },
+      networks: { default: { ipam: { config: [ipam] } } },
+      volumes: { data: {} },
+    });
+  }
+
+  /** Reads and updates the service through the agent's routes, as `docker service scale` does. */
+  async scaleWithDocker(replicas: number): Promise<Result> {
+    const { machine } = this.cli.cluster.leader;
+    const process = machine.start('docker-api');
+    const member = { nodeId: 'node1', clusterId: 'c', role: 'manager', advertiseAddress: '', managers: [] } as const;
+    const managerSocket = join(this.cli.directory, 'manager.sock');
+    const scale = async (): Promise<Result> => {
+      const cluster = new Cluster({ member: () => member, clock: clockOf(process), managerSocket });
+      const call = async (pattern: string, method: string, version = 0, body?: object): Promise<string> => {
+        let response = '';
+        const exchange = {
+          parameter: () => 's_app',
+          text: (key: string) => (key === 'version' ? String(version) : ''),
+          flag: () => false,
+          header: () => '',
+          json: async () => body,
+          send: (_: number, value: object) => (response = JSON.stringify(value)),
+          sendJson: (_: number, text: string) => (response = text),
+        };
+        const route = serviceRoutes(cluster).find((one) => one.pattern === pattern && one.method === method);
+        await (route ?? assert.fail(pattern)).handler(exchange as unknown as Exchange);
+        return response;
+      };
+      try {
+        const shown = JSON.parse(await call('/services/{id}', 'GET')) as { Spec: object; Version: { Index: number } };
+        const body = { ...shown.Spec, Mode: { Replicated: { Replicas: replicas } } };
+        return { isAccepted: true, text: await call('/services/{id}/update', 'POST', shown.Version.Index, body) };
+      } catch (error) {
+        return { isAccepted: false, text: toAppError(error).message };
+      } finally {
+        cluster.close();
+      }
+    };
+    return machine.world.runUntil(process.run(scale)).finally(() => process.end());
+  }
+}
+
+const ways: Readonly<Record<string, (site: Site, replicas: number) => Promise<Result>>> = {
+  'service scale': (site, replicas) => site.run(`service scale --detach s_app=${replicas}`),
+  'service update': (site, replicas) => site.run(`service update --detach --replicas ${replicas} s_app`),
+  dashboard: (site, replicas) => site.run(scaleStep(site.service(), replicas).args.join(' ')),
+  'Docker API': (site, replicas) => site.scaleWithDocker(replicas),
+  deploy: (site, replicas) => site.deploy(replicas),
+};
+
+interface Row extends Setup {
+  readonly to: number;
+  /** A shortage is refused by a deploy, and is a warning elsewhere. */
+  readonly verdict: 'accepted' | 'shortage' | 'refused';
+  readonly message?: RegExp;
+}
+
+const fixed = { networks: { default: { ipv4_address: '10.77.0.6' } } };
+const database = { image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data'] };
+const wide = { subnet: '10.77.0.0/24' };
+
+function withAddress(spec: ServiceSpec): ServiceSpec {
+  const networks = spec.task.networks.map((one) => ({ ...one, ipv4: '10.77.0.200' }));
+  return { ...spec, task: { ...spec.task, networks } };
+}
+
+function withTinyLimit(spec: ServiceSpec): ServiceSpec {
+  return { ...spec, task: { ...spec.task, limits: { ...spec.task.limits, memoryBytes: 1000 } } };
+}
+
+const rows: Readonly<Record<string, Row>> = {
+  'as many replicas as fit': { to: 2, verdict: 'accepted' },
+  'more replicas than the subnet can ever hold': {
+    to: 5,
+    verdict: 'refused',
+    message: /network s_default needs 8 addresses .* has 5 in 10\.77\.0\.0\/29, so service s_app has room for 2 of/,
+  },
+  'more replicas than ip_range can ever hold': {
+    ipam: { ...wide, ip_range: '10.77.0.8/29' },
+    to: 8,
+    verdict: 'refused',
+    message: /needs 11 addresses .* has 8 in 10\.77\.0\.8\/29/,
+  },
+  'replicas whose addresses another service holds': { to: 3, verdict: 'shortage', message: /needs 6 addresses/ },
+  'two replicas with one fixed address': { app: fixed, to: 2, verdict: 'refused', message: /single-replica/ },
+  'a replica whose fixed address another service has taken': {
+    app: fixed,
+    other: fixed,
+    replicas: 0,
+    to: 1,
+    verdict: 'shortage',
+    message: /address 10\.77\.0\.6 of network s_default is used by service s_other/,
+  },
+  'a second server on a database': { app: database, to: 2, verdict: 'refused', message: /second server/ },
+  'more members than nodes': {
+    labels: { 'tallship.member-of': 'etcd' },
+    ipam: wide,
+    to: 3,
+    verdict: 'shortage',
+    message: /each member of group etcd needs its own node/,
+  },
+  'more replicas than any service may have': { to: 20_001, verdict: 'refused', message: /exceed the limit/ },
+  'fewer replicas, still more than the subnet holds': {
+    stored: (spec) => ({ ...spec, replicas: 9 }),
+    to: 7,
+    verdict: 'accepted',
+  },
+  'fewer replicas with a stored fixed address': {
+    ipam: wide,
+    replicas: 3,
+    stored: withAddress,
+    to: 2,
+    verdict: 'accepted',
+  },
+  'more replicas with an unrelated stored mistake': { stored: withTinyLimit, to: 2, verdict: 'accepted' },
+};
+
+for (const [name, row] of Object.entries(rows))
+  test(`${name}: ${row.verdict}`, async (t) => {
+    const site = await Site.start(t, row);
+    const { id, spec } = site.service();
+    for (const [way, scale] of Object.entries(ways)) {
+      await site.cli.cluster.store.update((tx) => void tx.patch('SERVICE', id, { spec }));
+      const { isAccepted, text } = await scale(site, row.to);
+      const isExpected = row.verdict === 'accepted' || (row.verdict === 'shortage' && way !== 'deploy');
+      assert.equal(isAccepted, isExpected, `${way}: ${text}`);
+      if (row.message === undefined) assert.doesNotMatch(text, /addresses/, way);
+      else assert.match(text, row.message, way);
+      if (way === 'deploy') await site.pass();
+      assert.equal(site.service().spec.replicas, isExpected ? row.to : spec.replicas, way);
+    }
+  });
+
+test('a stored mistake blocks no update, but is not multiplied', async (t) => {
+  const site = await Site.start(t, { ipam: wide, replicas: 2, stored: (spec) => withTinyLimit(withAddress(spec)) });
+  await site.accept(site.run('service update --detach --env-add A=1 s_app'));
+  assert.match((await site.run('service scale --detach s_app=3')).text, /^tsctl: only a single-replica[^;]*;[^;]*$/);
+  assert.match((await site.run('service update --detach --limit-memory 2000 s_app')).text, /2000 is below the minimum/);
+  assert.deepEqual(site.counts(), [2, 1]);
+});
+
+test('a stored volume label that cannot work does not block scaling down', async (t) => {
+  const labels = { [accessLabel]: '/data=shared' };
+  const site = await Site.start(t, { app: { volumes: ['data:/data'] }, labels, ipam: wide, replicas: 3 });
+  const settings = { id: 's_data', labels: { [copiesLabel]: '2' } };
+  await site.cli.cluster.store.update((tx) => tx.put('VOLUME_SETTINGS', settings));
+  assert.match((await site.run(`volume update --label-add ${copiesLabel}=2 s_data`)).text, /cannot be used on/);
+  await site.accept(site.run('service scale --detach s_app=2'));
+  assert.deepEqual(site.counts(), [2, 1]);
+});
+
+test('the count that a refusal names runs, also before an upgrade is finished', async (t) => {
+  const site = await Site.start(t, {}, formatVersion - 1);
+  const { text } = await site.run('service scale s_app=50');
+  const count = Number(/room for (\d+) of/.exec(text)?.[1]);
+  await site.accept(site.run(`service scale s_app=${count}`));
+  assert.equal(site.cli.cluster.tasks(site.service().id).filter(isServing).length, 2);
+});
+
+test('a command that names several services changes all or none', async (t) => {
+  const site = await Site.start(t, { other: database, ipam: wide });
+  for (const refused of ['s_other=2', 'absent=1']) {
+    assert.equal((await site.run(`service scale s_app=2 ${refused}`)).isAccepted, false);
+    assert.deepEqual(site.counts(), [1, 1]);
+  }
+  const text = await site.accept(site.run('service scale --detach s_app=2 s_other=0'));
+  assert.equal(text, 's_app scaled to 2\ns_other scaled to 0\n');
+  assert.equal(site.service().version, site.service('s_other').version);
+  await site.accept(site.run('service scale s_app=3 s_app=2'));
+  assert.deepEqual(site.counts(), [2, 0]);
+});
+
+test('the services of one command are judged together', async (t) => {
+  const site = await Site.start(t, {});
+  assert.equal((await site.run('service scale --detach s_app=2 s_other=2')).isAccepted, false);
+  assert.doesNotMatch(await site.accept(site.run('service scale s_app=3 s_other=0')), /warning/);
+  assert.deepEqual(site.counts(), [3, 0]);
+});
+
+test('a database passes from one service to another in one command', async (t) => {
+  const site = await Site.start(t, { app: database, other: database, replicas: 0 });
+  assert.match((await site.run('service scale --detach s_app=1')).text, /s_other already writes to it/);
+  await site.accept(site.run('service scale --detach s_app=1 s_other=0'));
+  assert.deepEqual(site.counts(), [1, 0]);
+});
+
+test('an update cannot move a service to a network that is too small, and a rollback there warns', async (t) => {
+  const site = await Site.start(t, {});
+  const move = (from: string, to: string): Promise<Result> =>
+    site.run(`service update --network-rm ${from} --network-add ${to} s_app`);
+  await site.accept(site.run('network create --driver overlay large'));
+  await site.accept(move('s_default', 'large'));
+  await site.accept(site.run('service scale s_app=6'));
+  const { isAccepted, text } = await move('large', 's_default');
+  assert.equal(isAccepted, false);
+  assert.match(text, /network s_default needs 9 addresses/);
+  const warning = /warning: network s_default needs 9 addresses/;
+  assert.match(await site.accept(site.run('service rollback --detach s_app')), warning);
+});
+
+test('a stack is rolled back although its network has filled up, with a warning', async (t) => {
+  const site = await Site.start(t, {});
+  for (const replicas of [2, 1]) {
+    await site.accept(site.deploy(replicas));
+    await site.cli.cluster.clock.advance(30_000);
+  }
+  await site.accept(
+    site.run('service create --no-resolve-image --name guest --endpoint-mode dnsrr --network s_default app'),
+  );
+  assert.match(
+    (await site.run('stack rollback --timeout 5s s 2')).text,
+    /warning: network s_default needs 6 addresses/,
+  );
+  assert.deepEqual(site.counts(), [2, 1]);
+});
+
+test("a rollback cannot publish a port that has since become the cluster's own", async (t) => {
+  const site = await Site.start(t, { app: { ports: ['5789:53/udp'] } });
+  await site.accept(site.run('service update --publish-rm 53/udp s_app'));
+  await site.cli.cluster.store.update((tx) => {
+    const { id, spec } = tx.view.cluster() ?? assert.fail();
+    tx.patch('CLUSTER', id, { spec: { ...spec, dataPathPort: 5789 } });
+  });
+  assert.match((await site.run('service rollback --detach s_app')).text, /5789\/udp is the cluster's data path port/);
+  assert.deepEqual(site.service().spec.ports, []);
+});
