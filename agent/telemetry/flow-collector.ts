@@ -3,10 +3,11 @@ import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { TimeSlice } from '../host/index.ts';
+import { innerOf } from '../network/gateway/addresses.ts';
 import type { HostNetwork } from '../network/index.ts';
-import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
+import type { SandboxRecord } from '../network/records.ts';
 import { FlowNames, type LocalContainer, type NamedFlow, type NetworkView } from './flow-names.ts';
-import type { Family, FlowKey } from './flow-rules.ts';
+import type { Family, FlowKey, OverlayAddress } from './flow-rules.ts';
 import { FlowTable, missingKernelFeature } from './flow-table.ts';
 import { MeshFailures } from './mesh-failures.ts';
 
@@ -134,10 +135,13 @@ export class FlowCollector {
     return new FlowNames(this.#options.view, [...this.#stopped, ...this.#watched.values()]);
   }
 
-  #overlayAddresses({ endpoints }: SandboxRecord, family: Family): string[] {
+  #overlayAddresses({ endpoints }: SandboxRecord, family: Family): OverlayAddress[] {
+    const gatewayKey = family === 'ipv4' ? 'gatewayIpv4' : 'gatewayIpv6';
     return endpoints
       .filter(({ endpoint }) => this.#options.view.networks.get(endpoint.networkId)?.driver === 'overlay')
-      .flatMap(({ endpoint }) => withoutPrefixLength(endpoint[family]) || []);
+      .flatMap(({ endpoint }) =>
+        endpoint[family] === '' ? [] : { address: endpoint[family], gateway: endpoint[gatewayKey] },
+      );
   }
 
   #release(containerId: string): void {
@@ -187,7 +191,7 @@ export class FlowCollector {
 }
 
 function familiesOf({ endpoints }: SandboxRecord): Family[] {
-  return (['ipv4', 'ipv6'] as const).filter((family) => endpoints.some(({ endpoint }) => endpoint[family] !== ''));
+  return (['ipv4', 'ipv6'] as const).filter((family) => endpoints.some((record) => innerOf(record)[family] !== ''));
 }
 
 /** Removes the flow-counting nftables tables from all running containers. */

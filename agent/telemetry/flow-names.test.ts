@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gatewayDenial, overlayDenial, type Denial } from '../network/policy/denials.ts';
+import type { EndpointRecord } from '../network/records.ts';
 import { testGuard, testNode, testTask } from '../network/testing/policies.ts';
 import { FlowNames } from './flow-names.ts';
 
@@ -52,6 +53,20 @@ test('a denial on the gateway bridge names the outside peer, or the published se
     describe(describeIn({ ...counted, direction: 'allow-to', source: db.ipv4, destination: '10.77.2.2', port: 8080 })),
     'container db > service db 8080/tcp [published] allow-to of db x3',
   );
+});
+
+test('a denial behind a gateway has the addresses of the ordinary flow', () => {
+  const guard = testGuard(db);
+  const at = (ipv4: string, gatewayIpv4: string): EndpointRecord => ({
+    ...guard.record,
+    endpoint: { ...guard.record.endpoint, ipv4, gatewayIpv4, ipv6: '' },
+  });
+  const outer = at('172.18.0.7/16', '172.18.0.1');
+  const sandbox = { ...guard.sandbox, endpoints: [{ ...at('10.1.0.11/24', '10.1.0.1'), outer }] };
+  const attempts = { ...counted, direction: 'allow-from', source: '172.18.0.1', destination: '172.18.0.7' } as const;
+  const denial = gatewayDenial([{ ...guard, sandbox, record: outer }])(attempts);
+  const { source, destination } = names.denied(denial ?? assert.fail());
+  assert.deepEqual([source.name, source.address, destination.address], ['host1', '10.1.0.1', '10.1.0.11']);
 });
 
 test("a denial of a node's address in the routing mesh names both nodes that may have it", () => {

@@ -1,7 +1,7 @@
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/health/telemetry.ts';
 import { memoize } from '../../proto/base/memoize.ts';
-import { innerOf } from '../network/gateway/addresses.ts';
+import { innerAddress, innerOf } from '../network/gateway/addresses.ts';
 import { parseSubnets, subnetHas } from '../network/ip.ts';
 import type { NetworkModel } from '../network/model.ts';
 import type { NetworkIndex } from '../network/network-index.ts';
@@ -44,7 +44,7 @@ export class FlowNames {
    * container.
    */
   denied(denial: Denial): NamedFlow {
-    const { source, destination, port, family, rule, audit, attempts } = denial;
+    const { port, family, rule, audit, attempts } = denial;
     const common = { protocol: protocolName(denial.protocolNumber), port, denial: { rule, audit, attempts } };
     if (denial.kind === 'overlay') {
       const { networks, states } = this.#view;
@@ -53,6 +53,9 @@ export class FlowNames {
       return { ...common, source: peer(denial.from), destination: peer(denial.to), network, via: '' };
     }
     const container = { sandbox: denial.sandbox, service: peerOf(undefined, denial.task, '').service };
+    // The host has counted the attempts under the addresses that it sees, and a flow has those that the container sees.
+    const inside = (address: string): string => innerAddress(denial.sandbox.endpoints, address);
+    const [source, destination] = [inside(denial.source), inside(denial.destination)];
     const flow =
       denial.direction === 'allow-to'
         ? this.#outbound(container, { ...common, peer: destination, target: destination })

@@ -1,6 +1,9 @@
+import { formatAddress, sizeOf } from '../../proto/model/network/cidr.ts';
 import { probePriority } from '../../proto/model/network/probe-marks.ts';
 import * as nft from '../host/index.ts';
 import type { ConntrackField, KernelRequest, NftChain, NftExpression, NftSet, NftTable } from '../host/index.ts';
+import { parseSubnets } from '../network/ip.ts';
+import { withoutPrefixLength } from '../network/records.ts';
 
 export type Family = NftTable['family'];
 /** Whether the container opened the connection or accepted it. */
@@ -99,22 +102,39 @@ export function flowTableRequests(family: Family): readonly KernelRequest[] {
 export const flushRuleRequests = (family: Family): KernelRequest[] =>
   hooks.map((at) => nft.flushChain(chainOf(family, at)));
 
+/** A container's place on an overlay network. */
+export interface OverlayAddress {
+  /** The container's address, with the length of its subnet's prefix. */
+  readonly address: string;
+  /** The address from which the host's own connections come, or empty if the network has no gateway. */
+  readonly gateway: string;
+}
+
 /**
- * Builds the counting rules, which never drop or change a packet. Inbound connections to `overlayAddresses` are counted only at their
- * source, which halves the cost.
+ * Builds the counting rules, which never drop or change a packet. Connections from other containers on an overlay network are counted only
+ * at their source, which halves the cost.
  */
-export function flowRuleRequests(family: Family, overlayAddresses: readonly string[]): KernelRequest[] {
-  const skipping = hooks.flatMap((at) =>
-    overlayAddresses.map((address) =>
-      nft.newRule(chainOf(family, at), [
-        at === 'input' ? nft.loadDestination(family) : nft.loadSource(family),
-        nft.matches(nft.addressBytes(address)),
-        ...inDirection(inboundDirection[at]),
-        nft.acceptPacket,
-      ]),
-    ),
-  );
+export function flowRuleRequests(family: Family, overlayAddresses: readonly OverlayAddress[]): KernelRequest[] {
+  const skipping = hooks.flatMap((at) => overlayAddresses.flatMap((one) => skippingRules(family, at, one)));
   return [...skipping, ...(rendered.rules[family] ??= hooks.flatMap((at) => countingRules(family, at)))];
+}
+
+function skippingRules(family: Family, at: Hook, { address, gateway }: OverlayAddress): KernelRequest[] {
+  const [source, destination] = [nft.loadSource(family), nft.loadDestination(family)];
+  const [own, peer] = at === 'input' ? [destination, source] : [source, destination];
+  return parseSubnets([address]).map((subnet) => {
+    const bytesAt = (offset: bigint): Buffer =>
+      nft.addressBytes(formatAddress({ family: subnet.family, value: subnet.base + offset }));
+    return nft.newRule(chainOf(family, at), [
+      own,
+      nft.matches(nft.addressBytes(withoutPrefixLength(address))),
+      peer,
+      nft.isBetween(bytesAt(0n), bytesAt(sizeOf(subnet) - 1n)),
+      ...(gateway === '' ? [] : [nft.differsFrom(nft.addressBytes(gateway))]),
+      ...inDirection(inboundDirection[at]),
+      nft.acceptPacket,
+    ]);
+  });
 }
 
 const byte = (value: number): Buffer => Buffer.from([value]);

@@ -109,12 +109,28 @@ for (const [family, ip, host, vip] of [
       run('bash', '--norc', '-c', `! (: >/dev/tcp/${address}/81) 2>/dev/null`);
       return (await table.read()).flows.map(({ side }) => side);
     };
-    await table.update([host]);
+    await table.update([{ address: `${host}/24`, gateway: '' }]);
     for (let idle = 0; idle < 4; idle++) assert.deepEqual((await table.read()).flows, []);
     assert.deepEqual(await countedSides(host), ['outbound']);
     assert.deepEqual(await countedSides(vip), ['outbound', 'inbound']);
     await table.update([]);
     assert.deepEqual(await countedSides(host), ['outbound', 'inbound']);
+  });
+
+  test(`counts the ${family} connections that reach an overlay address through its gateway`, async (t) => {
+    const { table, run } = await openNamespace(t, family);
+    const isCounted = async (address: string, gateway: string): Promise<boolean> => {
+      await table.update([{ address, gateway }]);
+      run(
+        process.execPath,
+        '-e',
+        `net.connect({ host: '${host}', port: 81, localAddress: '${vip}' }).on('error', () => {})`,
+      );
+      return (await table.read()).flows.some(({ side }) => side === 'inbound');
+    };
+    assert.equal(await isCounted(`${host}/24`, host), false, 'another container');
+    assert.equal(await isCounted(`${host}/24`, vip), true, 'the host');
+    assert.equal(await isCounted(`${host}/${family === 'ipv4' ? 32 : 128}`, host), true, 'an outside client');
   });
 }
 

@@ -1,4 +1,5 @@
 import type { FlowCounts } from '../../proto/model/health/telemetry.ts';
+import { isEqual } from '../../proto/model/index.ts';
 import { deleteTable, KernelError, Netlink, newTable, readCounters, removeAddresses } from '../host/index.ts';
 import {
   elementsMax,
@@ -11,7 +12,7 @@ import {
   parseKey,
   sides,
 } from './flow-rules.ts';
-import type { Direction, Family, FlowKey, Side } from './flow-rules.ts';
+import type { Direction, Family, FlowKey, OverlayAddress, Side } from './flow-rules.ts';
 import { FlowTracker, statusBit } from './flow-tracker.ts';
 import { TrafficWatch } from './traffic-watch.ts';
 
@@ -58,7 +59,7 @@ export class FlowTable implements Disposable {
    * set.
    */
   #hadFlows = false;
-  #overlayAddresses: readonly string[] = [];
+  #overlayAddresses: readonly OverlayAddress[] = [];
 
   constructor(namespace: string, family: Family) {
     using resources = new DisposableStack();
@@ -68,8 +69,8 @@ export class FlowTable implements Disposable {
     this.#family = family;
   }
 
-  /** Creates the counting table, replacing one that an earlier agent left. Inbound connections to `overlayAddresses` are not counted. */
-  async install(overlayAddresses: readonly string[] = []): Promise<void> {
+  /** Creates the counting table, replacing one that an earlier agent left. */
+  async install(overlayAddresses: readonly OverlayAddress[] = []): Promise<void> {
     // Delete the old table only if it exists. A deletion makes the kernel wait for an RCU grace period, which would delay a starting
     // container.
     const isPresent = await readCounters(this.#netlink, overflowSet(this.#family)).then(
@@ -85,8 +86,8 @@ export class FlowTable implements Disposable {
   }
 
   /** Rewrites the rules after the container has joined or left a network. The counters are kept. */
-  async update(overlayAddresses: readonly string[]): Promise<void> {
-    if (overlayAddresses.join() === this.#overlayAddresses.join()) return;
+  async update(overlayAddresses: readonly OverlayAddress[]): Promise<void> {
+    if (isEqual(overlayAddresses, this.#overlayAddresses)) return;
     await this.#netlink.transact([
       ...flushRuleRequests(this.#family),
       ...flowRuleRequests(this.#family, overlayAddresses),

@@ -55,7 +55,7 @@ const variants: readonly Variant[] = [
 async function start(host: TestHost, task: NetworkEndpoint, networkId: string): Promise<string> {
   const { namespacePath } = await host.call('setUp', testRequest(task, networkId));
   using flows = new FlowTable(namespacePath, 'ipv4');
-  await flows.install([task.ipv4]);
+  await flows.install([{ address: `${task.ipv4}/24`, gateway: '' }]);
   return namespacePath;
 }
 
