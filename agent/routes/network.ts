@@ -185,6 +185,7 @@ async function watch(network: HostNetwork, exchange: Exchange): Promise<void> {
       return namespace === '' ? [] : [{ id, namespace }];
     }),
     network: exchange.text('network'),
+    gateways: query.getAll('gateway'),
     findDrops: exchange.text('drops') === 'true',
     encryptedPeers: peers,
   });

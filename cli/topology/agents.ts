@@ -31,6 +31,8 @@ export type CaptureQuery = {
   readonly token: number | undefined;
   readonly drops: boolean;
   readonly network?: string;
+  /** The IDs of the overlay networks whose gateways to watch. */
+  readonly gateway?: readonly string[];
   readonly container?: readonly string[];
   readonly peer: readonly string[];
 };

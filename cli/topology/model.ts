@@ -1,6 +1,6 @@
 import { isGatewayName } from '../../proto/model/network/gateway-bridge.ts';
 import { defaultDataPathPort } from '../../proto/model/network/address-plan.ts';
-import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
+import type { Observation, ObservedContainer, ObservedNetwork } from '../../proto/model/index.ts';
 
 /** One host of the topology, with its agent's observation of the kernel's network state. */
 
@@ -30,7 +30,7 @@ interface Attachment {
   readonly up: boolean;
 }
 
-export interface ClusterNetwork {
+export interface ClusterNetwork extends Pick<ObservedNetwork, 'singleInterface' | 'gateways'> {
   readonly id: string;
   readonly name: string;
   readonly driver: string;
@@ -94,6 +94,23 @@ export function attachedNetworks(
   const { containers = [], networks = [] } = hostNamed(topology, host) ?? {};
   const devices = containers.find(({ id }) => id === containerId)?.devices ?? [];
   return networks.filter(({ id, name }) => !isGatewayName(name) && devices.some(({ networkId }) => networkId === id));
+}
+
+/**
+ * The addresses from which a host sees a container's outside traffic: its own on the bridges that are not internal, and those that gateways
+ * translate it to. They are empty if the container has no way out. Those of a gateway with a default route come first.
+ */
+export function outerAddresses({ networks }: Observation, { devices }: ObservedContainer): string[] {
+  const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
+  const translations = devices.flatMap((device) => device.translations ?? []);
+  const translated = (isDefault: boolean): string[] =>
+    translations.flatMap((one) => (one.isDefault === isDefault ? one.outer : []));
+  const bridged = devices.filter(({ networkId }) => bridges.some(({ id }) => id === networkId));
+  return [
+    ...translated(true),
+    ...bridged.flatMap(({ addresses }) => addresses.map(withoutPrefix)),
+    ...translated(false),
+  ];
 }
 
 /** A host's published ports as text, such as `8080/tcp` and `127.0.0.1:53/udp`. */

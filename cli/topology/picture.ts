@@ -1,4 +1,5 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import { layoutOf } from '../../proto/model/network/layout.ts';
 import { hang } from '../base/wrap.ts';
 import { pad, visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
@@ -205,7 +206,15 @@ function drawNetwork(
       const plain = withoutPrefix(address);
       return hang(`  ${services[plain] ?? 'service'} ${plain} → ${describe(backends)}`, columns);
     }),
+    ...describeLayout(network).flatMap((line) => hang(`  ${line}`, columns)),
   ];
+}
+
+/** One line on an overlay network's layout and gateway. There is none for other networks. */
+export function describeLayout(network: Pick<ClusterNetwork, 'vni' | 'singleInterface' | 'gateways'>): string[] {
+  const { vni, gateways } = network;
+  if (vni === 0) return [];
+  return [`layout ${layoutOf(network)}${gateways ? `, gateway ${gateways.join(' and ')} on each host` : ''}`];
 }
 
 export function describeNetwork({ driver, vni, encrypted, subnets, attachments }: NetworkFacts): string[] {

@@ -4,7 +4,7 @@ import { judgeConnection, nameRules, partyOfService } from '../../proto/model/ne
 import type { PolicyCheck, PolicyConnection, PolicyParty, PolicyRule } from '../../proto/model/network/policy.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { deniedByPolicy, type Diagnosis } from './trace/causes.ts';
-import { hostNamed, withoutPrefix, type Topology } from './model.ts';
+import { hostNamed, outerAddresses, withoutPrefix, type Topology } from './model.ts';
 import type { TracePath } from './trace/trace-path.ts';
 import { serviceLookup, taskOfContainer, type Workloads } from './workloads.ts';
 
@@ -84,12 +84,10 @@ function clientsOf(topology: Topology, { from, to, address, entry = '' }: ProbeP
     const sharedBy = [advertised(entry), advertised(to?.host)];
     return inFamily(hostNamed(topology, entry)?.ingressAddresses).map((one) => ({ ...one, sharedBy }));
   }
-  const { addresses = [], containers = [], networks = [] } = hostNamed(topology, from.host) ?? {};
-  if (!isHostLocal) return inFamily([advertised(from.host), ...addresses]);
-  const bridges = new Set(networks.flatMap(({ id, driver }) => (driver === 'bridge' ? id : [])));
-  const devices =
-    containers.find(({ id }) => id === from.containerId)?.devices.filter((one) => bridges.has(one.networkId)) ?? [];
-  return inFamily(isLoopback ? ['127.0.0.1'] : devices.flatMap((one) => one.addresses));
+  const seen = hostNamed(topology, from.host);
+  if (!isHostLocal) return inFamily([advertised(from.host), ...(seen?.addresses ?? [])]);
+  const container = seen?.containers.find(({ id }) => id === from.containerId);
+  return inFamily(isLoopback ? ['127.0.0.1'] : seen && container && outerAddresses(seen, container));
 }
 
 function rulingOf(

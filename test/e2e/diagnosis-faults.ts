@@ -97,7 +97,7 @@ export const faults: readonly Fault[] = [
     undo: 'nft delete table ip site',
     expect: {
       check:
-        /^1: .*✗ port 8107 on h2, from h1: MTU black hole: packets of 1300 bytes pass, but those of 1500 .*, in replies from h2; the firewall on h2 .*length > 1300 drop\n✗ outbound traffic from d_server.1 on h2: \d+% packet loss .*; the firewall on h2 .*numgen/s,
+        /^1: .*✗ port 8107 on h2, from h1: MTU black hole: packets of 1300 bytes pass, but those of 1450 .*, in replies from h2; the firewall on h2 .*length > 1300 drop\n✗ outbound traffic from d_server.1 on h2: \d+% packet loss .*; the firewall on h2 .*numgen/s,
     },
   },
   {
@@ -130,6 +130,46 @@ export const faults: readonly Fault[] = [
       [trace]:
         /^1: .*firewall in d_server.1 drops the packets: nftables chain ip app in, handle \d+: tcp dport 80 reject/s,
     },
+  },
+  {
+    name: 'a rule in a gateway',
+    on: 'h2',
+    inject: `$IN_OVERLAY nft 'add table ip site; add chain ip site through { type filter hook forward priority 0; policy drop; }'`,
+    undo: '$IN_OVERLAY nft delete table ip site',
+    expect: {
+      'trace h1 h2:8107':
+        /^1: .*the firewall in the gateway of network d_default on h2 drops the packets: nftables chain ip site through.*h2 +gateway of d_default +\? +·/s,
+    },
+  },
+  {
+    name: 'a gateway that does not forward',
+    on: 'h1',
+    inject: '$IN_OVERLAY sysctl net.ipv4.ip_forward=0',
+    undo: '$IN_OVERLAY sysctl net.ipv4.ip_forward=1',
+    expect: {
+      [`trace d_client ${outside}`]: /^1: .*dropped in the gateway of network d_default on h1.*ip_forward/,
+      topology: /^1: .*h1: network d_default: the gateway does not forward; run `nsenter /s,
+    },
+  },
+  {
+    name: "a gateway's translation that the agent cannot restore",
+    on: 'h2',
+    // While a program owns a table, no other can change it.
+    inject: `mkfifo /run/owner; $IN_OVERLAY nft -i <>/run/owner >/dev/null 2>&1 &
+      echo 'delete table ip tallship-gateway; add table ip tallship-gateway { flags owner; }' >/run/owner
+      until $IN_OVERLAY nft list table ip tallship-gateway | grep -q 'flags owner'; do sleep 0.1; done`,
+    undo: `echo quit >/run/owner; rm /run/owner; until curl -so /dev/null -m 1 ${h2}:8107; do sleep 0.5; done`,
+    expect: {
+      check:
+        /^1: .*✗ port 8107 on h2: the gateway of network d_default on h2 does not translate between 10\.\S+ and 172\..*✗ h2: network d_default: the gateway should translate 10\./s,
+    },
+  },
+  {
+    name: "a gateway's deleted uplink",
+    on: 'h1',
+    inject: '$IN_OVERLAY ip link del up0',
+    repaired: true,
+    expect: { [`trace d_client ${outside}`]: /^0: .*h1 +gateway of d_default +→ +←\n +h1 +host +→ +←/s },
   },
   {
     name: 'loss in one direction',
@@ -209,7 +249,7 @@ export const faults: readonly Fault[] = [
     repaired: true,
     expect: {
       'trace d_client h1:8107':
-        /^0: .*h1 +published port +→ +←\n +h2 +routing mesh +→ +←\n +h2 +container d_server.1 +→ +←/s,
+        /^0: .*h1 +published port +→ +←\n +h2 +routing mesh +→ +←\n +h2 +gateway of d_default +→ +←\n +h2 +container d_server.1 +→ +←/s,
     },
   },
 ];

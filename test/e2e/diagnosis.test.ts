@@ -97,7 +97,9 @@ test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
   during(rule('h2', 'INPUT -p icmp -j DROP'), () =>
     expectAll({
       check:
-        /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections, 2 pass full-size/s,
+        /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections, 2 pass full-size.*containers on \d of \d nodes reach another node/s,
+      topology: /^0: .*\n {2}layout compose, gateway 10\.0\.\d\.1 on each host\nd_inner .*\n {2}layout compose\n/s,
+      'inspect d_default': /"layout": "compose"/,
       'trace d_client.1 server': /^0: .*replied.*h1 +tunnel to h2 +→ +←\n +h2 +tunnel from h1 +→ +←/s,
       'trace d_client server:80':
         /^0: .*d_client\.1 to d_server\.1 \S+ port 80: replied.*100 of 100 probes answered, round trip \S+ ms, packets up to 1450 bytes pass/s,
@@ -161,6 +163,32 @@ test('a trace to a published port reaches every backend, and finds the one that 
   const { task } = replicas[0] ?? assert.fail();
   await shell(host, `${enter(task.status.containerId)} iptables -A INPUT -p tcp -j REJECT`);
   await expectAll({ [command]: new RegExp(`^1: .*the firewall in d_idle.${task.slot} drops the packets`, 's') });
+});
+
+test("a gateway's address leads to the host's published ports", async () => {
+  const gateway = /via (\S+)/.exec(await shell('h2', '$IN_SERVER ip route show default'))?.[1];
+  const hops = [
+    'container d_server.1',
+    'gateway of d_default',
+    'published port',
+    'gateway of d_default',
+    'container d_server.1',
+  ];
+  const rows = hops.map((hop) => ` +h2 +${hop} +→ +←\\n`).join('');
+  await expectAll({ [`trace d_server ${gateway}:8107`]: new RegExp(`^0: .*${rows}`, 's') });
+});
+
+test("a network with Swarm's layout has no gateway on its paths", async (t) => {
+  t.after(() => tsctl(cluster, ['stack', 'rm', 'old']));
+  await deploy(cluster, 'old', {
+    networks: { default: { driver_opts: { layout: 'swarm' } } },
+    services: { web: { image: cluster.image, init: true, ports: ['8110:80'], deploy: on('h2') } },
+  });
+  await expectEventually(
+    'trace old_web h2:8110',
+    /^0: .*container old_web.1 +→ +←\n +h2 +published port +→ +←\n +h2 +container old_web.1 +→ +←/s,
+  );
+  await expectAll({ 'topology old_default': /\n +layout swarm\n/, 'inspect old_default': /"layout": "swarm"/ });
 });
 
 test('an MTU black hole is repaired without a command, and then reported', () =>

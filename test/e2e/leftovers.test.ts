@@ -85,7 +85,7 @@ test('a node that is removed keeps no namespace, link, rule, mount or control gr
   ]);
   await tsctl(cluster, ['cluster', 'leave'], { on: 'h5' });
   // The agent goes on as that of a single host, which has a bridge, rules and a control group of its own.
-  const ofCluster = /ts-ingress|gwbridge|link tsv|overlay|conmon|tallship\/\w/;
+  const ofCluster = /ts-ingress|ts_gw|link tsv|overlay|conmon|tallship\/\w/;
   let held: string[] = [];
   await eventually('h5 holds nothing of the cluster', async () => {
     const state = await kernelState('h5');

@@ -8,7 +8,8 @@ export type DropCounters = ReadonlyMap<string, number>;
 
 const legacyPrograms = { ip_tables_names: 'iptables-legacy', ip6_tables_names: 'ip6tables-legacy' };
 
-export async function readDropCounters(namespace: string | undefined): Promise<DropCounters> {
+/** `isRouter` says that the namespace should forward packets, as the host's and a gateway's do. */
+export async function readDropCounters(namespace: string | undefined, isRouter: boolean): Promise<DropCounters> {
   const read = (name: string): string => {
     const path = name.startsWith('/') ? name : `/proc/thread-self/net/${name}`;
     const text = (): string => (existsSync(path) ? readFileSync(path, 'latin1') : '');
@@ -34,7 +35,7 @@ export async function readDropCounters(namespace: string | undefined): Promise<D
       total('arp_cache', 'table_fulls') + total('ndisc_cache', 'table_fulls'),
     ],
   ]);
-  if (namespace === undefined && read('/proc/sys/net/ipv4/ip_forward').trim() === '0')
+  if (isRouter && read('/proc/sys/net/ipv4/ip_forward').trim() === '0')
     counters.set('disabled IP forwarding (sysctl ip_forward)', statistic(statistics, 'Ip', 'InAddrErrors'));
   for (const [, program] of Object.entries(legacyPrograms).filter(([file]) => read(file) !== '')) {
     const options = { timeoutMs: 20_000, ...(namespace === undefined ? {} : { networkNamespace: namespace }) };

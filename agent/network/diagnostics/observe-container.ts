@@ -1,10 +1,11 @@
-import type { ObservedContainer } from '../../../proto/model/index.ts';
+import type { ObservedContainer, ObservedDevice } from '../../../proto/model/index.ts';
 import { isNamespace, type ObservedBalance } from '../../host/index.ts';
 import { translations, type VirtualService } from '../balancer/balancer-plan.ts';
 import { readBalancer, readTranslations } from '../balancer/balancer-rules.ts';
-import { containerNetworkDrift, readInside } from '../containers/container-state.ts';
-import { innerOf } from '../gateway/addresses.ts';
-import type { SandboxRecord } from '../records.ts';
+import { containerNetworkDrift, defaultRoutes, readInside } from '../containers/container-state.ts';
+import { innerOf, translationsOf } from '../gateway/addresses.ts';
+import { familyOf } from '../ip.ts';
+import type { EndpointRecord, SandboxRecord } from '../records.ts';
 
 export interface ContainerView {
   readonly container: ObservedContainer;
@@ -42,6 +43,7 @@ export async function observeContainer(
   const devices = inside.devices.map((one) => ({
     ...one,
     addresses: one.addresses.filter((each) => !substitutes.has(each)),
+    ...translationsAt(one.name, endpoints),
   }));
   const unassigned = devices.flatMap(({ addresses }) => addresses).filter((address) => !assigned.has(address));
   return {
@@ -57,6 +59,18 @@ export async function observeContainer(
       ...untranslated,
     ].map((difference) => `container ${name}: ${difference}`),
   };
+}
+
+function translationsAt(device: string, endpoints: readonly EndpointRecord[]): Pick<ObservedDevice, 'translations'> {
+  const routes = defaultRoutes(endpoints).filter((route) => route.device === device);
+  const own = [...translationsOf(endpoints.filter(({ endpoint }) => endpoint.device === device)).values()]
+    .filter(({ isHost }) => !isHost)
+    .map(({ family, inner, outer }) => ({
+      inner,
+      outer,
+      isDefault: routes.some(({ gateway }) => familyOf(gateway) === family),
+    }));
+  return own.length === 0 ? {} : { translations: own };
 }
 
 function balanceDifferences(desired: readonly VirtualService[], seen: readonly ObservedBalance[]): string[] {

@@ -1,13 +1,16 @@
 import { sleep } from '../../../proto/base/index.ts';
 import type { Observation, ObservedNetwork } from '../../../proto/model/index.ts';
+import { observedLayout } from '../../../proto/model/network/layout.ts';
 import type { Context } from '../context.ts';
+import { translationsOf } from '../gateway/addresses.ts';
 import { describeStep } from '../namespaces/describe-step.ts';
 import { hostStateWithUplinks } from '../gateway/gateway-plan.ts';
 import { vxlanPortOf } from '../namespaces/host-plan.ts';
 import { observeContainer, type ContainerView } from './observe-container.ts';
+import { observeGateway } from './observe-gateway.ts';
 import { overlayBridge, overlayState } from '../namespaces/overlay-plan.ts';
 import { planNamespace, type NamespaceState } from '../namespaces/plan.ts';
-import type { NetworkRecord } from '../records.ts';
+import { endpointsOf, isRouted, type NetworkRecord } from '../records.ts';
 import { proxySandboxId } from '../types.ts';
 
 /**
@@ -92,7 +95,15 @@ async function observeNetwork(
 ): Promise<NetworkView> {
   const { id, name, driver, vni, internal, subnets } = network;
   const reconciler = overlays.reconciler(id);
-  const common = { id, name, driver, vni, internal, subnets: subnets.map(({ cidr }) => cidr) };
+  const common = {
+    id,
+    name,
+    driver,
+    vni,
+    internal,
+    subnets: subnets.map(({ cidr }) => cidr),
+    ...observedLayout(network),
+  };
   const virtualAddresses = virtualAddressesOf([...(model.states.get(id)?.services.values() ?? [])], containers);
   if (reconciler === undefined) {
     const observed = { ...common, ports: portsOf(host, network.device), remote: [], virtualAddresses };
@@ -104,9 +115,15 @@ async function observeNetwork(
   const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, outer.get(vtep) ?? vtep]));
   const remote = kernel.neighbours.map(({ address, mac }) => ({ address, mac, vtep: vteps.get(mac) ?? '' }));
   const desired = overlayState(network, model.host());
+  const translations = translationsOf(endpointsOf(id, model.sandboxes.values()));
+  const gateway = isRouted(network) ? await observeGateway(reconciler.path, [...translations.values()]) : undefined;
+  const { untranslated = [], differences = [] } = gateway ?? {};
+  const ports = portsOf(kernel, overlayBridge);
   return {
-    network: { ...common, ports: portsOf(kernel, overlayBridge), remote, virtualAddresses },
-    differences: planNamespace(desired, kernel).map((step) => `network ${name}: ${describeStep(step)}`),
+    network: { ...common, ports, remote, virtualAddresses, ...(untranslated.length > 0 && { untranslated }) },
+    differences: [...planNamespace(desired, kernel).map(describeStep), ...differences].map(
+      (difference) => `network ${name}: ${difference}`,
+    ),
   };
 }
 

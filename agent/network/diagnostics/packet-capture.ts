@@ -16,6 +16,8 @@ export interface CaptureRequest {
   readonly containers: readonly { readonly id: string; readonly namespace: string }[];
   /** ID of the flow's network. */
   readonly network: string;
+  /** IDs of the overlay networks whose gateways the flow may pass. */
+  readonly gateways: readonly string[];
   /** Also find out why packets are dropped. This adds an nftables table until the capture ends. */
   readonly findDrops: boolean;
   /** Addresses of nodes whose WireGuard packets may carry the flow. */
@@ -27,7 +29,7 @@ interface CapturePoint extends Pick<HopObservation, 'place' | 'id'> {
   readonly namespace: string;
 }
 
-/** Records where the packets of one flow pass on this host: in containers, in the overlay's namespace and on the host's interfaces. */
+/** Records where the packets of one flow pass on this host: in containers, in overlays' namespaces and on the host's interfaces. */
 export class PacketCapture implements AsyncDisposable {
   readonly #patterns: readonly FlowPattern[];
   readonly #resources = new AsyncDisposableStack();
@@ -53,15 +55,19 @@ export class PacketCapture implements AsyncDisposable {
     }
   }
 
-  async #start(context: Context, { containers, network, findDrops, encryptedPeers }: CaptureRequest): Promise<void> {
-    const overlay = context.overlays.reconciler(network);
+  async #start(context: Context, request: CaptureRequest): Promise<void> {
+    const { containers, network, gateways, findDrops, encryptedPeers } = request;
+    const inOverlay = (id: string): CapturePoint[] => {
+      const overlay = context.overlays.reconciler(id);
+      return overlay === undefined ? [] : [{ place: 'network', id, namespace: overlay.path }];
+    };
     const tunnel = context.wireguard.namespace;
     const filtered: CapturePoint[] = [
       ...containers.map((container) => ({ place: 'container', ...container }) as const),
       { place: 'host', id: '', namespace: '' },
+      ...[...new Set(gateways)].flatMap(inOverlay),
     ];
-    const points = [...filtered];
-    if (overlay !== undefined) points.push({ place: 'network', id: network, namespace: overlay.path });
+    const points = [...filtered, ...(gateways.includes(network) ? [] : inOverlay(network))];
     if (tunnel !== undefined) points.push({ place: 'host', id: '', namespace: tunnel });
     const conditions = this.#patterns.map((pattern) => pattern.conditions);
     for (const point of points) this.#taps.set(point, this.#resources.use(new PacketTap(point.namespace, conditions)));
@@ -71,16 +77,19 @@ export class PacketCapture implements AsyncDisposable {
     for (const point of filtered) await this.#watchDrops(context, point, matches);
   }
 
-  async #watchDrops({ report }: Context, { id, namespace }: CapturePoint, matches: readonly string[]): Promise<void> {
+  async #watchDrops({ report }: Context, point: CapturePoint, matches: readonly string[]): Promise<void> {
+    const { place, id, namespace } = point;
+    const owner = place === 'network' ? { containerId: '', networkId: id } : { containerId: id };
+    const isRouter = place !== 'container';
     const path = namespace || undefined;
     const trace = this.#resources.use(new FirewallTrace(path));
     await trace.start(matches).catch((error: unknown) => report('failed to trace firewall rules', { error }));
     if (path === undefined) this.#hostTrace = trace;
-    const before = await readDropCounters(path);
+    const before = await readDropCounters(path, isRouter);
     this.#dropReaders.push(async () => {
       if (path !== undefined && !isNamespace(path)) return [];
-      const counted = risenCounters(before, await readDropCounters(path));
-      return [...(await trace.drops()), ...counted].map((drop) => ({ ...drop, containerId: id }));
+      const counted = risenCounters(before, await readDropCounters(path, isRouter));
+      return [...(await trace.drops()), ...counted].map((drop) => ({ ...drop, ...owner }));
     });
   }
 

@@ -1,3 +1,4 @@
+import { isUplinkPort, uplinkDevice } from '../gateway/addresses.ts';
 import type { Step } from './plan.ts';
 
 /** PURE. Describes the fault that a step would repair. */
@@ -6,7 +7,7 @@ export function describeStep(step: Step): string {
     case 'create link':
       return `${step.link.kind} ${step.link.name} is missing`;
     case 'restore port':
-      return `container bridge port ${step.name} is missing`;
+      return `${step.name === uplinkDevice || isUplinkPort(step.name) ? "the gateway's uplink" : 'container bridge port'} ${step.name} is missing`;
     case 'remove link':
       return `unexpected interface ${step.name}`;
     case 'change link':

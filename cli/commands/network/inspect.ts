@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { isStandalone } from '../../../proto/model/network/attachable.ts';
+import { layoutOf } from '../../../proto/model/network/layout.ts';
 import type { Endpoint } from '../../../proto/model/index.ts';
 import type { Context } from '../../context.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
@@ -16,6 +17,7 @@ export function inspectCommand(context: Context): Command {
       const containers = 'id' in network ? await containersOf(context, network.id) : [];
       return {
         ...network,
+        ...('id' in network && network.spec.driver === 'overlay' ? { layout: layoutOf(network) } : {}),
         ...(containers.length === 0 ? {} : { containers }),
         ...(flags.verbose && id !== undefined ? { Services: await servicesOn(context, id) } : {}),
       };

@@ -1,5 +1,6 @@
 import type { Endpoint, Node, Observation, Task } from '../../../proto/model/index.ts';
 import type { NetworkOutage, TopologySnapshot } from '../../../proto/model/health/telemetry.ts';
+import { observedLayout } from '../../../proto/model/network/layout.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
@@ -132,7 +133,7 @@ function networksOf(
     services.flatMap(({ id, virtualAddresses }) => virtualAddresses.map((vip) => ({ ...vip, serviceId: id }))),
     ({ networkId }) => networkId,
   );
-  return networks.map(({ id, spec: { name, driver }, vni, subnets }) => {
+  return networks.map(({ id, spec: { name, driver, internal }, vni, subnets, singleInterface }) => {
     const virtualAddresses = (vips.get(id) ?? []).flatMap((vip) =>
       (['ipv4', 'ipv6'] as const)
         .filter((family) => vip[family] !== '')
@@ -141,7 +142,18 @@ function networksOf(
           backends: (backends.get(vip.serviceId + id) ?? []).map((one) => one[family]),
         })),
     );
-    return { id, name, driver, vni, subnets: subnets.map(({ cidr }) => cidr), ports: [], remote: [], virtualAddresses };
+    const layout = observedLayout({ singleInterface, internal, subnets });
+    return {
+      id,
+      name,
+      driver,
+      vni,
+      subnets: subnets.map(({ cidr }) => cidr),
+      ...layout,
+      ports: [],
+      remote: [],
+      virtualAddresses,
+    };
   });
 }
 

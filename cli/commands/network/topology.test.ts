@@ -25,6 +25,7 @@ test('a service has its tasks, addresses, tunnels and traffic, and nothing else'
     await show(small, 'shop_db'),
     `0 service shop_db 1 task on h2
  shop_back overlay VNI 4097 encrypted 10.0.0.0/24
+ layout swarm
 
 shop_db virtual IP 10.0.0.4
  TASK HOST shop_back

@@ -6,7 +6,7 @@ import type { Diagnosis } from '../trace/causes.ts';
 import { explainUnknownName } from '../trace/explain-name.ts';
 import { explainBlackHole } from '../trace/explain.ts';
 import { follow, testHandshakes } from '../trace/follow-probe.ts';
-import { hostNamed, localAddress, shortName } from '../model.ts';
+import { hostNamed, localAddress, outerAddresses, shortName } from '../model.ts';
 import { describeLoss } from '../paths.ts';
 import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace/trace-path.ts';
@@ -77,12 +77,10 @@ function sourcesOf({ agents, hosts, workloads }: CheckContext): Test['sources'][
   const isRetiring = retirementTest(workloads);
   const isLimited = bandwidthLimitTest(workloads);
   return hosts.flatMap((host): Test['sources'][] => {
-    const { containers = [], networks = [] } = hostNamed(agents.topology, host) ?? {};
-    const bridges = new Set(
-      networks.filter(({ driver, internal }) => driver === 'bridge' && !internal).map(({ id }) => id),
-    );
-    const [first, ...others] = containers
-      .filter(({ name, devices }) => !isRetiring(name) && devices.some(({ networkId }) => bridges.has(networkId)))
+    const seen = hostNamed(agents.topology, host);
+    if (seen === undefined) return [];
+    const [first, ...others] = seen.containers
+      .filter((container) => !isRetiring(container.name) && outerAddresses(seen, container).length > 0)
       .toSorted((a, b) => Number(isLimited(a.name)) - Number(isLimited(b.name)))
       .map(({ id, name }) => ({ host, containerId: id, container: name }));
     return first === undefined ? [] : [[first, ...others]];

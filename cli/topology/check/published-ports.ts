@@ -191,7 +191,7 @@ async function measure(
       const { candidates } = candidatesFor(context, test);
       const servers = candidates
         .slice(0, measuring.backendsMax)
-        .map(({ to, taskAddress }) => ({ ...to, address: taskAddress }));
+        .map(({ to, taskAddress, gateway }) => ({ ...to, address: gateway?.inner ?? taskAddress }));
       try {
         const route = { from: hostEndpoint(client), entry: host, address, port, servers };
         const { fault, containers = [], untested } = await testTcpQuality(context.agents, route);

@@ -4,6 +4,8 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Agents, CaptureQuery, TcpResult, TcpRoute } from '../agents.ts';
 import { droppingRule, type Diagnosis } from '../trace/causes.ts';
 import { explainBlackHole } from '../trace/explain.ts';
+import { gatewaysOf } from '../trace/trace-path.ts';
+import type { Topology } from '../model.ts';
 import { describeLoss } from '../paths.ts';
 
 export interface TcpVerdict {
@@ -43,10 +45,13 @@ export async function testTcpQuality(agents: Agents, route: TcpRoute): Promise<T
     if (suspected === undefined) return gapsOf(first);
     for (let count = 0; count < connectionsMax.confirming; count++) {
       const token = agents.nextToken();
-      const { result: next, captures } = await agents.capture(queriesFor(route, first, token), async () => ({
-        ...(await measure(token, suspected.cause === 'loss' ? samples.loss : samples.size)),
-        localPort: token,
-      }));
+      const { result: next, captures } = await agents.capture(
+        queriesFor(agents.topology, route, first, token),
+        async () => ({
+          ...(await measure(token, suspected.cause === 'loss' ? samples.loss : samples.size)),
+          localPort: token,
+        }),
+      );
       const fault = faultOf(next);
       const containers = [first, next].flatMap(({ server }) => (server?.containerId ? server.container : []));
       if (fault?.cause === suspected.cause) {
@@ -88,8 +93,9 @@ function gapsOf({ requests, replies }: TcpResult): TcpVerdict {
   return replies === undefined ? { untested: repliesUntested } : {};
 }
 
-/** The capture queries that trace the firewalls of the hosts and containers at both ends, and of the node in between. */
+/** The capture queries that trace the firewalls of the hosts, gateways and containers at both ends, and of the node in between. */
 function queriesFor(
+  topology: Topology,
   { from, entry, address }: TcpRoute,
   { server }: TcpResult,
   token: number,
@@ -98,7 +104,8 @@ function queriesFor(
   return new Map(
     [...ends.map(({ host }) => host), entry ?? from.host].map((host) => {
       const container = ends.flatMap((end) => (end.host === host && end.containerId) || []);
-      return [host, { from: '', to: address, token, drops: true, container, peer: [] }];
+      const gateway = ends.flatMap((end) => (end.host === host ? gatewaysOf(topology, end) : [])).map(({ id }) => id);
+      return [host, { from: '', to: address, token, drops: true, container, gateway, peer: [] }];
     }),
   );
 }

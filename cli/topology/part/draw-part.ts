@@ -4,7 +4,7 @@ import { fitTable, pad, type Column } from '../../output/table.ts';
 import { counted, listSome } from '../../output/units.ts';
 import { byNumber, observationOf, portLabelsOf, tunnelAddressOf, type Topology } from '../model.ts';
 import { describeRanges, percent, tunnelName } from '../paths.ts';
-import { describeNetwork, drawProblems, type PictureOptions } from '../picture.ts';
+import { describeLayout, describeNetwork, drawProblems, type PictureOptions } from '../picture.ts';
 import { commandFor, listHosts } from '../summary.ts';
 import { pastVerdict } from '../verdict.ts';
 import { labelOf, type Member } from './members.ts';
@@ -34,7 +34,10 @@ export function drawPart(topology: Topology, part: Part, options: PartOptions): 
   const sections = [
     [
       [paint('cyan', title), ...facts].join('  '),
-      ...networks.map((one) => `  ${[one.name, ...describeNetwork(one)].join('  ')}`),
+      ...networks.flatMap((one) => [
+        `  ${[one.name, ...describeNetwork(one)].join('  ')}`,
+        ...describeLayout(one).map((line) => `    ${line}`),
+      ]),
     ],
     ...(isHost ? [drawHostMembers(part, options)] : drawServices(part, options)),
     drawTunnels(topology, part, options),

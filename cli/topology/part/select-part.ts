@@ -1,6 +1,7 @@
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { concernsService } from '../../../proto/model/health/problem-scope.ts';
 import type { Observation, Service } from '../../../proto/model/index.ts';
+import { observedLayout } from '../../../proto/model/network/layout.ts';
 import { ingressNetworkOf } from '../../../proto/model/routes/ingress-nodes.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -99,15 +100,18 @@ function selectNetworks(
   workloads: Workloads,
   { subject, members, services }: Pick<Part, 'subject' | 'members' | 'services'>,
 ): NetworkFacts[] {
-  const recorded = workloads.networks.map(({ id, spec: { name, driver }, vni, subnets }) => ({
-    id,
-    name,
-    driver,
-    vni,
-    subnets: subnets.map(({ cidr }) => cidr),
-    encrypted: encryptsNetwork(topology, workloads, id),
-    attachments: [],
-  }));
+  const recorded = workloads.networks.map(
+    ({ id, spec: { name, driver, internal }, vni, subnets, singleInterface }) => ({
+      id,
+      name,
+      driver,
+      vni,
+      subnets: subnets.map(({ cidr }) => cidr),
+      ...observedLayout({ singleInterface, internal, subnets }),
+      encrypted: encryptsNetwork(topology, workloads, id),
+      attachments: [],
+    }),
+  );
   const observed = networksOf(topology).map((network) => ({
     ...network,
     encrypted: encryptsNetwork(topology, workloads, network.id),

@@ -10,7 +10,7 @@ const network = { id: 'net', name: 'net', driver: 'bridge', vni: 0, subnets: [],
 
 /** A host that publishes port 80, with containers whose IDs equal their names. */
 export function fakeHost(name: string, ...containers: string[]): Host {
-  const devices = [{ name: 'eth0', networkId: 'net', mac: '', up: true, addresses: [] }];
+  const devices = [{ name: 'eth0', networkId: 'net', mac: '', up: true, addresses: ['172.17.0.2/16'] }];
   const seen = {
     nodeId: name,
     vtep: '',

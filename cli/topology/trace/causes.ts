@@ -74,8 +74,13 @@ export function risenCounter(topology: Topology, captures: Captures, host: strin
   return { cause: causes.includes('-A TS-USER ') ? 'user-rule' : 'kernel', reason };
 }
 
-function placeOf(topology: Topology, host: string, { containerId }: PacketDrop): string {
-  const container = hostNamed(topology, host)?.containers.find(({ id }) => id === containerId);
+export const gatewayOf = (network: string): string => `the gateway of network ${network}`;
+
+function placeOf(topology: Topology, host: string, { containerId, networkId }: PacketDrop): string {
+  const { containers = [], networks = [] } = hostNamed(topology, host) ?? {};
+  const network = networks.find(({ id }) => id === networkId);
+  if (network !== undefined) return `in ${gatewayOf(network.name)} on ${host}`;
+  const container = containers.find(({ id }) => id === containerId);
   return container === undefined ? `on ${host}` : `in ${shortName(container.name)}`;
 }
 

@@ -101,11 +101,11 @@ export function describeQuality({ quality, isPingDenied }: Trace, paint: Paint):
   return `${Math.round(sent * (1 - loss))} of ${sent} probes answered, round trip ${rttMs.toFixed(2)} ms, ${size}${warning}`;
 }
 
-export function hopLabel({ kind, host, name }: Hop, { from, to, encrypted }: TracePath): string {
+export function hopLabel({ kind, host, name }: Hop, { from, to, encrypted, gateway }: TracePath): string {
   const prefix = encrypted ? 'encrypted ' : '';
-  if (kind === 'host') return name === meshHop ? prefix + name : name || 'host bridge';
+  if (kind === 'host') return name === meshHop ? prefix + name : name || (gateway ? 'host' : 'host bridge');
   if (kind === 'tunnel') return prefix + (host === from.host ? `tunnel to ${to?.host}` : `tunnel from ${from.host}`);
-  return `${kind} ${name}`;
+  return kind === 'gateway' ? `gateway of ${name}` : `${kind} ${name}`;
 }
 
 function mark(passed: Hop['there'], arrow: string, paint: Paint): string {

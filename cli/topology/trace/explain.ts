@@ -1,5 +1,5 @@
 import type { CaptureResult, Listener, PathQuality, ProbeResult } from '../../../proto/model/index.ts';
-import { deniedOn, droppingRule, lostInTransit, notSent, risenCounter, type Diagnosis } from './causes.ts';
+import { deniedOn, droppingRule, gatewayOf, lostInTransit, notSent, risenCounter, type Diagnosis } from './causes.ts';
 import { meshHop, type Direction, type Hop } from './hops.ts';
 import { attachedNetworks, hostNamed, networksOf, observationOf, shortName, type Topology } from '../model.ts';
 import { describeLoss, type Tunnel } from '../paths.ts';
@@ -29,7 +29,13 @@ interface Break {
 /** Why a probe got no answer. */
 export function explainFailure(evidence: Evidence): Diagnosis {
   const { topology, captures } = evidence;
-  return closedPort(evidence) ?? wrongAddress(evidence) ?? droppingRule(topology, captures) ?? locate(evidence);
+  return (
+    closedPort(evidence) ??
+    wrongAddress(evidence) ??
+    wrongTranslation(evidence) ??
+    droppingRule(topology, captures) ??
+    locate(evidence)
+  );
 }
 
 /** Where some of the packets are lost, from the counts at each hop. */
@@ -121,6 +127,20 @@ function wrongAddress({ topology, path, outcome }: Evidence): Diagnosis | undefi
   };
 }
 
+/** The diagnosis for a gateway on the path that lacks the translation of its container's address. */
+function wrongTranslation({ topology, path: { from, to, gateway, published } }: Evidence): Diagnosis | undefined {
+  const ends = [
+    { host: from.host, gateway },
+    { host: to?.host ?? '', gateway: published?.gateway },
+  ];
+  const [reason] = ends.flatMap(({ host, gateway: own }) => {
+    const network = hostNamed(topology, host)?.networks.find(({ id }) => id === own?.id);
+    if (own === undefined || !network?.untranslated?.includes(own.inner)) return [];
+    return `${gatewayOf(own.name)} on ${host} does not translate between ${own.inner} and ${own.outer}`;
+  });
+  return reason === undefined ? undefined : { cause: 'kernel', reason };
+}
+
 function locate(evidence: Evidence): Diagnosis {
   const { topology, path, outcome, hops, captures } = evidence;
   const lost = firstBreak(hops);
@@ -207,8 +227,12 @@ function noRoute({ topology, path: { from, network, to } }: Evidence): Diagnosis
 
 function describeBreak(evidence: Evidence, { direction, hop, before }: Break): string {
   const { kind, host, name } = hop;
-  if (hop[direction] === 'stuck')
-    return `${kind === 'network' ? `network ${name} on ${host}` : host} does not forward the packets`;
+  if (hop[direction] === 'stuck') {
+    if (kind === 'network' || kind === 'gateway') return `${describe(hop)} on ${host} does not forward the packets`;
+    // A host also keeps the packets if the gateway's uplink or its route is missing.
+    const next = stepsOf(evidence.hops).find((step) => step.direction === direction && step.before === hop)?.hop;
+    return `${host} does not forward the packets${next?.kind === 'gateway' ? ` to ${describe(next)}` : ''}`;
+  }
   if (before === undefined && direction === 'there') return `no packets leave ${host}: check its routes`;
   if (before === undefined && kind === 'host' && isPublished(evidence))
     return `${host} passes the connection to a task that could not be observed, and no reply comes back`;
@@ -218,5 +242,6 @@ function describeBreak(evidence: Evidence, { direction, hop, before }: Break): s
 }
 
 function describe({ kind, name }: Hop): string {
+  if (kind === 'gateway') return gatewayOf(name);
   return kind === 'host' || kind === 'tunnel' ? 'the host' : `${kind} ${name}`;
 }

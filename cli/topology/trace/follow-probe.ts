@@ -178,10 +178,15 @@ async function attempt(
   const hosts = [...new Set([...ends.map(({ host }) => host), entry ?? from.host])];
   const token = supportsDiagnosis(topology, from.host) ? agents.nextToken() : undefined;
   const isEncrypted = planned.encrypted || hostNamed(topology, entry ?? '')?.encryption?.all;
+  const gatewaysOn = (host: string): string[] =>
+    [{ to: from, gateway: planned.gateway }, ...candidates].flatMap(
+      (end) => (end.to.host === host && end.gateway?.id) || [],
+    );
   const queryFor = (host: string): CaptureQuery => ({
     from: sender,
     to: address,
     network: network.id,
+    gateway: [...new Set(gatewaysOn(host))],
     container: [...new Set(ends.flatMap((end) => (end.host === host && end.containerId) || []))],
     token,
     drops: drops && token !== undefined,

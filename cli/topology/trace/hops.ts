@@ -1,6 +1,6 @@
 import type { CaptureResult, HopObservation } from '../../../proto/model/index.ts';
 import { shortName } from '../model.ts';
-import type { TraceEndpoint, TracePath } from './trace-path.ts';
+import type { TraceEndpoint, TraceGateway, TracePath } from './trace-path.ts';
 
 /**
  * Whether a packet is a request or a reply. The pure functions in this file list the hops that a connection's packets should pass, and
@@ -13,7 +13,7 @@ export type Direction = HopObservation['way'];
 type Passed = 'passed' | 'stuck' | 'missed';
 
 export interface Hop {
-  readonly kind: 'container' | 'network' | 'tunnel' | 'host';
+  readonly kind: 'container' | 'network' | 'gateway' | 'tunnel' | 'host';
   readonly host: string;
   readonly name: string;
   readonly there: Passed;
@@ -23,10 +23,10 @@ export interface Hop {
 }
 
 /**
- * Which address a request is going to at a point of its path: the original address, the routing mesh address of the task's node, or the
- * task's address. Each DNAT of a published port leads to the next stage.
+ * Which address a request is going to at a point of its path: the original address, the routing mesh address of the task's node, the
+ * address at which that node reaches the task, or the task's address behind a gateway. Each translation leads to the next stage.
  */
-type Stage = 'original' | 'mesh' | 'task';
+type Stage = 'original' | 'mesh' | 'task' | 'inner';
 
 interface PlannedHop extends Pick<Hop, 'kind' | 'host' | 'name'>, Pick<HopObservation, 'place' | 'id'> {
   /** The stage at which a request arrives at this hop. Absent at the hop where the request originates. */
@@ -51,6 +51,11 @@ function onHost(host: string, name: string, stages: Stages, kind: Hop['kind'] = 
   return { kind, place: 'host', host, id: '', name, ...stages };
 }
 
+function gatewayHops({ host }: TraceEndpoint, gateway: TraceGateway | undefined, stages: Stages): PlannedHop[] {
+  if (gateway === undefined) return [];
+  return [{ kind: 'gateway', place: 'network', host, id: gateway.id, name: gateway.name, ...stages }];
+}
+
 function planOf(path: TracePath): PlannedHop[] {
   const { from, to, network, entry } = path;
   if (entry !== undefined) return planToNode(path, entry);
@@ -61,15 +66,15 @@ function planOf(path: TracePath): PlannedHop[] {
     if (isOverlay) return [{ kind: 'network', place: 'network', host, id: network.id, name: network.name, ...through }];
     return network.driver === 'macvlan' ? [] : [onHost(host, '', through)];
   };
-  const start = [container(from, begins), ...segment(from.host)];
+  const start = [container(from, begins), ...gatewayHops(from, path.gateway, through), ...segment(from.host)];
   if (to === undefined) return start;
   const tunnel = [onHost(from.host, '', begins, 'tunnel'), onHost(to.host, '', ends, 'tunnel'), ...segment(to.host)];
   return [...start, ...(isOverlay && from.host !== to.host ? tunnel : []), container(to, ends)];
 }
 
-function planToNode({ from, to, published }: TracePath, entry: string): PlannedHop[] {
+function planToNode({ from, to, gateway, published }: TracePath, entry: string): PlannedHop[] {
   const isHost = from.containerId === '';
-  const start = isHost ? [] : [container(from, begins)];
+  const start = isHost ? [] : [container(from, begins), ...gatewayHops(from, gateway, through)];
   if (from.host !== entry) start.push(isHost ? onHost(from.host, 'host', begins) : onHost(from.host, '', through));
   if (to === undefined) return [...start, onHost(entry, 'host', ends)];
   const viaMesh = published?.meshAddress !== undefined;
@@ -77,13 +82,18 @@ function planToNode({ from, to, published }: TracePath, entry: string): PlannedH
     ...start,
     onHost(entry, 'published port', { ...(start.length > 0 ? ends : {}), leaves: viaMesh ? 'mesh' : 'task' }),
     ...(viaMesh ? [onHost(to.host, meshHop, { arrives: 'mesh', leaves: 'task' })] : []),
-    container(to, { arrives: 'task' }),
+    ...gatewayHops(to, published?.gateway, { arrives: 'task', leaves: 'inner' }),
+    container(to, { arrives: published?.gateway === undefined ? 'task' : 'inner' }),
   ];
 }
 
 /** The hops of a path, each with what the captures saw there. `captures` is keyed by hostname. */
 export function hopsOf(path: TracePath, captures: ReadonlyMap<string, Pick<CaptureResult, 'hops'>>): Hop[] {
-  const stageOf = ({ target = '' }: HopObservation): Stage => {
+  const stageOf = ({ place, id, target = '' }: HopObservation): Stage => {
+    const { gateway } = path.published ?? {};
+    // Elsewhere, the same address may be a node's, because an overlay's subnet can overlap a network of the hosts.
+    const isBehindGateway = place !== 'host' && (id === gateway?.id || id === path.to?.containerId);
+    if (isBehindGateway && target === gateway?.inner) return 'inner';
     if (target === path.published?.taskAddress) return 'task';
     return target === path.published?.meshAddress ? 'mesh' : 'original';
   };

@@ -1,6 +1,6 @@
 import type { CaptureResult, ProbeTarget } from '../../../proto/model/index.ts';
-import { hostNamed, observationOf, shortName, supportsDiagnosis, withoutPrefix, type Topology } from '../model.ts';
-import { parseTarget, type PublishedRoute, type TraceEndpoint, type TracePath } from './trace-path.ts';
+import { hostNamed, observationOf, outerAddresses, shortName, supportsDiagnosis, type Topology } from '../model.ts';
+import { gatewaysOf, parseTarget, type PublishedRoute, type TraceEndpoint, type TracePath } from './trace-path.ts';
 
 /**
  * One route that a connection to a published port may take. Only a capture shows which of a port's routes it took. The functions in this
@@ -12,12 +12,22 @@ export interface Candidate extends PublishedRoute {
 }
 
 function targetsOf(topology: Topology, host: string, { address, port }: ProbeTarget): { name: string; port: number }[] {
-  const { publishedPorts = [], addresses = [] } = hostNamed(topology, host) ?? {};
+  const { publishedPorts = [], addresses = [], networks = [] } = hostNamed(topology, host) ?? {};
+  const isOwn = addresses.includes(address) || networks.some(({ gateways }) => gateways?.includes(address));
   return publishedPorts
     .filter((each) => each.protocol === 'tcp' && each.port === port)
-    .filter(({ hostIp }) => hostIp === '' || hostIp === address || !addresses.includes(address))
+    .filter(({ hostIp }) => hostIp === '' || hostIp === address || !isOwn)
     .flatMap(({ targets }) => targets.map(parseTarget))
     .filter(({ name }) => name.includes(':') === address.includes(':'));
+}
+
+/** The containers that a host reaches at an address. An overlay's own addresses do not count, because they mean nothing to the host. */
+function containersAt(topology: Topology, host: string, address: string): TraceEndpoint[] {
+  const seen = hostNamed(topology, host);
+  if (seen === undefined) return [];
+  return seen.containers
+    .filter((container) => outerAddresses(seen, container).includes(address))
+    .map(({ id, name }) => ({ host, containerId: id, container: name }));
 }
 
 export function candidatesOf(topology: Topology, { entry, address }: TracePath, port: number): Candidate[] {
@@ -25,9 +35,10 @@ export function candidatesOf(topology: Topology, { entry, address }: TracePath, 
   const targetsOn = (host: string): { name: string; port: number }[] => targetsOf(topology, host, { address, port });
   const localTo = (host: string): Candidate[] =>
     targetsOn(host).flatMap(({ name: taskAddress, port: targetPort }) =>
-      (hostNamed(topology, host)?.containers ?? [])
-        .filter(({ devices }) => devices.some(({ addresses }) => addresses.map(withoutPrefix).includes(taskAddress)))
-        .map(({ id, name }) => ({ to: { host, containerId: id, container: name }, taskAddress, targetPort })),
+      containersAt(topology, host, taskAddress).map((to) => {
+        const gateway = gatewaysOf(topology, to).find(({ outer }) => outer === taskAddress);
+        return { to, taskAddress, targetPort, ...(gateway && { gateway }) };
+      }),
     );
   const remote = targetsOn(entry).flatMap(({ name: meshAddress }) =>
     topology.hosts
@@ -71,7 +82,7 @@ export function withRouteTaken(
   // that could not be observed.
   const wentElsewhere = captures
     .get(path.entry ?? '')
-    ?.hops.some((hop) => hop.way === 'there' && hop.leaving && hop.target !== path.address);
+    ?.hops.some((hop) => hop.place === 'host' && hop.way === 'there' && hop.leaving && hop.target !== path.address);
   const taken =
     candidates.find(({ to, taskAddress }) => saw(to.host, taskAddress)) ??
     candidates.find(({ meshAddress }) => saw(path.entry, meshAddress)) ??

@@ -1,3 +1,4 @@
+import type { ObservedTranslation } from '../../../proto/model/index.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/network/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
@@ -26,12 +27,23 @@ export interface TraceEndpoint {
 
 export const hostEndpoint = (host: string): TraceEndpoint => ({ host, containerId: '', container: host });
 
+/** The gateway of an overlay network on a container's host, with the translation of one of the container's addresses. */
+export interface TraceGateway extends ObservedTranslation {
+  /** The network's ID. */
+  readonly id: string;
+  /** The network's name. */
+  readonly name: string;
+}
+
 /** The DNAT targets of a connection to a published port. */
 export interface PublishedRoute {
   /** The routing mesh address of the task's node. Absent if the task runs on the entry node. */
   readonly meshAddress?: string;
+  /** The address at which the task's host reaches the task. */
   readonly taskAddress: string;
   readonly targetPort: number;
+  /** The gateway between the task's host and the task. Absent if the task has an interface on a bridge of the host. */
+  readonly gateway?: TraceGateway;
 }
 
 /** The path from a container or host to one address. */
@@ -48,6 +60,8 @@ export interface TracePath {
   readonly encrypted?: boolean;
   /** The entry node: the node whose own address the connection goes to, as for a published port. */
   readonly entry?: string;
+  /** The gateway through which the packets leave the sender's overlay network. */
+  readonly gateway?: TraceGateway;
   readonly published?: PublishedRoute;
 }
 
@@ -112,6 +126,15 @@ export function sharedAddresses(topology: Topology, from: TraceEndpoint, to: Tra
     .map(({ address }) => address);
 }
 
+/** The gateways that a container has, once for each address family. */
+export function gatewaysOf(topology: Topology, { host, containerId }: TraceEndpoint): TraceGateway[] {
+  const { containers = [], networks = [] } = hostNamed(topology, host) ?? {};
+  const devices = containers.find(({ id }) => id === containerId)?.devices ?? [];
+  return devices.flatMap(({ networkId: id, translations = [] }) =>
+    translations.map((one) => ({ id, name: networks.find((network) => network.id === id)?.name ?? id, ...one })),
+  );
+}
+
 export function pathTo(topology: Topology, from: TraceEndpoint, address: string): TracePath {
   const containerAddresses = containerAddressesOf(topology);
   const own = containerAddresses.filter(({ containerId }) => containerId === from.containerId);
@@ -128,16 +151,24 @@ export function pathTo(topology: Topology, from: TraceEndpoint, address: string)
       (network.driver !== 'bridge' || each.host === from.host),
   );
   const dataPathPort = dataPathPortOf(topology.hosts);
-  const entry = network === undefined ? nodeAt(topology, from, address) : undefined;
-  if (network === undefined || sender === undefined || target === undefined)
+  if (network === undefined || network.gateways?.includes(address)) {
+    // A gateway's own address stands for the host, and is reached through that gateway instead of the default route.
+    const entry = network === undefined ? nodeAt(topology, from, address) : from.host;
+    const gateway = gatewaysOf(topology, from).find(
+      ({ id, inner, isDefault }) => isIpv6(inner) === isIpv6(address) && (network ? id === network.id : isDefault),
+    );
+    const outside = { id: '', name: '', driver: '' };
     return {
       from,
       sender: '',
       address,
       dataPathPort,
-      network: network ?? { id: '', name: '', driver: '' },
-      ...(entry === undefined ? {} : { entry }),
+      network: outside,
+      ...(entry && { entry }),
+      ...(gateway && { gateway }),
     };
+  }
+  if (sender === undefined || target === undefined) return { from, sender: '', address, dataPathPort, network };
   const { host, containerId, container } = target;
   const encrypted = host !== from.host && isEncrypted(topology, network.id);
   return {

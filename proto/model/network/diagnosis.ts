@@ -55,8 +55,10 @@ export interface CaptureResult {
 
 /** Evidence of why a host or container dropped a probe. */
 export interface PacketDrop {
-  /** The container that dropped the probe, or empty if the host dropped it. */
+  /** The container that dropped the probe, or empty if the host or a gateway dropped it. */
   readonly containerId: string;
+  /** The overlay network whose gateway dropped the probe, if one did. */
+  readonly networkId?: string;
   /**
    * The kind of evidence. `rule` means that the kernel traced the probe to a firewall rule. `counter` means that a drop counter rose during
    * the probe, possibly because of other traffic.

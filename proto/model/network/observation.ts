@@ -31,6 +31,12 @@ export interface ObservedNetwork {
   readonly vni: number;
   readonly subnets: readonly string[];
   readonly internal?: boolean;
+  /** Set for an overlay network with the layout `compose`. */
+  readonly singleInterface?: true;
+  /** The addresses of an overlay network's gateway, which leads to each container's own host. Absent if the network has none. */
+  readonly gateways?: readonly string[];
+  /** The addresses on the network that this host's gateway should translate, but does not, or translates wrongly. */
+  readonly untranslated?: readonly string[];
   /** Devices that are in the network's bridge. */
   readonly ports: readonly string[];
   /** Endpoints on other hosts, as the kernel would reach them. */
@@ -56,6 +62,17 @@ export interface ObservedDevice {
   readonly up: boolean;
   /** The device's IP addresses, each with its prefix length. */
   readonly addresses: readonly string[];
+  /** How the host knows the device's addresses. Present if the device leads to the gateway of an overlay network. */
+  readonly translations?: readonly ObservedTranslation[];
+}
+
+export interface ObservedTranslation {
+  /** The address inside the container. */
+  readonly inner: string;
+  /** The address that stands for `inner` outside the network. */
+  readonly outer: string;
+  /** Whether the container's default route for this address family leads through this gateway. */
+  readonly isDefault: boolean;
 }
 
 /** A port of this host and where new connections to it go. */

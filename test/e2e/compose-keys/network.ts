@@ -87,7 +87,7 @@ export const networkTopic: Topic = {
     joined: {
       file: { networks: { outside: { external: true }, renamed: { external: { name: 'other' } } } },
       service: { networks: { outside: { priority: 1 }, renamed: { priority: 2 } }, external_links: ['foreign:known'] },
-      sees: [`ip -o -4 addr; ${get('known')}`, /eth0 inet 10\.82\..*eth1 inet 10\.81\..*eth2 .*foreign to/],
+      sees: [`ip -o -4 addr; ${get('known')}`, /eth0 inet 10\.82\..*eth1 inet 10\.81\.(?!.*eth2).*foreign to/],
     },
     fixed: {
       file: {
