@@ -1,5 +1,6 @@
 import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
 import type { Task } from '../../proto/model/index.ts';
+import { hookNumberOf } from '../../proto/model/services/pre-start.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
@@ -24,7 +25,7 @@ export async function execHooks(
   for (const { command, env, privileged, user, workingDir } of kind === 'pre_stop' ? preStop : postStart) {
     const config = { command, env, privileged, ...(user ? { user } : {}), ...(workingDir ? { workingDir } : {}) };
     const { exitCode, output } = await runtime.execCollect(id, config, limit);
-    if (exitCode !== 0) throw hookFailure(kind, exitCode, output);
+    if (exitCode !== 0) throw hookFailure(`${kind} hook`, exitCode, output);
   }
 }
 
@@ -43,31 +44,41 @@ interface InitPorts {
  * Runs each `pre_start` hook in a temporary container that has the mounts and addresses of the task's container `main`, which has not
  * started yet.
  */
-export async function runInitContainers(
+export async function runInitContainers(task: Task, main: Container, ports: InitPorts): Promise<void> {
+  for (const [index, hook] of task.spec.container.preStart.entries()) {
+    // Name only the hook's program, because its arguments may hold a password.
+    const program = hook.command[0]?.split(/\s/, 1)[0] ?? hook.image;
+    const name = `pre_start hook ${hookNumberOf(task, index)}${program === '' ? '' : ` (${program})`}`;
+    const { exitCode, output } = await runInitContainer(taskOfHook(task, hook), main, ports).catch((error: unknown) => {
+      throw error instanceof AppError ? new AppError(error.code, `${name} failed: ${error.message}`, error) : error;
+    });
+    if (exitCode !== 0) throw hookFailure(name, exitCode, output);
+  }
+}
+
+async function runInitContainer(
   task: Task,
   main: Container,
   { runtime, prepare, signal }: InitPorts,
-): Promise<void> {
-  for (const hook of task.spec.container.preStart) {
-    const { layerId: _, ...config } = await prepare(taskOfHook(task, hook));
-    const { id } = await runtime.create({
-      ...withMountsOf(config, main, false),
-      name: `${main.name}${initSuffix}`,
-      // Give the hook's container only the task ID label, because with the service's labels, proxies would route requests to it.
-      labels: { [taskIdLabel]: task.id },
-      healthcheck: { test: ['NONE'] },
-      log: { driver: 'local' },
-    });
-    try {
-      await runtime.start(id);
-      const { exitCode } = await runtime.wait(id, 'not-running', signal);
-      if (exitCode === 0) continue;
-      let output = '';
+): Promise<{ readonly exitCode: number; readonly output: string }> {
+  const { layerId: _, ...config } = await prepare(task);
+  const { id } = await runtime.create({
+    ...withMountsOf(config, main, false),
+    name: `${main.name}${initSuffix}`,
+    // Give the hook's container only the task ID label, because with the service's labels, proxies would route requests to it.
+    labels: { [taskIdLabel]: task.id },
+    healthcheck: { test: ['NONE'] },
+    log: { driver: 'local' },
+  });
+  try {
+    await runtime.start(id);
+    const { exitCode } = await runtime.wait(id, 'not-running', signal);
+    let output = '';
+    if (exitCode !== 0)
       for await (const { data } of runtime.logs(id, { tail: outputLinesMax })) output += data.toString();
-      throw hookFailure('pre_start', exitCode, output);
-    } finally {
-      await runtime.remove(id, { force: true });
-    }
+    return { exitCode, output };
+  } finally {
+    await runtime.remove(id, { force: true });
   }
 }
 
@@ -96,10 +107,7 @@ function taskOfHook(task: Task, hook: Hook): Task {
   return { ...task, hostPorts: [], spec: { ...task.spec, container } };
 }
 
-function hookFailure(kind: string, exitCode: number, output: string): AppError {
+function hookFailure(name: string, exitCode: number, output: string): AppError {
   const tail = output.trim().slice(-outputCharactersMax);
-  return new AppError(
-    'failedPrecondition',
-    `${kind} hook exited with code ${exitCode}${tail === '' ? '' : `: ${tail}`}`,
-  );
+  return new AppError('failedPrecondition', `${name} exited with code ${exitCode}${tail === '' ? '' : `: ${tail}`}`);
 }

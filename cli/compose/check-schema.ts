@@ -1,6 +1,7 @@
 import { closestWord } from '../../proto/base/text/closest-word.ts';
 import { domainLabel } from '../../proto/model/routes/domain-labels.ts';
 import { allowFromLabel, allowToLabel } from '../../proto/model/network/policy-labels.ts';
+import { scheduleLabel } from '../../proto/model/services/service-options.ts';
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';
@@ -117,6 +118,8 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
 
 function unknownKeyMessage(key: string, path: readonly string[]): string {
   if (path.join() === 'volumes' && key.includes('{{')) return `invalid name '${key}': ${volumeTemplateAdvice(key)}`;
+  if (path.length === 0 && key === 'jobs')
+    return `'jobs' is not supported; move each job to 'services' with deploy.mode: replicated-job, and give a scheduled one the label ${scheduleLabel}`;
   const siblings = siblingsOf(path);
   const close = closestWord(
     key,

@@ -8,6 +8,7 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { isProxyEndpoint } from '../../proto/model/routes/ingress-nodes.ts';
+import { awaitsHooks } from '../../proto/model/services/pre-start.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 import type { Feed } from './network/feed.ts';
 import type { NetworkStateCache } from './network/network-state-cache.ts';
@@ -137,6 +138,7 @@ function concernsAgent(task: Task, previous: Task | undefined): boolean {
     !wasAssigned ||
     previous.desiredState !== task.desiredState ||
     previous.evictedAtMs !== task.evictedAtMs ||
+    awaitsHooks(previous) !== awaitsHooks(task) ||
     previous.reload?.sequence !== task.reload?.sequence ||
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     task.status.state === 'ORPHANED'

@@ -12,6 +12,7 @@ import {
 import { proxyEndpointPrefix } from '../../proto/model/routes/ingress-nodes.ts';
 import { isAdoptable } from '../../proto/model/cluster/outage.ts';
 import { hasStack } from '../../proto/model/rights/rights.ts';
+import { awaitsHooks, withoutSkippedHooks } from '../../proto/model/services/pre-start.ts';
 import type { View } from '../store/index.ts';
 
 /** The objects that one node needs to run its tasks. Nothing else is included, so secrets never reach a node that does not need them. */
@@ -64,13 +65,18 @@ export function assignmentSetOf(
       : task;
   };
   return {
-    tasks: new Map(tasks.map((task) => [task.id, withFileTrust(view, assignmentOf(task))])),
+    tasks: new Map(tasks.map((task) => [task.id, withFileTrust(view, withHookDecision(assignmentOf(task)))])),
     secrets: found(files('secrets'), (id) => view.get('SECRET', id)),
     configs: found(files('configs'), (id) => view.get('CONFIG', id)),
     networks: found(networks, (id) => view.get('NETWORK', id)),
     // Reuse the endpoint from the previous set, because an endpoint does not change between its task's assignment and the task's end.
     endpoints: found(endpoints, (id) => before.endpoints.get(id) ?? view.get('ENDPOINT', id)),
   };
+}
+
+/** Holds a task back until the orchestrator has decided which `pre_start` hooks it runs, and then leaves the others out. */
+function withHookDecision(task: Task): Task {
+  return awaitsHooks(task) && isToStart(task) ? { ...task, desiredState: 'TASK_READY' } : withoutSkippedHooks(task);
 }
 
 /**

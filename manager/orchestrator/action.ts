@@ -27,6 +27,8 @@ export type Action =
   | { readonly type: 'recover'; readonly taskId: string }
   /** Cancels the move of a task that an automatic rebalance has chosen. */
   | { readonly type: 'stay'; readonly taskId: string }
+  /** Makes a task run or skip the `pre_start` hooks that its service's replicas share. */
+  | { readonly type: 'decideHooks'; readonly taskId: string; readonly runs: boolean }
   /** Lets a prepared task start. */
   | { readonly type: 'release'; readonly taskId: string }
   /**

@@ -11,6 +11,7 @@ import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../prot
 import { portOfSpec, portOfTask, withDomainPort } from '../../proto/model/routes/routes.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
 import type { WaitReason } from '../../proto/model/services/wait-reason.ts';
+import { awaitsHooks, withSharedHooks } from '../../proto/model/services/pre-start.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { claimRoutes, findDuplicateRoutes } from '../routes/index.ts';
 import {
@@ -28,6 +29,7 @@ import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
+import { pendingHooksLabel } from './shared-hooks.ts';
 import { isAssigned } from './slot.ts';
 
 /** Gives volumes the labels that a service declares after its rollback, and returns one line for each effect on a volume. */
@@ -50,6 +52,11 @@ export function applyAction(
     case 'release':
       return withTask(tx, action.taskId, (task) => {
         if (task.desiredState === 'TASK_READY') tx.patch('TASK', task.id, { desiredState: 'RUNNING' });
+      });
+    case 'decideHooks':
+      return withTask(tx, action.taskId, (task) => {
+        const labels = withSharedHooks(task.labels, action.runs ? 'once' : 'skipped');
+        if (awaitsHooks(task)) tx.patch('TASK', task.id, { labels });
       });
     case 'recover':
       return withTask(tx, action.taskId, (stored) => {
@@ -198,7 +205,7 @@ function startTask(tx: Transaction, planned: Service, action: StartAction, nowMs
     spec: model?.spec ?? service.spec.task,
     specVersion: model?.specVersion ?? service.specVersion,
     hostPorts: model?.hostPorts ?? hostPortsOf(service),
-    labels: labelsOf(service, model),
+    labels: { ...labelsOf(service, model), ...pendingHooksLabel(service, model) },
     desiredState: action.waits ? 'TASK_READY' : 'RUNNING',
     notBeforeMs: action.notBeforeMs,
     attemptsAtMs: action.attemptsAtMs,

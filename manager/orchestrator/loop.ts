@@ -3,6 +3,7 @@ import { Pace } from '../../proto/base/pace.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
+import { awaitsHooks, hasPassedHooks, hasSharedHooks } from '../../proto/model/services/pre-start.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import {
   backupFactsOf,
@@ -285,6 +286,8 @@ function matters(previous: Task | undefined, task: Task): boolean {
     previous.status.error !== task.status.error ||
     (task.desiredState === 'TASK_READY' && preparationOf(previous) !== preparationOf(task)) ||
     (previous.status.blocked !== true && task.status.blocked === true) ||
+    (awaitsHooks(previous) && (!awaitsHooks(task) || preparationOf(previous) !== preparationOf(task))) ||
+    (hasSharedHooks(task) && hasPassedHooks(previous) !== hasPassedHooks(task)) ||
     previous.leaving !== task.leaving ||
     previous.restarts !== task.restarts ||
     previous.storage?.stopFirst !== task.storage?.stopFirst
@@ -293,13 +296,14 @@ function matters(previous: Task | undefined, task: Task): boolean {
 
 /**
  * Whether planning for a task change can be deferred: the cluster is large, the task is starting as the only task of its slot, and no
- * update, job or member group waits for it.
+ * update, job, member group or other replica waits for it.
  */
 function isRoutineStart(task: Task, view: View): boolean {
   const service = view.get('SERVICE', task.serviceId);
   if (service === undefined || view.count('TASK') < routine.tasksMin || isJob(service.spec.mode)) return false;
   if (
     groupKeyOf(service) !== undefined ||
+    hasSharedHooks(task) ||
     service.update.state === 'UPDATING' ||
     service.update.state === 'ROLLING_BACK'
   )

@@ -45,6 +45,7 @@ import {
 } from './succession.ts';
 import { updatedSlots, type UpdatedSlots } from './spare-slots.ts';
 import type { Turns } from './member-turns.ts';
+import { planSharedHooks } from './shared-hooks.ts';
 import { settleTimes } from './settle-times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
 
@@ -133,6 +134,7 @@ export function planService(given: ServiceSnapshot, nowMs: number): Plan {
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
   else if (isJob(service.spec.mode)) runJob(wanted.slots, context, snapshot);
   else keepRunning(wanted, context, snapshot);
+  if (!service.stopped) planSharedHooks(kept, wanted.surplus, service, plan);
   for (const slot of kept) {
     endCrashSeries(slot, context);
     explainWait(slot, context, snapshot.jobs?.isExplained ? waits : undefined);

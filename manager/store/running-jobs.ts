@@ -8,6 +8,7 @@ import type { Deployment, Service, Task } from '../../proto/model/index.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { isOnNode, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
+import { awaitsHooks } from '../../proto/model/services/pre-start.ts';
 import { dependenciesOf, namesService } from './dependencies.ts';
 import type { View } from './view.ts';
 
@@ -75,6 +76,7 @@ function isRunning(view: View, task: Task): boolean {
   return (
     desiredState === 'RUNNING' &&
     isOnNode(task) &&
+    !awaitsHooks(task) &&
     (status.error === '' || compareTaskStates(status.state, 'STARTING') >= 0) &&
     (view.get('NODE', nodeId)?.status.state ?? 'DOWN') !== 'DOWN'
   );

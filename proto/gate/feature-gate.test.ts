@@ -142,3 +142,12 @@ test('a request with a newer field is refused until the upgrade is finished, wit
   assert.equal(versionRefusal('ContainerSpec', request, 6, []), undefined);
   assert.equal(versionRefusal('ContainerSpec', { mounts: [{ target: '/a' }] }, 5, [onTrial]), undefined);
 });
+
+test('only a pre_start hook that several declared replicas share needs new managers', () => {
+  const refusal = (scopes: string): string | undefined => {
+    const spec = { name: 'web', labels: { 'tallship.pre-start': scopes } };
+    return upgradeRefusal({ action: 'CREATE', object: { service: { spec } } }, [nodeAt(5)], () => true);
+  };
+  assert.equal(refusal('single,per-replica'), undefined);
+  assert.match(refusal('per-replica,once') ?? '', /tallship.pre-start.*upgrade v5 first/);
+});

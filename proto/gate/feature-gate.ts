@@ -81,6 +81,7 @@ export function featuresOfLabels(holder: Holder, labels: Labels): LabelFeature[]
     if (value !== undefined && !Array.isArray(value) && text !== plain)
       return { name: `${key} spelt ${JSON.stringify(text)}, not "${plain}"`, version: 4, isSpelling: true };
     if (known === label.failover && value === 'fast') return { name: `${key}=fast`, version: 4 };
+    if (known === label.preStart) return text.includes('once') ? { name: key, version: 6, isSpelling: true } : [];
     // Format version 3 accepts only a single TCP port in this label, so any other value needs version 4.
     if (known === label.port) return /^\d+(\/tcp)?$/i.test(text.trim()) ? [] : { name: key, version: 4 };
     return known?.gate === undefined ? [] : { name: key, version: known.since };

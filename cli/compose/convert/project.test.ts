@@ -92,7 +92,6 @@ test('what would give a wrong result is refused', () => {
     'network_mode: "service:b", ports: [80]': /publish these ports on the service/,
     'container_name: bee': /already used by s_a/,
     'cpus: 1, deploy: {resources: {limits: {cpus: 2}}}': /conflicts with/,
-    'scale: 2, pre_start: [{command: migrate}]': /once for each replica/,
     'healthcheck: {test: [RUN, x]}': /CMD-SHELL/,
     'volumes: [{type: npipe, source: a, target: /a}]': /Windows/,
   };
@@ -168,4 +167,23 @@ test('a redeploy restarts failed services and dependents with restart: true', ()
   assert.deepEqual(updated('scale: 2'), ['s_db']);
   assert.deepEqual(updated('user: u'), ['s_db', 's_app', 's_side']);
   assert.deepEqual(updated('', ['s_other']), ['s_other']);
+});
+
+test('a top-level jobs key is refused with the way to write a job', () => {
+  const result = loadText(fileOf('', 'jobs: {report: {image: i}}'));
+  assert.match(result.ok ? '' : (result.problems[0]?.message ?? ''), /replicated-job.*tallship\.schedule/);
+});
+
+test('a file with hooks that an earlier release deployed is unchanged', () => {
+  for (const keys of [
+    'pre_start: [{command: a}]',
+    'scale: 2, pre_start: [{command: a, per_replica: true}]',
+    'deploy: {mode: replicated-job}, pre_start: [{command: a, per_replica: true}]',
+  ]) {
+    const { specs, first } = load(fileOf(keys));
+    const { 'tallship.pre-start': scopes, ...labels } = first.labels;
+    assert.ok(scopes, keys);
+    const stored = storedOf({ ...specs, services: [{ ...first, labels }] });
+    assert.equal(planStack(specs, stored).services[0]?.action, 'unchanged', keys);
+  }
 });

@@ -1,4 +1,4 @@
-import { isGlobal } from '../../../proto/model/index.ts';
+import { declaresManyTasks } from '../../../proto/model/services/pre-start.ts';
 import { behaviorLabel } from '../../../proto/model/services/service-options.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { Fields } from '../fields.ts';
@@ -44,10 +44,11 @@ export function convertService(
   const logging = fields.table('logging');
   const logDriver = logging && { name: logging.text('driver') ?? '', options: logging.pairs('options') };
   logging?.finish();
+  const commands = convertCommands(fields, declaresManyTasks(deployment), conversion);
   const container = {
     ...image.container,
     ...convertContainer(fields, key, conversion),
-    ...convertCommands(fields, isGlobal(deployment.mode) || deployment.replicas > 1, conversion),
+    ...commands.container,
     ...convertDevices(fields, deployment.devices, conversion),
     networkMode: relations.networkMode.startsWith('service:') ? relations.networkMode : '',
     pidMode: relations.pidMode,
@@ -66,6 +67,7 @@ export function convertService(
     labels: {
       [behaviorLabel]: 'compose',
       ...convertPasswords(fields, labels.service, sections.secrets, conversion),
+      ...commands.labels,
       [stackLabel]: conversion.stack,
     },
     mode: deployment.mode,

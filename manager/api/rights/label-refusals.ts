@@ -24,6 +24,7 @@ const serviceLabels = [
   label.oneOffService,
   label.requestId,
   label.importedHostnames,
+  label.preStart,
   label.domain,
   label.port,
   label.protocol,

@@ -333,6 +333,7 @@ export const label = {
     string('the hostnames of the replicas under Docker'),
     {},
   ),
+  preStart: service('tallship.pre-start', 6, string('the replicas that run each pre_start hook'), { gate: 'managers' }),
   keptFrom: volume('tallship.kept-from', 3, string('the volume whose earlier data this one keeps'), {}),
   clonedFrom: volume('tallship.cloned-from', 4, string('the data that this volume of a preview was cloned from'), {}),
   extendsBridge: network('tallship.extends-bridge', 3, boolean, {}),

@@ -13,6 +13,7 @@ import {
 } from '../index.ts';
 import { awaitsOtherPort, portOfSpec } from '../routes/routes.ts';
 import { stackLabel } from '../stacks/stack.ts';
+import { awaitsHooks } from './pre-start.ts';
 import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
@@ -198,7 +199,9 @@ export function restartingAfterSuccess(service: Service, own: readonly Task[]): 
 
 /** Whether no task of the service runs or is about to, and the last task of some slot failed. */
 export function hasStoppedByFailure(own: readonly Task[]): boolean {
-  return !own.some(isActive) && lastFinished(own).some(hasFailed);
+  const failed = new Set(lastFinished(own).filter(hasFailed).map(slotOf));
+  // A replica that waits for the hooks of a failed one is not about to run.
+  return failed.size > 0 && own.filter(isActive).every((task) => awaitsHooks(task) && !failed.has(slotOf(task)));
 }
 
 /** The completed tasks of a service whose tasks are meant to exit. */

@@ -9,6 +9,7 @@ import { passwordSecretsOf } from '../routes/domain-labels.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { isServiceLabel, pickLabels } from '../labels/check.ts';
 import { label } from '../labels/table.ts';
+import { labelsWithHookScopes, preStartLabel } from '../services/pre-start.ts';
 import { isJob } from '../services/service-mode.ts';
 import { behaviorLabel, scheduleLabel } from '../services/service-options.ts';
 import { buildInputsLabel, imageLabel } from './stack.ts';
@@ -125,6 +126,9 @@ function preserveDeployedFields(wanted: ServiceSpec, stored: ServiceSpec): Servi
   // Do not count a new behavior label as a change. A service from an earlier release switches to Compose's behavior with its next real
   // change.
   if (!(behaviorLabel in stored.labels)) delete labels[behaviorLabel];
+  // Nor is it a change to record what the hooks of such a service already mean.
+  const isImplied = wouldRerun || labels[preStartLabel] === labelsWithHookScopes(stored)[preStartLabel];
+  if (!(preStartLabel in stored.labels) && isImplied) delete labels[preStartLabel];
   return isEqual({ ...spec, labels }, stored) ? stored : spec;
 }
 

@@ -47,6 +47,8 @@ export class Containers {
   readonly frozen = new Set<{ readonly ids: readonly string[] }>();
   /** Anonymous volumes of containers that are still being created. */
   readonly newVolumes = new Set<string>();
+  /** The exit code of a `pre_start` hook. Without one, the hook runs until the test ends it. */
+  hookExitCode: (container: Container) => number | undefined = () => 0;
   onEvent: ((action: string, container: Container) => void) | undefined;
   readonly #containers = new Map<string, Container>();
   readonly #options: ContainerOptions;
@@ -116,7 +118,9 @@ export class Containers {
       if (this.find(id)?.status !== 'running') return;
       const next = task === undefined ? undefined : fate(inState(task, 'RUNNING'));
       if (next === 'FAILED') this.exit(id, 1);
-      else if (next === 'COMPLETE' || isHook(container)) this.exit(id, 0);
+      else if (next === 'COMPLETE') this.exit(id, 0);
+      const exitCode = isHook(container) ? this.hookExitCode(container) : undefined;
+      if (exitCode !== undefined) this.exit(id, exitCode);
     });
     return true;
   }

@@ -1,0 +1,93 @@
+/**
+ * Decides which task runs the `pre_start` hooks that a service's replicas share. As in Compose, a task runs them unless another replica of
+ * its version has got past them. They run within that task, so they have its volumes, addresses and network policy.
+ */
+import { isJob, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import {
+  awaitsHooks,
+  hasPassedHooks,
+  hasSharedHooks,
+  labelsWithHookScopes,
+  preStartLabel,
+  skipsHooks,
+  withSharedHooks,
+} from '../../proto/model/services/pre-start.ts';
+import { hasFailed } from '../../proto/model/services/task-status.ts';
+import { hasSameRuntime, isUpToDate } from '../../proto/model/services/up-to-date.ts';
+import type { Plan } from './action.ts';
+import type { Slot } from './slot.ts';
+
+/** The label that leaves a new task's shared hooks undecided. `model` is the task whose spec the new task reuses. */
+export function pendingHooksLabel({ spec, declaredReplicas }: Service, model: Task | undefined): Task['labels'] {
+  const task = model?.spec ?? spec.task;
+  if (task.container.preStart.length === 0) return {};
+  const labels = model === undefined || hasSameRuntime(task, spec.task) ? spec.labels : model.labels;
+  const scoped = labelsWithHookScopes({ ...spec, labels, task }, declaredReplicas);
+  return withSharedHooks({ [preStartLabel]: scoped[preStartLabel] ?? '' }, 'pending');
+}
+
+/** Lets the tasks that are due to start run or skip the shared hooks. The dispatcher holds each task back until then. */
+export function planSharedHooks(slots: readonly Slot[], surplus: readonly Slot[], service: Service, plan: Plan): void {
+  const isDue = (task: Task): boolean => task.desiredState === 'RUNNING' && awaitsHooks(task);
+  let due = slots.flatMap(({ runners }) => runners.filter(isDue));
+  if (due.length === 0) return;
+  const busy = [...slots, ...surplus].flatMap(({ runners, stopping }) => [...runners, ...stopping].filter(runsHooks));
+  let chosen: Task | undefined;
+  for (let [first] = due; first !== undefined; [first] = due) {
+    const isSameVersion = versionCheck(first, service);
+    const own = due.filter(isSameVersion);
+    due = due.filter((task) => !isSameVersion(task));
+    if (busy.some(isSameVersion)) continue;
+    const { passed = [], failed = [] } = Object.groupBy(slots, (slot) => outcomeOf(slot, isSameVersion));
+    const skipping = own.filter((task) => passed.some(({ runners }) => !runners.includes(task)));
+    for (const { id } of skipping) plan.add({ type: 'decideHooks', taskId: id, runs: false });
+    if (skipping.length === 0) chosen ??= slots.length === 1 ? first : choose(own, failed, service);
+  }
+  if (chosen === undefined) return;
+  // The hooks of two versions never run at once. Those of a superseded version are stopped, because they may hang.
+  const rivals = busy.filter(hasSharedHooks);
+  for (const task of rivals.filter((one) => isWanted(one) && isSuperseded(one, service)))
+    plan.add({ type: 'stop', taskId: task.id, desiredState: 'SHUTDOWN' });
+  if (rivals.length === 0) plan.add({ type: 'decideHooks', taskId: chosen.id, runs: true });
+}
+
+/** Each run of a job is a version of its own. A server keeps its version through changes that replace no task. */
+function versionCheck({ spec, specVersion }: Task, service: Service): (task: Task) => boolean {
+  const known = new Map([[specVersion, true]]);
+  return (task) => {
+    const isSame = known.get(task.specVersion) ?? (!isJob(service.spec.mode) && hasSameRuntime(task.spec, spec));
+    known.set(task.specVersion, isSame);
+    return isSame;
+  };
+}
+
+/** Chooses the replica that runs the hooks. It must be prepared, so that one without a node or an image does not hold up the others. */
+function choose(due: readonly Task[], failed: readonly Slot[], service: Service): Task | undefined {
+  // After a failure, only the restart policy of the failed slot retries the hooks. A job's other tasks try too, because a run must end.
+  const mayTry = (task: Task): boolean =>
+    failed.length === 0 || isJob(service.spec.mode) || failed.some(({ runners }) => runners.includes(task));
+  return due.find((task) => task.status.state === 'TASK_READY' && mayTry(task) && !isSuperseded(task, service));
+}
+
+/** Whether a task is outdated, and was not created by an update that keeps the old version running. */
+function isSuperseded(task: Task, service: Service): boolean {
+  const { startedAtMs } = service.update;
+  return !isUpToDate(task, service) && (startedAtMs === 0 || task.createdAtMs < startedAtMs);
+}
+
+function isPast(task: Task): boolean {
+  return skipsHooks(task) || hasPassedHooks(task);
+}
+
+function runsHooks(task: Task): boolean {
+  return !awaitsHooks(task) && !isPast(task);
+}
+
+/** What has become of a version's shared hooks in a slot. A task that has ended counts until the slot is stopped or gets another version. */
+function outcomeOf({ tasks, runners }: Slot, isSameVersion: (task: Task) => boolean): 'passed' | 'failed' | 'none' {
+  if (runners.some((task) => isSameVersion(task) && isPast(task))) return 'passed';
+  const last = tasks.find((task) => !isWanted(task) || !isSameVersion(task) || !awaitsHooks(task));
+  if (last === undefined || !isWanted(last) || !isSameVersion(last)) return 'none';
+  if (isPast(last)) return 'passed';
+  return hasFailed(last) ? 'failed' : 'none';
+}

@@ -1,0 +1,78 @@
+/**
+ * Records which `pre_start` hooks a task runs. The record is a label with one word for each hook, because it must not restart tasks when it
+ * changes, and a cluster that has not finished an upgrade must be able to store it.
+ */
+import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
+import { label } from '../labels/table.ts';
+import type { Labels } from '../labels/types.ts';
+import type { Task } from '../objects.ts';
+import { isGlobal } from './service-mode.ts';
+
+export const preStartLabel = label.preStart.key;
+
+/**
+ * A service's hook is `per-replica`, or is shared by the replicas. A shared hook is `once`, or `single` if the service was declared with
+ * one replica. Only the version gate tells those two apart, because format version 5 accepts the latter alone.
+ */
+export type HookScope = 'per-replica' | 'once' | 'single';
+
+/** A task's shared hooks are `pending` until the orchestrator has decided whether it runs them (`once`) or not (`skipped`). */
+type HookRole = HookScope | 'pending' | 'skipped';
+
+function rolesOf(labels: Labels): string[] {
+  return labels[preStartLabel]?.split(',') ?? [];
+}
+
+export function declaresManyTasks({ mode, replicas }: Pick<ServiceSpec, 'mode' | 'replicas'>): boolean {
+  return isGlobal(mode) || replicas > 1;
+}
+
+/**
+ * A spec's labels, with the scopes of its hooks. Releases before format version 6 did not store `per_replica`, but demanded it of every
+ * service that was declared with several replicas.
+ */
+export function labelsWithHookScopes(spec: ServiceSpec, declaredReplicas = spec.replicas): ServiceSpec['labels'] {
+  const { labels, mode } = spec;
+  const { preStart } = spec.task.container;
+  if (preStart.length === 0 || preStartLabel in labels) return labels;
+  const scope: HookScope = declaresManyTasks({ mode, replicas: declaredReplicas }) ? 'per-replica' : 'single';
+  return { ...labels, [preStartLabel]: preStart.map(() => scope).join() };
+}
+
+/** Gives the shared hooks in a task's labels a role. */
+export function withSharedHooks(labels: Task['labels'], role: HookRole): Task['labels'] {
+  const roles = rolesOf(labels).map((one) => (one === 'per-replica' ? one : role));
+  return roles.length === 0 ? labels : { ...labels, [preStartLabel]: roles.join() };
+}
+
+export function hasSharedHooks({ labels }: Task): boolean {
+  return rolesOf(labels).some((role) => role !== 'per-replica');
+}
+
+/** Whether a task may not start yet, because it is undecided whether the task runs the shared hooks. */
+export function awaitsHooks(task: Task): boolean {
+  // A leader of an earlier release starts a task without a decision.
+  return rolesOf(task.labels).includes('pending') && !hasPassedHooks(task);
+}
+
+export function skipsHooks({ labels }: Task): boolean {
+  return rolesOf(labels).includes('skipped');
+}
+
+/** Whether a task's own container has started, which it does only after its hooks have succeeded. */
+export function hasPassedHooks({ status }: Task): boolean {
+  return status.pid !== 0 || status.exitCode !== undefined || status.state === 'RUNNING';
+}
+
+/** The task as its agent gets it. An agent of any release runs all hooks in the task's spec. */
+export function withoutSkippedHooks(task: Task): Task {
+  if (!skipsHooks(task)) return task;
+  const roles = rolesOf(task.labels);
+  const preStart = task.spec.container.preStart.filter((_, index) => roles[index] !== 'skipped');
+  return { ...task, spec: { ...task.spec, container: { ...task.spec.container, preStart } } };
+}
+
+/** The position in the Compose file, counted from 1, of the hook that has this index after `withoutSkippedHooks`. */
+export function hookNumberOf({ labels }: Task, index: number): number {
+  return rolesOf(labels).flatMap((role, at) => (role === 'skipped' ? [] : at + 1))[index] ?? index + 1;
+}
