@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { exec, hostNames, until } from '../../deploy/lab/index.ts';
 import { releasePrograms } from '../e2e/bundles.ts';
+import { countBare, prepareBare, startBare } from './bare-containers.ts';
 import { waitUntilIdle } from './cluster.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
 import { Replicas } from './docker-client.ts';
@@ -8,9 +9,9 @@ import { peerFile } from './newest-peers.ts';
 import { userMsOf } from './process-usage.ts';
 import { boxImage, withSystem, type System } from './two-systems.ts';
 
-/** Scales a Compose service up twice on new hosts, beside an earlier release and Docker Swarm. A part selects one peer, or none. */
+/** Scales a Compose service up twice on new hosts, beside an earlier release, Docker Swarm, and bare conmon and crun. A part selects one peer, or none. */
 
-export const parts: readonly string[] = ['release', 'swarm', 'alone'];
+export const parts: readonly string[] = ['release', 'swarm', 'bare', 'alone'];
 export const options: readonly string[] = ['hosts', 'tasks', 'rounds', 'image'];
 
 const baseline = 'b18d9c5f';
@@ -23,6 +24,7 @@ interface Side {
   readonly name: string;
   readonly kind: System['name'];
   readonly layout?: { readonly programs: string };
+  readonly measure?: typeof measure;
   /** Each round's first and second scaling. */
   readonly rounds: (readonly Scaling[])[];
 }
@@ -31,7 +33,7 @@ interface Scaling {
   readonly seconds: number;
   readonly cpuMsPerTask: number;
   /** The daemons' time in user mode. For Tallship, this is the agents' JavaScript with its compilation and garbage collection. */
-  readonly daemonMsPerTask: number;
+  readonly daemonMsPerTask?: number;
 }
 
 async function deploy(system: System): Promise<Replicas> {
@@ -56,10 +58,11 @@ function daemonMs(system: System): number {
   return hostNames(system.lab.spec).reduce((sum, host) => sum + userMsOf(system, host, daemons), 0);
 }
 
-async function scaleUp(system: System, service: Replicas, tasks: number): Promise<Scaling> {
+/** `start` brings the number of containers from 1 to `tasks`, and returns the milliseconds that it took. */
+async function scaleUp(system: System, tasks: number, start: () => Promise<number>): Promise<Scaling> {
   await waitUntilIdle(system);
   const [daemonBefore, cpuBefore] = [daemonMs(system), system.cpuMs()];
-  const seconds = (await service.scale(tasks, pollMs, scalingMsMax)) / 1000;
+  const seconds = (await start()) / 1000;
   await waitUntilIdle(system);
   return {
     seconds,
@@ -71,18 +74,38 @@ async function scaleUp(system: System, service: Replicas, tasks: number): Promis
 /** Swarm scales only once, because it takes several times as long, and only Tallship's two scalings are compared with each other. */
 async function measure(system: System, tasks: number): Promise<Scaling[]> {
   const service = await deploy(system);
-  const first = await scaleUp(system, service, tasks);
+  const start = (): Promise<number> => service.scale(tasks, pollMs, scalingMsMax);
+  const first = await scaleUp(system, tasks, start);
   if (system.name === 'Swarm') return [first];
   await service.scale(1, pollMs);
-  return [first, await scaleUp(system, service, tasks)];
+  return [first, await scaleUp(system, tasks, start)];
+}
+
+/** Tallship runs one task on each host, from which the bare containers take their spec and their files. */
+async function measureBare(system: System, tasks: number): Promise<Scaling[]> {
+  const hosts = hostNames(system.lab.spec);
+  await (await deploy(system)).scale(hosts.length, pollMs);
+  for (const [at, host] of hosts.entries())
+    await prepareBare(system, host, Math.floor((tasks - 1 + at) / hosts.length));
+  const scaling = await scaleUp(system, tasks, async () => {
+    const startMs = performance.now();
+    await Promise.all(hosts.map((host) => startBare(system, host)));
+    return performance.now() - startMs;
+  });
+  const counts = await Promise.all(hosts.map((host) => countBare(system, host)));
+  const running = counts.reduce((sum, count) => sum + count, 0);
+  if (running !== tasks - 1) throw new Error(`${running} of ${tasks - 1} bare containers run`);
+  // Nothing is pulled or warmed up, so one result stands beside both of Tallship's scalings.
+  const result = { seconds: scaling.seconds, cpuMsPerTask: scaling.cpuMsPerTask };
+  return [result, result];
 }
 
 function rowsOf({ seconds, cpuMsPerTask, daemonMsPerTask }: Scaling): [row: string, value: number][] {
-  return [
+  const rows: [string, number][] = [
     ['time, s', seconds],
     ['CPU for a task, ms', cpuMsPerTask],
-    ["daemons' user CPU for a task, ms", daemonMsPerTask],
   ];
+  return daemonMsPerTask === undefined ? rows : [...rows, ["daemons' user CPU for a task, ms", daemonMsPerTask]];
 }
 
 /** Prints two series of scalings side by side, if both were measured. */
@@ -93,7 +116,10 @@ function compare(...columns: readonly (readonly [Side, 'first' | 'second'])[]): 
   }));
   if (series.some(({ scalings }) => scalings.length === 0)) return;
   const results = new Results(series);
-  for (const one of series) for (const [row, value] of one.scalings.flatMap(rowsOf)) results.add(one, row, value);
+  const isShared = (row: string): boolean =>
+    series.every(({ scalings }) => scalings.flatMap(rowsOf).some(([own]) => own === row));
+  for (const one of series)
+    for (const [row, value] of one.scalings.flatMap(rowsOf)) if (isShared(row)) results.add(one, row, value);
   results.print();
 }
 
@@ -118,12 +144,14 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
       rounds: [],
     });
   if (wanted.includes('swarm')) peers.push({ name: 'Swarm', kind: 'Swarm', rounds: [] });
+  if (wanted.includes('bare'))
+    peers.push({ name: 'conmon and crun', kind: 'Tallship', measure: measureBare, rounds: [] });
   // Every turn has a cluster of its own, because a host is new only once.
   for (const side of interleaved([own, ...peers], rounds)) {
     const layout = { name: 'up', hostCount, managerCount: hostCount < 3 ? 1 : 3, ...side.layout };
     await withSystem(side.kind, layout, async (system) => {
       if (image === 'present') await pullEverywhere(system);
-      const scalings = await measure(system, tasks);
+      const scalings = await (side.measure ?? measure)(system, tasks);
       side.rounds.push(scalings);
       for (const scaling of scalings)
         console.log(
@@ -134,5 +162,6 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
     });
   }
   for (const peer of peers) for (const time of ['first', 'second'] as const) compare([own, time], [peer, time]);
-  for (const side of [own, ...peers]) compare([side, 'first'], [side, 'second']);
+  for (const side of [own, ...peers].filter((one) => one.measure === undefined))
+    compare([side, 'first'], [side, 'second']);
 }
