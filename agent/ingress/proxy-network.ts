@@ -84,4 +84,4 @@ export class ProxyNetwork {
   }
 }
 
-const advice = 'if the network is full, give it a larger subnet, or choose fewer ingress nodes';
+const advice = 'if the network is full, replace it with a larger one of another name, or choose fewer ingress nodes';

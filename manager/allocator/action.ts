@@ -30,6 +30,8 @@ export type Action =
   | { readonly type: 'task'; readonly id: string; readonly endpoints: readonly NewEndpoint[] }
   /** Records why a task cannot get its addresses yet. */
   | { readonly type: 'wait'; readonly id: string; readonly message: string }
+  /** Deletes a task that has no node, and frees its addresses. The orchestrator creates another, which waits for addresses again. */
+  | { readonly type: 'preempt'; readonly id: string }
   | { readonly type: 'proxy'; readonly endpoint: Omit<NewEndpoint, 'aliases'> & Record<'id' | 'nodeId', string> }
   /** Puts a released endpoint back into use, which ends the quarantine of its addresses. */
   | { readonly type: 'reclaim'; readonly endpointId: string }

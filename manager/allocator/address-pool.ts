@@ -54,6 +54,12 @@ export class AddressPool {
     return offset === undefined ? undefined : this.#offsets.isUsed(offset);
   }
 
+  /** Whether the address is unused and lies in the range that is allocated dynamically. */
+  isFree(address: string): boolean {
+    const offset = this.#offsetOf(address);
+    return offset !== undefined && this.#offsets.isFree(offset);
+  }
+
   reserve(address: string): void {
     const offset = this.#offsetOf(address);
     if (offset !== undefined) this.#offsets.reserve(offset);

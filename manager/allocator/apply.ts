@@ -33,6 +33,13 @@ export function applyAction(tx: Transaction, action: Action, nowMs: number): voi
       tx.patch('TASK', task.id, { status: { ...task.status, atMs: nowMs, message: action.message, blocked: true } });
       return;
     }
+    case 'preempt': {
+      const task = tx.get('TASK', action.id);
+      if (task?.status.state !== 'PENDING') return;
+      for (const id of task.endpointIds) tx.remove('ENDPOINT', id);
+      tx.remove('TASK', task.id);
+      return;
+    }
     case 'proxy':
       tx.create('ENDPOINT', action.endpoint);
       return;

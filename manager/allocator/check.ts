@@ -16,6 +16,7 @@ import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts'
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { AddressPool } from './address-pool.ts';
+import { largerNetworkAdvice } from './larger-network.ts';
 import { meshSubnet } from './mesh.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { PortRegistry } from './port-registry.ts';
@@ -82,7 +83,7 @@ function addressProblem(view: View, service: Service, networkId: string, address
   if (network.subnets.some(({ gateway }) => gateway === address))
     return `address ${address} is the gateway of network ${name}; choose another one`;
   const request = address.includes(':') ? { ipv4: '', ipv6: address } : { ipv4: address, ipv6: '' };
-  const outside = new NetworkAddresses(name, network.subnets, () => false).take(request);
+  const outside = new NetworkAddresses(name, network.subnets, () => []).take(request);
   if (typeof outside === 'string') return outside;
   if (service.spec.replicas === 0) return undefined;
   const isIt = ({ ipv4, ipv6 }: { ipv4: string; ipv6: string }): boolean => ipv4 === address || ipv6 === address;
@@ -148,7 +149,9 @@ export function capacityProblems(before: View, after: View, services: readonly S
     const users =
       proxiesOn(after, networkId, capacity) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
     const subnets = network.subnets.map(({ cidr, range }) => range || cidr).join(', ');
-    const message = `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}${describeRoom(own, needed - capacity)}; use a network with a larger subnet`;
+    const isNew = before.get('NETWORK', networkId) === undefined;
+    const advice = isNew ? 'give the network a larger subnet' : largerNetworkAdvice(after, network, needed);
+    const message = `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}${describeRoom(own, needed - capacity)}; ${advice}`;
     return { message, canEverFit };
   });
 }
@@ -159,6 +162,12 @@ function describeRoom(services: readonly Service[], excess: number): string {
   const [largest] = specs.toSorted((a, b) => b.replicas - a.replicas);
   if (largest === undefined || largest.replicas <= excess) return '';
   return `, so service ${largest.name} has room for ${largest.replicas - excess} of its ${largest.replicas} replicas`;
+}
+
+/** Tells the user how to replace a network that has no free address. */
+export function fullNetworkAdvice(view: View, network: Network): string {
+  const [capacity, needed] = [capacityOf(network), addressesNeeded(view, network, view.servicesUsing(network.id))];
+  return largerNetworkAdvice(view, network, Math.max(needed, capacity === Infinity ? 0 : capacity));
 }
 
 /** The number of IPv4 addresses that the allocator can choose from in a network. Infinity if it has no IPv4 subnet. */

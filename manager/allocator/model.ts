@@ -10,7 +10,8 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
-import type { ChangeEvent, Model, View } from '../store/index.ts';
+import { claimKeyOf, SlotClaims, type ChangeEvent, type Model, type View } from '../store/index.ts';
+import { owingNetworks } from './kept-addresses.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { NumberPool } from './number-pool.ts';
 import { PortRegistry } from './port-registry.ts';
@@ -37,6 +38,10 @@ export class AllocatorModel implements Model {
    * yet, because hosts may still associate them with it.
    */
   readonly quarantine = new Map<string, string>();
+
+  readonly claims = new SlotClaims();
+  /** The tasks whose endpoints have been freed since the claims were last refreshed. */
+  readonly #freedTaskIds = new Set<string>();
 
   /** The cached IPv4 subnet of the routing mesh. Undefined when the subnet must be computed again. */
   meshSubnet: string | undefined;
@@ -71,12 +76,14 @@ export class AllocatorModel implements Model {
       if (!endpoint.released && isOrphan) model.todo.ended.add(endpoint.taskId);
     }
     for (const task of view.list('TASK')) yield model.#task(task);
+    yield* model.refreshClaims(view);
     return model;
   }
 
   observe(event: ChangeEvent): void {
     const isGone = event.action === 'removed';
     const { proxies } = this.todo;
+    this.claims.observe(event);
     proxies.isStale ||= proxyInputs.has(event.kind) || (proxies.waits && event.kind === 'ENDPOINT');
     switch (event.kind) {
       case 'NETWORK':
@@ -88,15 +95,29 @@ export class AllocatorModel implements Model {
       case 'ENDPOINT':
         return isGone ? this.#endpointGone(event.object) : this.#endpoint(event.object);
       case 'TASK':
-        if (isGone) this.todo.ended.add(event.object.id);
-        else this.#task(event.object);
-        return;
+        return isGone ? this.#taskGone(event.object) : this.#task(event.object);
       case 'CLUSTER':
         this.meshSubnet = undefined;
         return;
       default:
         return;
     }
+  }
+
+  /** Updates the slots' claims, and the addresses that the networks owe to them. */
+  *refreshClaims(view: View): Steps {
+    for (const task of [...this.#freedTaskIds].flatMap((id) => view.get('TASK', id) ?? [])) this.claims.mark(task);
+    this.#freedTaskIds.clear();
+    for (const { key, before, claim } of yield* this.claims.refresh(view)) {
+      if (before !== undefined) this.settleClaim(before.holder);
+      if (claim === undefined) continue;
+      for (const id of owingNetworks(claim, view)) this.networks.get(id)?.owed.set(key, claim.heldUntilMs);
+    }
+  }
+
+  /** Stops keeping addresses for a task's slot on the task's networks. */
+  settleClaim(task: Task): void {
+    for (const { network } of task.spec.networks) this.networks.get(network)?.owed.delete(claimKeyOf(task));
   }
 
   #network(now: Network | undefined, before: Network | undefined): void {
@@ -115,8 +136,8 @@ export class AllocatorModel implements Model {
 
   /** Starts allocating addresses in a network whose subnets are known. */
   openNetwork({ id, spec, subnets }: Pick<Network, 'id' | 'spec' | 'subnets'>): void {
-    const isStatic = (address: string): boolean => this.isStatic(address);
-    if (!this.networks.has(id)) this.networks.set(id, new NetworkAddresses(spec.name, subnets, isStatic));
+    const statics = (): string[] => [...this.#staticAddresses.values()].flat();
+    if (!this.networks.has(id)) this.networks.set(id, new NetworkAddresses(spec.name, subnets, statics));
   }
 
   isStatic(address: string): boolean {
@@ -175,10 +196,17 @@ export class AllocatorModel implements Model {
   #endpointGone(endpoint: Endpoint): void {
     this.networks.get(endpoint.networkId)?.release(endpoint);
     this.macs.delete(endpoint.mac);
+    this.#freedTaskIds.add(endpoint.taskId);
     this.quarantine.delete(endpoint.id);
   }
 
+  #taskGone(task: Task): void {
+    this.claims.mark(task);
+    this.todo.ended.add(task.id);
+  }
+
   #task(task: Task): void {
+    this.claims.mark(task);
     if (isFinal(task.status.state)) this.todo.ended.add(task.id);
     else if (task.status.state === 'NEW' && compareTaskStates(task.desiredState, 'RUNNING') <= 0)
       this.todo.tasks.add(task.id);

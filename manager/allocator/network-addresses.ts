@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import type { Subnet } from '../../proto/gen/tallship/v1/Subnet.ts';
 import type { Network } from '../../proto/model/index.ts';
 import { AddressPool } from './address-pool.ts';
@@ -9,19 +10,25 @@ export interface EndpointAddresses {
 }
 
 const formerServicesMax = 1000;
+const anyAddresses: EndpointAddresses = { ipv4: '', ipv6: '' };
 
 /** The addresses of one network, of all its subnets and both families. */
 export class NetworkAddresses {
   readonly name: string;
+  /** The slots for which a free address is kept, with the `heldUntilMs` of their claims. */
+  readonly owed = new Map<string, number>();
   readonly #pools: readonly AddressPool[];
+  readonly #staticAddresses: () => readonly string[];
   /**
    * The virtual IPs of services that have left the network, by service name, oldest first. They are kept only in memory, so a leader change
    * loses them.
    */
   readonly #former = new Map<string, EndpointAddresses>();
 
-  constructor(name: string, subnets: readonly Subnet[], isStatic: (address: string) => boolean) {
+  constructor(name: string, subnets: readonly Subnet[], staticAddresses: () => readonly string[]) {
     this.name = name;
+    this.#staticAddresses = staticAddresses;
+    const isStatic = (address: string): boolean => staticAddresses().includes(address);
     this.#pools = subnets.map((subnet) => new AddressPool(subnet, isStatic));
   }
 
@@ -36,20 +43,38 @@ export class NetworkAddresses {
 
   /**
    * Allocates one address for each of the network's families: the requested address, or else a free one. Returns an error message on
-   * failure.
+   * failure. `slot` is the key of the slot that asks, if any.
    */
-  take(request: EndpointAddresses = { ipv4: '', ipv6: '' }): EndpointAddresses | string {
-    const conflict = this.#conflictOf(request.ipv4) ?? this.#conflictOf(request.ipv6);
-    if (conflict !== undefined) return conflict;
+  take(request: EndpointAddresses = anyAddresses, slot?: string): EndpointAddresses | string {
+    const problem = this.#conflictOf(request.ipv4) ?? this.#conflictOf(request.ipv6) ?? this.shortage(request, slot);
+    if (problem !== undefined) return problem;
     this.reserve(request);
-    const taken = { ipv4: request.ipv4 || this.#takeFamily(4), ipv6: request.ipv6 || this.#takeFamily(6) };
-    if (taken.ipv4 !== undefined && taken.ipv6 !== undefined) return { ipv4: taken.ipv4, ipv6: taken.ipv6 };
-    const missing = taken.ipv4 === undefined ? 4 : 6;
-    this.release({ ipv4: taken.ipv4 ?? '', ipv6: taken.ipv6 ?? '' });
-    const full = this.#pools.filter((pool) => pool.family === missing);
-    const subnets = full.map((pool) => pool.subnet.cidr).join(', ');
-    const used = full.reduce((sum, pool) => sum + pool.usedCount, 0);
-    return `network ${this.name} has no free address: all ${used} of ${subnets} are in use; use a network with a larger subnet`;
+    return { ipv4: request.ipv4 || this.#takeFamily(4), ipv6: request.ipv6 || this.#takeFamily(6) };
+  }
+
+  /** Says that the network is full, if it has no free address for the request beyond those that it owes to other slots. */
+  shortage(request: EndpointAddresses = anyAddresses, slot = ''): string | undefined {
+    const statics = new Set(this.#staticAddresses());
+    for (const [family, wanted] of [
+      [4, request.ipv4],
+      [6, request.ipv6],
+    ] as const) {
+      const pools = this.#pools.filter((pool) => pool.family === family);
+      const isFree = (address: string): boolean => pools.some((pool) => pool.isFree(address));
+      if (pools.length === 0 || (wanted !== '' && (statics.has(wanted) || !isFree(wanted)))) continue;
+      const size = pools.reduce((sum, pool) => sum + pool.size, 0);
+      const used = pools.reduce((sum, pool) => sum + pool.usedCount, [...statics].filter(isFree).length);
+      if (this.#isLeftFor(slot, size - used)) continue;
+      const subnets = pools.map((pool) => pool.subnet.cidr).join(', ');
+      return `network ${this.name} has no free address: all ${size} of ${subnets} are in use`;
+    }
+    return undefined;
+  }
+
+  #isLeftFor(slot: string, free: number): boolean {
+    if (free > this.owed.size) return true;
+    const own = this.owed.get(slot);
+    return free > 0 && own !== undefined && free > [...this.owed.values()].filter((other) => other > own).length;
   }
 
   #conflictOf(address: string): string | undefined {
@@ -80,14 +105,14 @@ export class NetworkAddresses {
     return this.#former.get(service);
   }
 
-  #takeFamily(family: 4 | 6): string | undefined {
+  #takeFamily(family: 4 | 6): string {
     const pools = this.#pools.filter((pool) => pool.family === family);
     if (pools.length === 0) return '';
     for (const pool of pools) {
       const address = pool.take();
       if (address !== undefined) return address;
     }
-    return undefined;
+    return assert.fail(`network ${this.name} has fewer free addresses than it counts`);
   }
 }
 

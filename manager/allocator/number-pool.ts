@@ -26,6 +26,11 @@ export class NumberPool {
     return this.#used.has(number) || this.#outside.has(number);
   }
 
+  /** Whether `take` could return the number. */
+  isFree(number: number): boolean {
+    return number >= this.#first && number <= this.#last && !this.#used.has(number);
+  }
+
   /** Marks a stored or explicitly requested number as used. */
   reserve(number: number): void {
     if (number < this.#first || number > this.#last) {

@@ -1,4 +1,5 @@
 import { pastTime, type Random } from '../../proto/base/index.ts';
+import { runAtOnce } from '../../proto/base/sliced-work.ts';
 import type { NetworkWish } from '../../proto/gen/tallship/v1/NetworkWish.ts';
 import type { VirtualAddress } from '../../proto/gen/tallship/v1/VirtualAddress.ts';
 import {
@@ -12,8 +13,10 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { networksInForce } from '../../proto/model/services/retained-settings.ts';
-import type { View } from '../store/index.ts';
+import { claimKeyOf, type View } from '../store/index.ts';
 import type { Action, NewEndpoint } from './action.ts';
+import { fullNetworkAdvice } from './check.ts';
+import { IdleAddresses } from './kept-addresses.ts';
 import { meshSubnet, nthAddress, planMeshMove } from './mesh.ts';
 import type { AllocatorModel } from './model.ts';
 import { isCoordinated, type EndpointAddresses } from './network-addresses.ts';
@@ -33,6 +36,12 @@ export interface AllocatorInput {
   readonly acknowledged: AcknowledgedVersion;
   readonly random: Random;
   readonly nowMs: number;
+}
+
+interface Pass extends AllocatorInput {
+  readonly idle: IdleAddresses;
+  /** The advice for each full network, by its ID. */
+  readonly advice: Map<string, string>;
 }
 
 /** An unreachable host may still run the container of an abandoned task, so its addresses are quarantined for this long. */
@@ -61,6 +70,8 @@ export function planAllocation(input: AllocatorInput): Action[] {
   const { todo, meshSubnet: known } = input.model;
   const mesh = known ?? meshSubnet(input.view);
   input.model.meshSubnet = mesh;
+  runAtOnce(input.model.refreshClaims(input.view));
+  const pass: Pass = { ...input, idle: new IdleAddresses(input.view, input.model.claims), advice: new Map() };
   return [
     ...(known === undefined ? planMeshMove(input.view, mesh) : []),
     // Plan the proxy endpoints before freeing quarantined endpoints, because a proxy may reclaim an endpoint from the quarantine.
@@ -70,15 +81,28 @@ export function planAllocation(input: AllocatorInput): Action[] {
     ...drain(todo.goneNodes, (id) => planNodeRelease(id, input)),
     ...drain(todo.nodes, (id) => planNode(id, mesh, input)),
     ...drain(todo.networks, (id) => planNetwork(id, input)),
-    ...drain(todo.services, (id) => planService(id, input)),
-    ...drain(todo.tasks, (id) => planTask(id, input), passActionsMax),
+    ...drain(todo.services, (id) => planService(id, pass)),
+    ...drain(todo.tasks, (id) => planTask(id, pass), passActionsMax, successorsFirst(input.model)),
   ];
 }
 
+/** Orders the waiting tasks: those of vacant slots, those that replace a running task, and then those of new slots. */
+function successorsFirst({ todo, claims }: AllocatorModel): Iterable<string> {
+  const first = (todo.tasks.size === 0 ? [] : claims.all())
+    .toSorted((a, b) => Number(b.isVacant) - Number(a.isVacant))
+    .flatMap(({ successor }) => (successor !== undefined && todo.tasks.has(successor.id) ? successor.id : []));
+  return first.length === 0 ? todo.tasks : new Set([...first, ...todo.tasks]);
+}
+
 /** Plans each ID and removes it from the set, up to `actionsMax` actions. IDs that have to wait stay in the set for the next pass. */
-function drain(ids: Set<string>, plan: (id: string) => Planned, actionsMax = Infinity): Action[] {
+function drain(
+  ids: Set<string>,
+  plan: (id: string) => Planned,
+  actionsMax = Infinity,
+  order: Iterable<string> = ids,
+): Action[] {
   const actions: Action[] = [];
-  for (const id of ids) {
+  for (const id of order) {
     if (actions.length >= actionsMax) break;
     const planned = plan(id);
     if (!('waits' in planned)) ids.delete(id);
@@ -174,7 +198,7 @@ function planNetwork(id: string, { view, model }: AllocatorInput): Planned {
   return [{ type: 'network', id, vni, subnets }];
 }
 
-function planService(id: string, input: AllocatorInput): Planned {
+function planService(id: string, input: Pass): Planned {
   const { view, model } = input;
   const service = view.get('SERVICE', id);
   model.blocked.delete(id);
@@ -185,7 +209,7 @@ function planService(id: string, input: AllocatorInput): Planned {
   const ports = model.ports.complete(service);
   if (typeof ports === 'string') return block(id, ports, model);
   if (awaitsFormerAddress(service, input)) return later;
-  const virtualAddresses = chooseVirtualAddresses(service, view, model);
+  const virtualAddresses = chooseVirtualAddresses(service, input);
   if (typeof virtualAddresses === 'string') return block(id, virtualAddresses, model);
   model.ports.reserve({ ...service, ports });
   if (isEqual(ports, published) && isEqual(virtualAddresses, present)) return [];
@@ -201,14 +225,15 @@ function block(serviceId: string, reason: string, model: AllocatorModel): Planne
  * Chooses a service's virtual IP on each of its networks, or returns an error message. An existing virtual IP is kept while the service is
  * attached to the network, even in `dnsrr` mode.
  */
-function chooseVirtualAddresses(service: Service, view: View, model: AllocatorModel): VirtualAddress[] | string {
+function chooseVirtualAddresses(service: Service, pass: Pass): VirtualAddress[] | string {
+  const { view, model } = pass;
   const chosen: VirtualAddress[] = [];
   const taken: VirtualAddress[] = [];
   for (const network of coordinatedNetworks(networksInForce(service), view)) {
     const present = service.virtualAddresses.find(({ networkId }) => networkId === network.id);
     const isAttached = service.spec.task.networks.some((attachment) => attachment.network === network.id);
     if (present === undefined && (service.spec.endpointMode === 'DNSRR' || !isAttached)) continue;
-    const addresses = present ?? takeFormer(service, network, model) ?? takeAddresses(network, model);
+    const addresses = present ?? takeFormer(service, network, model) ?? takeAddresses(network, pass);
     if (typeof addresses === 'string') {
       for (const one of taken) model.networks.get(one.networkId)?.release(one);
       return addresses;
@@ -254,25 +279,49 @@ function coordinatedNetworks(requests: readonly NetworkWish[], view: View): Netw
 
 function takeAddresses(
   network: Network,
-  model: AllocatorModel,
+  { view, model, advice }: Pass,
   attachment?: EndpointAddresses,
+  slot?: string,
 ): EndpointAddresses | string {
   const addresses = model.networks.get(network.id);
-  if (addresses !== undefined) return addresses.take(attachment);
-  return network.error === '' ? `network ${network.spec.name} has no subnet yet` : network.error;
+  if (addresses === undefined) return network.error || `network ${network.spec.name} has no subnet yet`;
+  const shortage = addresses.shortage(attachment, slot);
+  if (shortage === undefined) return addresses.take(attachment, slot);
+  const remedy = advice.get(network.id) ?? fullNetworkAdvice(view, network);
+  advice.set(network.id, remedy);
+  return `${shortage}; ${remedy}`;
 }
 
-function planTask(id: string, { view, model, random }: AllocatorInput): Planned {
+function planTask(id: string, pass: Pass): Planned {
+  const { view, model } = pass;
   const task = view.get('TASK', id);
   if (task === undefined || task.status.state !== 'NEW' || compareTaskStates(task.desiredState, 'RUNNING') > 0)
     return [];
   // Defer the task until its service has been given its virtual IPs.
   if (model.todo.services.has(task.serviceId) && !model.blocked.has(task.serviceId)) return later;
-  const endpoints = model.blocked.get(task.serviceId) ?? planEndpoints(task, view, model, random);
+  const endpoints = model.blocked.get(task.serviceId) ?? planEndpoints(task, pass);
   if (typeof endpoints !== 'string') return [{ type: 'task', id, endpoints }];
-  const left = task.spec.networks.flatMap((attachment) => planHandOver(attachment, view));
+  const left = [
+    ...task.spec.networks.flatMap((attachment) => planHandOver(attachment, view)),
+    ...planPreemption(task, pass),
+  ];
   if (left.length > 0) return { waits: left };
   return endpoints === task.status.message ? later : { waits: [{ type: 'wait', id, message: endpoints }] };
+}
+
+/** Gets a replacement the addresses that it lacks from new slots that have no use for them. */
+function planPreemption(task: Task, { view, model, idle }: Pass): Action[] {
+  if (model.claims.of(task) === undefined || model.blocked.has(task.serviceId)) return [];
+  const isFull = ({ id }: Network): boolean => {
+    const request = task.spec.networks.find(({ network }) => network === id);
+    return model.networks.get(id)?.shortage(request, claimKeyOf(task)) !== undefined;
+  };
+  const full = coordinatedNetworks(task.spec.networks, view).filter(isFull);
+  // A task that also waits for a static address would leave the freed address to the next new task, again and again.
+  const isDynamic = task.spec.networks.every(
+    ({ network, ipv4, ipv6 }) => ipv4 + ipv6 === '' && view.get('NETWORK', network)?.error === '',
+  );
+  return isDynamic ? idle.take(full).map(({ id }) => ({ type: 'preempt', id })) : [];
 }
 
 /**
@@ -294,13 +343,14 @@ function planHandOver(attachment: NetworkWish, view: View): Action[] {
   return held.map(({ id: endpointId }) => ({ type: 'free', endpointId }));
 }
 
-function planEndpoints(task: Task, view: View, model: AllocatorModel, random: Random): NewEndpoint[] | string {
+function planEndpoints(task: Task, pass: Pass): NewEndpoint[] | string {
+  const { view, model, random } = pass;
   const missing = task.spec.networks.find((attachment) => view.get('NETWORK', attachment.network) === undefined);
   if (missing !== undefined) return `network ${missing.network} no longer exists; update the service`;
   const endpoints: NewEndpoint[] = [];
   for (const network of coordinatedNetworks(task.spec.networks, view)) {
     const requests = task.spec.networks.filter((attachment) => attachment.network === network.id);
-    const addresses = takeAddresses(network, model, requests[0]);
+    const addresses = takeAddresses(network, pass, requests[0], claimKeyOf(task));
     if (typeof addresses === 'string') {
       releaseAddresses(endpoints, model);
       return addresses;
@@ -311,6 +361,7 @@ function planEndpoints(task: Task, view: View, model: AllocatorModel, random: Ra
     const fixedMac = network.spec.driver === 'macvlan' ? requests[0]?.mac.toLowerCase() : undefined;
     endpoints.push({ networkId: network.id, ...addresses, mac: fixedMac || newMac(model, random), aliases });
   }
+  model.settleClaim(task);
   return endpoints;
 }
 

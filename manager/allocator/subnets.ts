@@ -60,7 +60,7 @@ const candidatesMax = 100_000;
  */
 export function chooseSubnets(network: Network, context: SubnetContext): Subnet[] | string {
   const { spec } = network;
-  const occupied = occupiedBy(network, context);
+  const occupied = occupiedBy(context, network.id);
   const subnets: Subnet[] = [];
   for (const wanted of spec.subnets) {
     const cidr = parseCidr(wanted.cidr);
@@ -71,8 +71,7 @@ export function chooseSubnets(network: Network, context: SubnetContext): Subnet[
     }
     subnets.push(withGateway(cidr, wanted));
   }
-  for (const cidr of context.hostNetworks.flatMap((text) => parseCidr(text) ?? []))
-    occupied.push({ cidr, owner: 'a host' });
+  occupied.push(...occupiedByHosts(context));
   for (const family of missingFamilies(network)) {
     const cidr = freeSubnet(family, context.cluster, occupied);
     if (cidr === undefined) {
@@ -81,6 +80,16 @@ export function chooseSubnets(network: Network, context: SubnetContext): Subnet[
     subnets.push(withGateway(cidr));
   }
   return subnets;
+}
+
+/** Finds an IPv4 subnet with this prefix length in the address pools. */
+export function unusedSubnet(prefix: number, context: SubnetContext): Cidr | undefined {
+  const found = freeSubnet(4, context.cluster, [...occupiedBy(context), ...occupiedByHosts(context)], prefix);
+  return found?.prefix === prefix ? found : undefined;
+}
+
+function occupiedByHosts({ hostNetworks }: SubnetContext): Occupied[] {
+  return hostNetworks.flatMap((text) => parseCidr(text) ?? []).map((cidr) => ({ cidr, owner: 'a host' }));
 }
 
 function missingFamilies({ spec }: Network): Family[] {
@@ -96,7 +105,7 @@ function withGateway(cidr: Cidr, wanted?: Subnet): Subnet {
   return { cidr: formatCidr(cidr), gateway, range: wanted?.range ?? '' };
 }
 
-function occupiedBy(network: Network, { cluster, networks, nodeAddresses, mesh }: SubnetContext): Occupied[] {
+function occupiedBy({ cluster, networks, nodeAddresses, mesh }: SubnetContext, ownId = ''): Occupied[] {
   const occupied: Occupied[] = [];
   const add = (text: string, owner: string): void => {
     const cidr = parseCidr(text);
@@ -105,7 +114,7 @@ function occupiedBy(network: Network, { cluster, networks, nodeAddresses, mesh }
   add(mesh, 'the routing mesh');
   add(ingressIpv6(cluster.id), 'the routing mesh');
   for (const other of networks) {
-    if (other.id !== network.id) for (const { cidr } of other.subnets) add(cidr, `network ${other.spec.name}`);
+    if (other.id !== ownId) for (const { cidr } of other.subnets) add(cidr, `network ${other.spec.name}`);
   }
   for (const text of nodeAddresses) {
     const address = parseAddress(text);
@@ -115,12 +124,18 @@ function occupiedBy(network: Network, { cluster, networks, nodeAddresses, mesh }
   return occupied;
 }
 
-function freeSubnet(family: Family, cluster: Cluster, occupied: readonly Occupied[]): Cidr | undefined {
+function freeSubnet(
+  family: Family,
+  cluster: Cluster,
+  occupied: readonly Occupied[],
+  prefix?: number,
+): Cidr | undefined {
   const pools = addressPools(cluster);
   if (pools.includes(defaultIpv4Pool)) pools.push(...fallbackPools.map((cidr) => ({ ...defaultIpv4Pool, cidr })));
   for (const { cidr, subnetPrefix } of pools) {
     const pool = parseCidr(cidr);
-    const found = pool?.family === family ? freeIn(pool, Math.max(subnetPrefix, pool.prefix), occupied) : undefined;
+    const found =
+      pool?.family === family ? freeIn(pool, Math.max(prefix ?? subnetPrefix, pool.prefix), occupied) : undefined;
     if (found !== undefined) return found;
   }
   return undefined;

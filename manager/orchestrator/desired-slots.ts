@@ -1,6 +1,6 @@
 import { lackingPlacement, type Node, type Service } from '../../proto/model/index.ts';
 import { acceptsTasks } from '../../proto/model/cluster/shutdown.ts';
-import { emptySlot, isGood, type FindNode, type Slot } from './slot.ts';
+import { emptySlot, isAssigned, isGood, type FindNode, type Slot } from './slot.ts';
 
 /** The slots that a service should have now, and the surplus slots that must be emptied. */
 export interface DesiredSlots {
@@ -68,7 +68,11 @@ function rankForKeeping(slots: readonly Slot[]): Slot[] {
     ranks.set(slot, rank);
   }
   const rankOf = (slot: Slot): number => ranks.get(slot) ?? Infinity;
-  return slots.toSorted((a, b) => (rankOf(a) === rankOf(b) ? a.number - b.number : rankOf(a) - rankOf(b)));
+  // A slot that is between two tasks has a claim on its room, which one that has never had a node lacks.
+  const isNew = ({ tasks }: Slot): number => Number(!tasks.some(isAssigned));
+  return slots.toSorted((a, b) =>
+    rankOf(a) === rankOf(b) ? isNew(a) - isNew(b) || a.number - b.number : rankOf(a) - rankOf(b),
+  );
 }
 
 /**

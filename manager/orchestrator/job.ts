@@ -1,7 +1,8 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
 import type { Plan } from './action.ts';
-import { attemptsUntil, crashesUntil, restartTime } from './restart.ts';
+import { crashesUntil, restartTime } from './restart.ts';
 import { timeAfter } from './schedule.ts';
 import { isDrained, type FindNode, type Slot } from './slot.ts';
 

@@ -4,6 +4,7 @@ import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '.
 import { hasFailed, isFailingCheck } from '../../proto/model/services/task-status.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { isReplica, lastRunOf } from '../../proto/model/services/replica-identity.ts';
+import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
 import { mayOverlap } from '../../proto/model/cluster/shutdown.ts';
 import { Plan } from './action.ts';
 import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type CanaryContext } from './canary.ts';
@@ -21,7 +22,7 @@ import { postponeDrains, type PostponedDrains } from './postponed-drains.ts';
 import { planBaseline, regressionCheck, type RegressionContext } from './verdicts/regression.ts';
 import { planOutage } from './outage.ts';
 import { restorableTask } from './restorable-task.ts';
-import { attemptsUntil, crashesUntil, delayOf, restartTime } from './restart.ts';
+import { crashesUntil, delayOf, restartTime } from './restart.ts';
 import { mayWithdraw } from './retention.ts';
 import { describeJobWait } from '../store/index.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
@@ -193,7 +194,7 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
   const free = updateOrder(slots).filter(isFree);
   keepPrevious(spare.filter(isFree), canary);
   if (planCanary(slots, canary)) return keepPrevious(free, canary);
-  const rollout = assessRollout(service, slots, isDirty, nowMs, plan, regression, isDeploying, (update) =>
+  const rollout = assessRollout(service, slots, findNode, isDirty, nowMs, plan, regression, isDeploying, (update) =>
     slots.some((slot) => {
       const old = restorableTask(slot, { ...base, service: { ...service, update } });
       return old !== undefined && !slot.runners.includes(old);
@@ -223,7 +224,9 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
     if (turns !== undefined) context.mayMove = true;
     // A task that is not healthy is of no use to another service's job, so it is replaced without waiting.
     const isNeeded = job !== undefined && (job.serviceId === service.id || slot.runners.some(isGood));
-    if (reconcileSlot(own, !isNeeded && (allowance > 0 || isDown), context)) allowance -= 1;
+    const isUnplaced = rollout.unplaced?.has(slot) === true;
+    if (reconcileSlot(own, !isNeeded && (allowance > 0 || isDown || isUnplaced), context) && !isUnplaced)
+      allowance -= 1;
     const reason = turns?.admit(slot, plan, first, nowMs);
     if (reason !== undefined) base.waits.set(slot.number, reason);
   }

@@ -1,12 +1,11 @@
 import type { RestartPolicy } from '../../proto/gen/tallship/v1/RestartPolicy.ts';
 import { crashLoopFailuresMin, stableRunMs } from '../../proto/model/services/crash-loop.ts';
 import { isFinal, isWanted, type Task } from '../../proto/model/index.ts';
+import { mayRestart, wasInterrupted } from '../../proto/model/services/restart-policy.ts';
 import { hasFailed } from '../../proto/model/services/task-status.ts';
 import type { Slot } from './slot.ts';
 
 const delayMsDefault = 5000;
-/** The most restart attempts that a task records. A restart policy that allows more attempts than this never gives up. */
-const attemptsMax = 1000;
 
 /** The delay of a crash loop grows from at least `baseMsMin` up to `msMax`. */
 const backoff = { baseMsMin: 100, msMax: 60_000 };
@@ -36,33 +35,9 @@ export function crashesUntil(task: Task): number {
   return hasFailed(task) && isWanted(task) && !wasStable ? (task.crashes ?? 0) + 1 : 0;
 }
 
-function failed(task: Task): boolean {
-  return task.status.state !== 'COMPLETE' || (task.status.exitCode ?? 0) !== 0;
-}
-
-/**
- * Returns when a slot whose task has ended may start again, or undefined if the restart policy forbids a restart. The attempt window is
- * counted back from the end of the newest task, so a slot that has used up its attempts stays stopped.
- */
+/** Returns when a slot whose task has ended may start again, or undefined if the restart policy forbids a restart. */
 export function restartTime(slot: Slot, policy: RestartPolicy, crashes: number): number | undefined {
   const newest = slot.ended[0];
-  if (newest === undefined) return 0;
-  // Restart without delay if the task was told to stop, was orphaned or was stopped by its host's shutdown. None of those is a failure.
-  if (!isWanted(newest) || newest.status.state === 'ORPHANED' || newest.status.state === 'SHUTDOWN') return 0;
-  if (policy.condition === 'RESTART_NONE') return undefined;
-  if (policy.condition === 'RESTART_ON_FAILURE' && !failed(newest)) return undefined;
-  if (policy.maxAttempts > 0 && attemptsUntil(newest, policy).length > policy.maxAttempts) return undefined;
-  return newest.status.atMs + delayOf(policy, crashes);
-}
-
-/**
- * Returns the end times of the slot's attempts that count against the restart policy, up to and including this task. Each task stores its
- * predecessors' times, so the old tasks and their containers need not be kept.
- */
-export function attemptsUntil(task: Task, { maxAttempts, windowMs }: RestartPolicy): number[] {
-  if (maxAttempts === 0) return [];
-  const own =
-    isFinal(task.status.state) && isWanted(task) && task.status.state !== 'SHUTDOWN' ? [task.status.atMs] : [];
-  const sinceMs = windowMs === 0 ? 0 : task.status.atMs - windowMs;
-  return [...task.attemptsAtMs, ...own].filter((atMs) => atMs >= sinceMs).slice(-attemptsMax);
+  if (newest === undefined || wasInterrupted(newest)) return 0;
+  return mayRestart(newest, policy) ? newest.status.atMs + delayOf(policy, crashes) : undefined;
 }

@@ -11,7 +11,8 @@ import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import { recoveredUpdate } from './recovery.ts';
 import { restartTime } from './restart.ts';
-import { isGood, isUp, type Slot } from './slot.ts';
+import { isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import { lacksRoom } from './unplaced-slots.ts';
 
 /** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */
 export const slowStartMs = 60_000;
@@ -44,6 +45,8 @@ export interface Rollout {
    * True while no task of the new spec has passed its monitor period. Until one has, the update does not proceed beyond its first batch.
    */
   readonly isOnTrial?: boolean;
+  /** The slots that the update does not wait for; see `lacksRoom`. They get the new spec outside of `allowance`. */
+  readonly unplaced?: ReadonlySet<Slot>;
 }
 
 interface Attempt {
@@ -70,6 +73,7 @@ interface Timing {
 export function assessRollout(
   service: Service,
   slots: readonly Slot[],
+  findNode: FindNode,
   isDirty: IsDirty,
   nowMs: number,
   plan: Plan,
@@ -112,8 +116,12 @@ export function assessRollout(
   };
   const timing = { policy, nowMs, plan, upSince };
   const attempts = slots.map((slot) => attemptOf(slot, update, failsUpdate, isDirty));
+  const unplaced = new Set(slots.filter((slot) => lacksRoom(slot, update, findNode)));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
-  if (failures.length > policy.maxFailureRatio * slots.length && policy.failureAction !== 'FAILURE_CONTINUE') {
+  if (
+    failures.length > policy.maxFailureRatio * (slots.length - unplaced.size) &&
+    policy.failureAction !== 'FAILURE_CONTINUE'
+  ) {
     const pauses = update.state === 'UPDATING' && policy.failureAction !== 'FAILURE_ROLLBACK';
     const sequel =
       pauses && restartsOld({ ...update, state: 'UPDATE_PAUSED' })
@@ -130,21 +138,28 @@ export function assessRollout(
         (task) => (!wasHealthy || !isFailingCheck(task)) && provesSpec(task, service, timing),
       ),
     );
-  const busy = attempts.filter(
+  const awaited = attempts.filter(({ slot }) => !unplaced.has(slot));
+  const busy = awaited.filter(
     (attempt) => (isOnTrial && isMonitored(attempt, service, isDirty)) || isBusy(attempt, timing),
   );
   const isDone = (attempt: Attempt): boolean =>
     isTolerated(attempt, policy, isDirty) ||
     (!needsUpdate(attempt.slot, isDirty) && isSettled(attempt.slot, currentTask(attempt.slot, isDirty), timing));
-  if (attempts.every(isDone)) {
+  // Only slots that run can show that the spec works.
+  const excusesUnplaced = awaited.length > 0 && !unplaced.values().some((slot) => needsUpdate(slot, isDirty));
+  if ((excusesUnplaced ? awaited : attempts).every(isDone)) {
     const { warning } = regression;
-    const completed = complete(update, nowMs, caveatOf(service, slots, failures, regression));
+    const completed = complete(
+      update,
+      nowMs,
+      caveatOf(service, slots, failures, regression) || describeUnplaced(unplaced.size, slots.length),
+    );
     report({ ...completed, ...(warning !== undefined && { warning }) });
     return { ...base, allowance: 0 };
   }
   report(withStartWait(update, slots, regression));
   const allowance = policy.parallelism === 0 ? Infinity : policy.parallelism - busy.length;
-  return { ...base, isOnTrial, allowance: Math.max(0, allowance) };
+  return { ...base, isOnTrial, unplaced, allowance: Math.max(0, allowance) };
 }
 
 /** Whether an update waits for a verdict on running tasks whose responses are in doubt. The regression check limits that wait. */
@@ -236,6 +251,10 @@ function caveatOf(
     (isGood(task) || task.status.state === 'COMPLETE') && isUpToDate(task, service);
   if (slots.some(({ tasks }) => tasks.some(works))) return '';
   return slots.some(({ runners }) => runners.some(isFailingCheck)) ? 'no task is healthy' : 'no task is running yet';
+}
+
+function describeUnplaced(count: number, total: number): string {
+  return count === 0 ? '' : `${count} of ${total} tasks could not be placed`;
 }
 
 /** Returns the update status that a service should have: the update in progress, or a new update if a newer spec has outdated the tasks. */

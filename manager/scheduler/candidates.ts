@@ -30,12 +30,17 @@ export function requirementsOf(task: Task, service: Service | undefined, view: V
   const networks = task.spec.networks.flatMap((attachment) => view.get('NETWORK', attachment.network) ?? []);
   const capabilities = [...new Set(networks.flatMap(({ spec }) => capabilityOf[spec.driver] ?? []))];
   if (networks.some((network) => isEncrypted(network, view.cluster()))) capabilities.push(wireguardCapability);
-  // Use the service's current placement for an up-to-date task, because a placement change alone creates no new tasks but must apply to
-  // pending ones. A task that is restarted with an old spec keeps its own placement.
-  const isCurrent = service !== undefined && isUpToDate(task, service);
-  const placement = isCurrent ? service.spec.task.placement : task.spec.placement;
+  const placement = placementOf(task, service);
   const needsPolicies = isEnforced((service ?? task).options?.policy);
   return { task, placement, capabilities, needsPolicies, memberRule: memberRule(task, service, view) };
+}
+
+/**
+ * An up-to-date task follows the service's current placement, because a placement change alone creates no new tasks but must apply to pending
+ * ones. A task that is restarted with an old spec keeps its own placement.
+ */
+export function placementOf(task: Task, service: Service | undefined): Requirements['placement'] {
+  return service !== undefined && isUpToDate(task, service) ? service.spec.task.placement : task.spec.placement;
 }
 
 const capabilityOf: Readonly<Record<string, string[]>> = { overlay: ['vxlan'], macvlan: ['macvlan'] };

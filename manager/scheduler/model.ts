@@ -1,7 +1,7 @@
 import { isSpecChanged } from '../../proto/model/services/up-to-date.ts';
 import { runAtOnce, type Steps } from '../../proto/base/sliced-work.ts';
 import { isWanted, occupiesNode, type Task } from '../../proto/model/index.ts';
-import type { ChangeEvent, DataRules, Model, View } from '../store/index.ts';
+import { SlotClaims, type ChangeEvent, type DataRules, type Model, type View } from '../store/index.ts';
 import { NodeLoad } from './node-load.ts';
 
 /** Pending tasks with the same spec, so that nodes are filtered once for all of them. */
@@ -21,6 +21,7 @@ const failureMemoryMs = 5 * 60_000;
 export class SchedulerModel implements Model {
   readonly nodes = new Map<string, NodeLoad>();
   readonly groups = new Map<string, Group>();
+  readonly claims = new SlotClaims();
   /** A counter that increases with every change that may make a node suitable for a pending task. */
   revision = 1;
   readonly #placed = new Map<string, { readonly nodeId: string; readonly task: Task }>();
@@ -46,6 +47,7 @@ export class SchedulerModel implements Model {
   }
 
   observe(event: ChangeEvent): void {
+    this.claims.observe(event);
     if (this.data?.observe(event)) this.revision += 1;
     if (event.kind === 'NODE') {
       this.#load(event.object.id).node = event.action === 'removed' ? undefined : event.object;
@@ -67,11 +69,20 @@ export class SchedulerModel implements Model {
   setTask(task: Task): void {
     const known = this.#placed.get(task.id);
     if (known !== undefined && known.task.version > task.version) return;
+    this.claims.mark(task);
     const isWaiting = task.status.state === 'PENDING' && isWanted(task);
     if (isWaiting) this.#wait(task);
     else this.#stopWaiting(task);
     this.#hold(task, occupiesNode(task) ? task.nodeId : undefined);
     if (task.status.state === 'FAILED' || task.status.state === 'REJECTED') this.#noteFailure(task);
+  }
+
+  /** Updates the slots' claims. Room that a slot no longer keeps may suit a pending task. */
+  *refreshClaims(view: View): Steps {
+    for (const { before, claim } of yield* this.claims.refresh(view)) {
+      const isSame = claim?.holder.id === before?.holder.id && claim?.successor?.id === before?.successor?.id;
+      if (before?.isVacant === true && !(isSame && claim?.isVacant)) this.revision += 1;
+    }
   }
 
   /** Counts a planned assignment before the store has it. */
@@ -112,6 +123,7 @@ export class SchedulerModel implements Model {
   }
 
   #forget(task: Task): void {
+    this.claims.mark(task);
     this.#stopWaiting(task);
     this.#hold(task, undefined);
   }

@@ -215,6 +215,19 @@ describe('tasks', () => {
     assert.deepEqual(decide(), ['assign']);
   });
 
+  it('leave a generic resource to the slot that held it, even before that slot has its next task', async () => {
+    const generic = [{ kind: 'gpu', count: 1 }];
+    const decide = async (...successors: TaskInput[]): Promise<unknown[]> => {
+      const decisions = await plan({
+        spec: { task: { reservations: { generic } } },
+        nodes: [{ id: 'a', description: { resources: { generic } } }],
+        tasks: [{ slot: 2 }, placed('a', { slot: 1, status: { state: 'FAILED' } }), ...successors],
+      });
+      return decisions.flatMap(({ type, task }) => (type === 'assign' ? task.slot : []));
+    };
+    assert.deepEqual([await decide(), await decide({ slot: 1 })], [[], [1]]);
+  });
+
   it('can replace running ones despite a limit of one per node', async () => {
     const spec: ServiceSpecInput = { update: { order: 'START_FIRST' }, task: { placement: { maxReplicasPerNode: 1 } } };
     const old = nodeNames.map((id, at) => placed(id, { slot: at + 1 }));

@@ -4,6 +4,7 @@ import { sinceVersion5, type DataPass, type View } from '../store/index.ts';
 import { findCandidates, requirementsOf, takeFor } from './candidates.ts';
 import type { Assignment, Decision, Explanation } from './decision.ts';
 import type { Requirements } from './filters.ts';
+import { KeptRoom } from './kept-room.ts';
 import type { SchedulerModel } from './model.ts';
 import { ConstrainedPlacer, type Pass } from './place-constrained.ts';
 
@@ -19,16 +20,18 @@ export function planAssignments(model: SchedulerModel, view: View, nowMs: number
  */
 export function* planInSteps(model: SchedulerModel, view: View, nowMs: number, data?: DataPass): Steps<Decision[]> {
   const decisions: Decision[] = [];
-  for (const group of model.groups.values()) {
-    if (group.triedAt === model.revision) continue;
-    for (const decision of placeGroup([...group.tasks.values()], { model, view, nowMs }, data)) {
+  yield* model.refreshClaims(view);
+  const due = [...model.groups.values()].filter(({ triedAt }) => triedAt !== model.revision);
+  if (due.length === 0) return decisions;
+  for (const batch of new KeptRoom(model, view).batches(due.map(({ tasks }) => [...tasks.values()]))) {
+    for (const decision of placeGroup(batch, { model, view, nowMs }, data)) {
       if (decision.type === 'assign') decisions.push(reserve(decision, model));
       else if (isChange(decision, view)) decisions.push(decision);
       yield;
     }
-    group.triedAt = model.revision;
     yield model.nodes.size / nodesJudgedPerStep;
   }
+  for (const group of due) group.triedAt = model.revision;
   return decisions;
 }
 

@@ -15,6 +15,7 @@ import {
   type Task,
 } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { fullNetworkAdvice } from '../../allocator/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { requireSupported } from '../cluster/feature-gate.ts';
 import { wireguardPortConflicts } from './data-path-port.ts';
@@ -74,9 +75,10 @@ export function updateNetwork(tx: Transaction, network: Network, { object }: Obj
   refuse(problemsOfLabels(labels));
   const spec = { ...network.spec, labels, attachable };
   if (!isEqual(object.spec, spec)) {
-    refuse([
-      `network ${network.spec.name} is immutable except for its labels and attachable; create a new one and move the services to it`,
-    ]);
+    const advice = isEqual(object.spec.subnets, spec.subnets)
+      ? 'create a new one and move the services to it'
+      : fullNetworkAdvice(tx.view, network);
+    refuse([`network ${network.spec.name} is immutable except for its labels and attachable; ${advice}`]);
   }
   if (!isEqual(spec, network.spec)) tx.patch('NETWORK', network.id, { spec });
 }

@@ -156,7 +156,19 @@ export function judge(
   if (waiting === undefined) return { ...working, detail: '' };
   const crashed = crashBefore(waiting, own);
   const detail = crashed === undefined ? waitingFor(waiting) : `restarting after ${reasonOf(crashed)}`;
-  return { ...working, detail, isUnplaced: isUnplaced(waiting), ...(crashed && { failedTask: crashed }) };
+  const isStuck = isUnplaced(waiting) && !updatesOtherSlots(service, own);
+  return { ...working, detail, isUnplaced: isStuck, ...(crashed && { failedTask: crashed }) };
+}
+
+/** Whether an update is at work on the slots that run, and the only tasks without a place are those of slots that have never had one. */
+function updatesOtherSlots({ update }: Service, own: readonly Task[]): boolean {
+  const placed = own.filter(({ status }) => compareTaskStates(status.state, 'ASSIGNED') >= 0);
+  const slots = new Set(placed.map(slotOf));
+  return (
+    ['UPDATING', 'ROLLING_BACK'].includes(update.state) &&
+    placed.some(isActive) &&
+    !own.some((task) => isUnplaced(task) && task.status.blocked !== false && slots.has(slotOf(task)))
+  );
 }
 
 /**
