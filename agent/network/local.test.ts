@@ -164,6 +164,15 @@ test('an internal network has no way out, nor in by published ports', async () =
   await host.call('removeNetwork', 'inner');
 });
 
+test('an exhausted IP range is named as the cause', async () => {
+  await host.call('createNetwork', { name: 'ranged', subnets: [{ cidr: '10.8.0.0/24', range: '10.8.0.9/32' }] });
+  await host.call('setUp', request('one', [on('ranged')]));
+  const refusal = /no free address left in the IP range 10\.8\.0\.9\/32: .*larger range/;
+  await assert.rejects(host.call('setUp', request('two', [on('ranged')])), refusal);
+  await host.call('tearDown', 'one-id');
+  await host.call('removeNetwork', 'ranged');
+});
+
 test('addresses can be chosen, run out, and are refused with a reason', async () => {
   const subnets = [{ cidr: '10.9.0.0/30', gateway: '10.9.0.2' }];
   await host.call('createNetwork', { name: 'tiny', subnets });

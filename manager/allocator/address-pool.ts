@@ -85,3 +85,10 @@ export class AddressPool {
     return offset >= 0n && offset < sizeOf(this.#cidr) ? Number(offset) : undefined;
   }
 }
+
+/** Names the addresses that can be allocated from a subnet, for an error that they have run out. */
+export const describeBounds = ({ cidr, range }: Subnet): string => (range === '' ? cidr : `the ip_range ${range}`);
+
+/** Names the setting that limits how many addresses the subnets provide. */
+export const limitOf = (subnets: readonly Subnet[]): string =>
+  subnets.some(({ range }) => range !== '') ? 'ip_range' : 'subnet';

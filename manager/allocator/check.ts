@@ -15,13 +15,14 @@ import { ingressNetworkOf, runsProxy } from '../../proto/model/routes/ingress-no
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import type { Transaction, View } from '../store/index.ts';
-import { AddressPool } from './address-pool.ts';
+import { AddressPool, describeBounds, limitOf } from './address-pool.ts';
 import { largerNetworkAdvice } from './larger-network.ts';
 import { meshSubnet } from './mesh.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { PortRegistry } from './port-registry.ts';
 import { proxyShareMax } from './proxy-endpoints.ts';
 import { chooseSubnets, subnetContext } from './subnets.ts';
+import { hasVirtualAddress } from './virtual-address.ts';
 
 /** Predicts which allocations would fail after a change. The checks run on trial views that are never stored. */
 
@@ -148,9 +149,11 @@ export function capacityProblems(before: View, after: View, services: readonly S
     if (canEverFit && needed <= neededIn(before)) return [];
     const users =
       proxiesOn(after, networkId, capacity) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
-    const subnets = network.subnets.map(({ cidr, range }) => range || cidr).join(', ');
+    const subnets = network.subnets.map(describeBounds).join(', ');
     const isNew = before.get('NETWORK', networkId) === undefined;
-    const advice = isNew ? 'give the network a larger subnet' : largerNetworkAdvice(after, network, needed);
+    const advice = isNew
+      ? `give the network a larger ${limitOf(network.subnets)}`
+      : largerNetworkAdvice(after, network, needed);
     const message = `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}${describeRoom(own, needed - capacity)}; ${advice}`;
     return { message, canEverFit };
   });
@@ -193,12 +196,13 @@ function proxiesOn(view: View, networkId: string, capacity: number): number {
  * Counts the addresses that services need on a network for their virtual IPs and tasks. Job tasks are not counted, because they release
  * their addresses when they finish and can run one after another.
  */
-function addressesNeeded(view: View, { id, subnets }: Network, services: readonly Service[]): number {
+function addressesNeeded(view: View, network: Network, services: readonly Service[]): number {
   // A fixed address normally lies outside a subnet's range, where it takes none of the addresses that `capacityOf` counts.
-  const hasRange = subnets.some(({ range }) => range !== '');
-  const counts = services.map(({ spec }) => {
-    const virtual = spec.endpointMode === 'DNSRR' ? 0 : 1;
-    const isOutside = hasRange && spec.task.networks.some(({ network, ipv4 }) => network === id && ipv4 !== '');
+  const hasRange = network.subnets.some(({ range }) => range !== '');
+  const counts = services.map((service) => {
+    const { spec } = service;
+    const virtual = hasVirtualAddress(service, network, view) ? 1 : 0;
+    const isOutside = hasRange && spec.task.networks.some((one) => one.network === network.id && one.ipv4 !== '');
     if (isJob(spec.mode) || isOutside) return virtual;
     if (!isGlobal(spec.mode)) return virtual + spec.replicas;
     const nodes = view.list('NODE').filter(({ status }) => status.state === 'READY');

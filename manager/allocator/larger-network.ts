@@ -1,6 +1,7 @@
 import { formatCidr, type Network } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
+import { limitOf } from './address-pool.ts';
 import { meshSubnet } from './mesh.ts';
 import { subnetContext, unusedSubnet } from './subnets.ts';
 
@@ -17,7 +18,8 @@ export function largerNetworkAdvice(view: View, network: Network, needed: number
   const prefix = Math.min(prefixMax, 32 - Math.ceil(Math.log2(2 * needed + 3)));
   const context = cluster && subnetContext(view, { cluster, networks: view.list('NETWORK'), mesh: meshSubnet(view) });
   const unused = driver === 'overlay' && context ? unusedSubnet(prefix, context) : undefined;
-  if (unused === undefined) return 'move its services to a network with another name and a larger, unused subnet';
+  if (unused === undefined)
+    return `move its services to a network with another name and a larger, unused ${limitOf(network.subnets)}`;
   const [subnet, next] = [formatCidr(unused), unusedName(view, name)];
   if (stackOf(network.spec) !== undefined)
     return `replace the network by setting \`name: ${next}\` and \`ipam: { config: [{ subnet: ${subnet} }] }\` for it in the Compose file, and deploy`;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Subnet } from '../../proto/gen/tallship/v1/Subnet.ts';
 import type { Network } from '../../proto/model/index.ts';
-import { AddressPool } from './address-pool.ts';
+import { AddressPool, describeBounds } from './address-pool.ts';
 
 /** The addresses of an endpoint. A field is empty if the network has no subnet of that family. */
 export interface EndpointAddresses {
@@ -65,7 +65,7 @@ export class NetworkAddresses {
       const size = pools.reduce((sum, pool) => sum + pool.size, 0);
       const used = pools.reduce((sum, pool) => sum + pool.usedCount, [...statics].filter(isFree).length);
       if (this.#isLeftFor(slot, size - used)) continue;
-      const subnets = pools.map((pool) => pool.subnet.cidr).join(', ');
+      const subnets = pools.map((pool) => describeBounds(pool.subnet)).join(', ');
       return `network ${this.name} has no free address: all ${size} of ${subnets} are in use`;
     }
     return undefined;

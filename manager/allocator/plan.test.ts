@@ -206,6 +206,56 @@ describe('the allocator', () => {
     assert.deepEqual([old.virtualAddresses[0]?.ipv4, again.virtualAddresses[0]?.ipv4], ['10.0.0.2', '10.0.0.4']);
   });
 
+  describe('on a macvlan network with a range of one address', () => {
+    const subnets = [{ cidr: '192.168.1.0/24', gateway: '192.168.1.1', range: '192.168.1.53/32' }];
+    const lan = { name: 'lan', driver: 'macvlan', subnets };
+    const addressesOf = ({ id }: Task): string[] =>
+      world.store
+        .view()
+        .endpointsOfTask(id)
+        .map(({ ipv4 }) => ipv4);
+
+    /** Gives a service a virtual IP, as release 0.4.0 did, and lets a new leader take over. */
+    async function inherit({ id }: Service, networkId: string, ipv4: string): Promise<Service> {
+      await world.change((tx) => void tx.patch('SERVICE', id, { virtualAddresses: [{ networkId, ipv4, ipv6: '' }] }));
+      world.forget();
+      for (let pass = 0; pass < 3; pass += 1) await world.allocate();
+      return found(world.store.view().get('SERVICE', id));
+    }
+
+    it('gives the address to a task, and names the range to the next', async () => {
+      const networks = [await world.network(lan), await world.network({ name: 'a' })].map(({ id }) => ({
+        network: id,
+      }));
+      const service = await world.service({ name: 'dns', task: { networks } });
+      assert.deepEqual(
+        service.virtualAddresses.map(({ networkId }) => networkId),
+        [networks[1]?.network],
+      );
+      assert.ok(addressesOf(await world.task(service)).includes('192.168.1.53'));
+      const { message } = (await world.task(service)).status;
+      assert.match(
+        message,
+        /no free address: all 1 of the ip_range 192\.168\.1\.53\/32 are in use; .*larger, unused ip_range/,
+      );
+    });
+
+    it("keeps an earlier release's virtual IP while a container is on the network", async () => {
+      const { id: network } = await world.network(lan);
+      const service = await world.service({ name: 'dns', task: { networks: [{ network }] } });
+      await world.task(service);
+      assert.equal((await inherit(service, network, '192.168.1.54')).virtualAddresses[0]?.ipv4, '192.168.1.54');
+    });
+
+    it("frees an earlier release's virtual IP that has kept every task off the network", async () => {
+      world.acknowledged = Infinity;
+      const { id: network } = await world.network(lan);
+      const service = await world.service({ name: 'dns', task: { networks: [{ network }] } });
+      assert.deepEqual((await inherit(service, network, '192.168.1.53')).virtualAddresses, []);
+      assert.deepEqual(addressesOf(await world.task(service)), ['192.168.1.53']);
+    });
+  });
+
   it('names the owner of a conflicting port', async () => {
     await world.service({ name: 'mesh', ports: [{ targetPort: 80, publishedPort: 8080 }] });
     const service = await world.service({

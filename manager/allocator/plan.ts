@@ -22,6 +22,7 @@ import type { AllocatorModel } from './model.ts';
 import { isCoordinated, type EndpointAddresses } from './network-addresses.ts';
 import { planProxyEndpoints } from './proxy-endpoints.ts';
 import { chooseSubnets, subnetContext } from './subnets.ts';
+import { hasVirtualAddress } from './virtual-address.ts';
 
 /** Returns the highest version of a network that all nodes using the network have applied, or Infinity if no node uses it. */
 export type AcknowledgedVersion = (networkId: string) => number;
@@ -231,8 +232,7 @@ function chooseVirtualAddresses(service: Service, pass: Pass): VirtualAddress[] 
   const taken: VirtualAddress[] = [];
   for (const network of coordinatedNetworks(networksInForce(service), view)) {
     const present = service.virtualAddresses.find(({ networkId }) => networkId === network.id);
-    const isAttached = service.spec.task.networks.some((attachment) => attachment.network === network.id);
-    if (present === undefined && (service.spec.endpointMode === 'DNSRR' || !isAttached)) continue;
+    if (!hasVirtualAddress(service, network, view)) continue;
     const addresses = present ?? takeFormer(service, network, model) ?? takeAddresses(network, pass);
     if (typeof addresses === 'string') {
       for (const one of taken) model.networks.get(one.networkId)?.release(one);

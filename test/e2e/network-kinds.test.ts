@@ -92,7 +92,30 @@ it('macvlan puts tasks on the LAN, each with its own address', async () => {
     assert.equal(await clientSeen(() => fetchOn(cluster, routerName, `http://${address}/`)), '192.168.91.1');
     assert.equal(await clientSeen(() => fetchOn(cluster, 'h2', `http://${address}/`)), addressesOf('h2')[0]);
   }
-  assert.equal(await clientSeen(() => fetchIn(cluster, left, 'http://right/')), (await lookUp(right, 'a', 'left'))[0]);
+  assert.equal(await clientSeen(() => fetchIn(cluster, left, 'http://right/')), leftAddress);
+  assert.deepEqual(await lookUp(right, 'a', 'left'), [leftAddress]);
+});
+
+it('a macvlan range of one address serves a service through an update and a crash', async () => {
+  const config = [{ subnet: '192.168.91.0/24', gateway: '192.168.91.1', ip_range: '192.168.91.53/32' }];
+  const project = (hostname: string): object => ({
+    services: { dns: { image: cluster.image, hostname, deploy: on('h3') } },
+    networks: { default: { driver: 'macvlan', driver_opts: { parent: 'eth0' }, ipam: { config } } },
+  });
+  const answers = (hostname: string): Promise<void> =>
+    eventually(`${hostname} answers`, async () =>
+      (await fetchOn(cluster, routerName, 'http://192.168.91.53/')).startsWith(hostname),
+    );
+  await tsctl(cluster, ['stack', 'rm', 'lan']);
+  for (const hostname of ['first', 'second']) {
+    await deploy(cluster, 'single', project(hostname));
+    await answers(hostname);
+  }
+  const { task } = await onlyTask('single_dns');
+  await tsctl(cluster, ['container', 'kill', task.status.containerId], { on: 'h3' });
+  await eventually('the task is replaced', async () => (await onlyTask('single_dns')).task.id !== task.id);
+  await answers('second');
+  assert.deepEqual(await lookUp(await onlyTask('single_dns'), 'a', 'dns'), ['192.168.91.53']);
 });
 
 it("an nginx that resolves names once allows and reaches its stack's service through a move and scaling", async () => {

@@ -136,10 +136,11 @@ export class EndpointAllocator {
       const address = this.#next(record, taken);
       if (address !== undefined) return address;
     }
-    const all = subnets.map(({ cidr }) => cidr).join(', ');
+    const all = subnets.map(({ cidr, range }) => (range === '' ? cidr : `the IP range ${range}`)).join(', ');
+    const limit = subnets.some(({ range }) => range !== '') ? 'range' : 'subnet';
     throw new AppError(
       'exhausted',
-      `network ${network.name} has no free address left in ${all}: remove containers or use a larger subnet`,
+      `network ${network.name} has no free address left in ${all}: remove containers or use a larger ${limit}`,
     );
   }
 

@@ -60,6 +60,17 @@ test('without a virtual address the name means the ready tasks; with none ready 
   assert.deepEqual(clusterNames(stateOf([plain], [])).answers.get('web'), { ipv4: [], ipv6: [] });
 });
 
+test('on macvlan, a name means the static address even before a task is ready, and otherwise the ready tasks', () => {
+  const resolved = (staticIpv4: string, ready: boolean): unknown => {
+    const compose = { containerName: 'shop-web-1', global: false, staticIpv4, staticIpv6: '' };
+    const state = stateOf([{ ...service, ipv4: '', compose }], [endpoint(10, { ready })]);
+    return clusterNames(state).answers.get('web')?.ipv4;
+  };
+  assert.deepEqual(resolved('10.0.0.10', false), ['10.0.0.10']);
+  assert.deepEqual(resolved('10.0.0.10', true), ['10.0.0.10']);
+  assert.deepEqual(resolved('', true), ['10.0.0.10']);
+});
+
 test('a change of tasks rewrites the rules of that service alone', () => {
   const other: NetworkService = { ...service, id: 'db', ipv4: '10.0.0.3' };
   const before = balancesOf(stateOf([service, other], [endpoint(10), endpoint(11), endpoint(20, { serviceId: 'db' })]));

@@ -48,8 +48,8 @@ export function resolveName(table: NameTable, name: string, own: Readonly<Record
 }
 
 /**
- * The names of a cluster network, valid until the index changes. A service resolves to its virtual IP, or to its ready tasks in
- * `dnsrr` mode; `tasks.NAME` always resolves to the tasks. With `stack`, the table has only that stack's services and their tasks.
+ * The names of a cluster network, valid until the index changes. A service resolves to its virtual IP, or to its ready tasks if it
+ * has none; `tasks.NAME` always resolves to the tasks. With `stack`, the table has only that stack's services and their tasks.
  */
 export function clusterNames(index: NetworkIndex, stack?: string): NameTable {
   const cache = new Map<string, Answer>();
@@ -82,7 +82,7 @@ export function composeContainerAt(index: NetworkIndex, address: string): string
 
 /** The address that a service's name resolves to: its static address, or else its virtual IP. It is empty in `dnsrr` mode. */
 const addressOf = (service: NetworkService, family: Family): string =>
-  service[family] && (staticAddressOf(service, family) || service[family]);
+  service.mode === 'DNSRR' ? '' : staticAddressOf(service, family) || service[family];
 
 function clusterAnswer(index: NetworkIndex, name: string, stack: string | undefined): Answer | undefined {
   const isListed = (service: NetworkService | undefined): boolean => stack === undefined || service?.stack === stack;

@@ -161,7 +161,7 @@ const rows: Readonly<Record<string, Row>> = {
     ipam: { ...wide, ip_range: '10.77.0.8/29' },
     to: 8,
     verdict: 'refused',
-    message: /needs 11 addresses .* has 8 in 10\.77\.0\.8\/29/,
+    message: /needs 11 addresses .* has 8 in the ip_range 10\.77\.0\.8\/29/,
   },
   'replicas whose addresses another service holds': { to: 3, verdict: 'shortage', message: /needs 6 addresses/ },
   'two replicas with one fixed address': { app: fixed, to: 2, verdict: 'refused', message: /single-replica/ },

@@ -10,7 +10,7 @@ export interface NetworkServiceInput {
   'aliases'?: (string)[];
   'mode'?: (_tallship_v1_EndpointModeInput);
   /**
-   * The service's virtual IP addresses. They are empty with the endpoint mode DNSRR.
+   * The service's virtual IP addresses. They are empty with the endpoint mode DNSRR, and on a macvlan network.
    */
   'ipv4'?: (string);
   'ipv6'?: (string);
@@ -27,7 +27,7 @@ export interface NetworkService {
   'aliases': (string)[];
   'mode': (_tallship_v1_EndpointMode);
   /**
-   * The service's virtual IP addresses. They are empty with the endpoint mode DNSRR.
+   * The service's virtual IP addresses. They are empty with the endpoint mode DNSRR, and on a macvlan network.
    */
   'ipv4': (string);
   'ipv6': (string);
