@@ -102,6 +102,7 @@ export function showInfo({ runtime, images, host, clock }: ApiContext, version: 
     PidsLimit: host.cgroupControllers.includes('pids'),
     // A Tallship extension that announces support for bandwidth limits. An agent that does not report it ignores those limits.
     BandwidthLimit: true,
+    InterfaceNames: true,
     IPv4Forwarding: true,
     // Older Docker CLIs print a warning if these two fields are missing.
     ...(atLeast(version, '1.50') ? {} : { BridgeNfIptables: true, BridgeNfIp6tables: true }),

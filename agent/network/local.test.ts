@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { NetworkStateInput } from '../../proto/gen/tallship/v1/NetworkState.ts';
+import { interfaceNameOption } from '../../proto/model/network/interface-name.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { runOrThrow } from '../host/index.ts';
 import { TestLab, ask, eventually, resolve } from './testing/lab.ts';
@@ -162,6 +163,32 @@ test('an internal network has no way out, nor in by published ports', async () =
   assert.equal(await ask(one.namespacePath, '10.77.9.2', 80), 'outside 10.77.1.2');
   for (const name of ['one', 'two']) await host.call('tearDown', `${name}-id`);
   await host.call('removeNetwork', 'inner');
+});
+
+test('an interface gets the name that it asks for, and the others avoid that name', async () => {
+  const named = (network: string, name: string) => on(network, { driverOptions: { [interfaceNameOption]: name } });
+  const setUp = (...attachments: AttachmentRequest[]) => host.call('setUp', request('one', attachments));
+  for (const name of ['left', 'right']) await host.call('createNetwork', { name });
+  for (const [name, fault] of [
+    ['sixteen-letters!', /longer than 15/],
+    ['lo', /reserves/],
+    ['all', /reserves/],
+    ...['a b', 'a/b', 'eth0:1', 'eth%d', 'é'].map((text) => [text, /printable ASCII/] as const),
+  ] as const)
+    await assert.rejects(setUp(named('left', name)), fault);
+  await assert.rejects(setUp(named('left', 'lan'), named('right', 'lan')), /"lan" is used for more than one network/);
+
+  const { namespacePath, endpoints } = await setUp(on('bridge'), named('left', 'eth0'));
+  await assert.rejects(host.call('connect', 'one-id', named('right', 'eth1')), /already has an interface named "eth1"/);
+  const added = await host.call('connect', 'one-id', named('right', 'lan'));
+  const { stdout } = await runOrThrow('nsenter', [`--net=${namespacePath}`, 'ip', '-o', '-4', 'address']);
+  assert.deepEqual([...stdout.matchAll(/(\S+) +inet (\S+)/g)].map(([, name, address]) => [name, address]).slice(1), [
+    ['eth1', endpoints[0]?.ipv4],
+    ['eth0', endpoints[1]?.ipv4],
+    ['lan', added.ipv4],
+  ]);
+  await host.call('tearDown', 'one-id');
+  for (const name of ['left', 'right']) await host.call('removeNetwork', name);
 });
 
 test('an exhausted IP range is named as the cause', async () => {

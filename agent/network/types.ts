@@ -29,7 +29,10 @@ export interface AttachmentRequest {
    * the policy.
    */
   readonly hasPolicy?: boolean;
-  /** Driver options for the endpoint. `rate`, e.g. `10mbit`, limits the bandwidth in each direction, and other options are ignored. */
+  /**
+   * Driver options for the endpoint. `rate`, e.g. `10mbit`, limits the bandwidth in each direction, and `interfaceNameOption` names the
+   * interface. Other options are ignored.
+   */
   readonly driverOptions?: Readonly<Record<string, string>>;
   /** The attachment with the highest priority provides the container's default route (default: 0). */
   readonly gatewayPriority?: number;

@@ -1,5 +1,6 @@
 import { isOlderThan } from '../../proto/model/cluster/format-version.ts';
 import type { Node } from '../../proto/model/index.ts';
+import { namesInterfaces } from '../../proto/model/network/interface-name.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { ifFound } from '../base/if-found.ts';
 
@@ -41,6 +42,16 @@ export async function requireBandwidthLimits(
   if (!limits.InboundBitsPerSecond && !limits.OutboundBitsPerSecond) return;
   if ((await agent.json<{ BandwidthLimit?: boolean }>('GET', '/info')).BandwidthLimit === true) return;
   throw new AppError('unsupported', "the node's tsagent is too old for bandwidth limits; upgrade and restart it");
+}
+
+/** Throws if an endpoint names its interface and the agent would ignore that option. */
+export async function requireInterfaceNames(
+  agent: Agent,
+  endpoints: readonly { readonly DriverOpts?: Readonly<Record<string, string>> | undefined }[],
+): Promise<void> {
+  if (!namesInterfaces(endpoints.map(({ DriverOpts }) => ({ driverOptions: DriverOpts })))) return;
+  if ((await agent.json<{ InterfaceNames?: boolean }>('GET', '/info')).InterfaceNames === true) return;
+  throw new AppError('unsupported', "the node's tsagent is too old to name interfaces; upgrade and restart it");
 }
 
 /**

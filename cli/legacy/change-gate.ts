@@ -1,6 +1,8 @@
 import { featuresOfChange, upgradeRefusal } from '../../proto/gate/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Node, Service } from '../../proto/model/index.ts';
+import { namesInterfaces } from '../../proto/model/network/interface-name.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 
 /**
@@ -22,4 +24,18 @@ export async function requireUpgraded(
     const refusal = upgradeRefusal(change, nodes, () => false, present?.spec);
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
+}
+
+interface Lister {
+  list(kind: 'NODE'): Promise<Node[]>;
+  list(kind: 'SERVICE', filter: { names: string[] }): Promise<Service[]>;
+}
+
+/** Refuses a deploy that names interfaces while a manager is too old to refuse it. Such a manager would store the names to no effect. */
+export function requireInterfaceNamesKnown(specs: readonly ServiceSpec[], control: Lister): Promise<void> {
+  return requireUpgraded(
+    specs.filter(({ task }) => namesInterfaces(task.networks)).map((spec) => ({ object: { service: { spec } } })),
+    () => control.list('NODE'),
+    (names) => control.list('SERVICE', { names }),
+  );
 }

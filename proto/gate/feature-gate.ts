@@ -1,6 +1,7 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
 import { parseEncryptedOption } from '../model/network/encryption.ts';
+import { namesInterfaces } from '../model/network/interface-name.ts';
 import { getsSingleInterface } from '../model/network/layout.ts';
 import { isOlderThan, lastHandGatedVersion, versionOf } from '../model/cluster/format-version.ts';
 import { unfinishedUpgradeOf } from '../model/cluster/upgrade-state.ts';
@@ -27,12 +28,18 @@ const featureNames: Readonly<Record<string, string>> = {
   ROTATE: 'rotation',
 };
 
+/** An interface's name is a driver option, which earlier releases store and ignore. */
+const interfaceNames: Feature = { name: 'interface_name', version: 6 };
+
 /** Caches the features of each task spec, because the scheduler checks them for every node and the tasks of a service share one spec. */
 const taskFeatures = new WeakMap<Task['spec'], readonly Feature[]>();
 
 /** Returns undefined if the node is new enough to run the task, and otherwise the words that follow "needs an upgrade" in the message. */
 export function missingFeature(node: Node, task: Task): string | undefined {
-  const features = taskFeatures.get(task.spec) ?? featuresOf('TaskSpec', task.spec);
+  const features = taskFeatures.get(task.spec) ?? [
+    ...featuresOf('TaskSpec', task.spec),
+    ...(namesInterfaces(task.spec.networks) ? [interfaceNames] : []),
+  ];
   taskFeatures.set(task.spec, features);
   // A node that reports no version lacks every feature after format version 2. An agent of version 1 or 2 may report no capabilities at
   // all, but later agents always do.
@@ -46,8 +53,8 @@ export function missingFeature(node: Node, task: Task): string | undefined {
 
 /**
  * The fields and labels in a change that need a format version above 1. Only specs are examined, because managers and agents write the rest
- * of an object and a client merely sends it back. A newer spelling of a label's value is ignored if the service's `present` spec already
- * has it, because an earlier release has stored it.
+ * of an object and a client merely sends it back. A newer spelling of a label's value or an interface's name is ignored if the service's
+ * `present` spec already has one, because an earlier release has stored it.
  */
 export function featuresOfChange({ object, ...change }: ChangeInput, present?: ServiceSpecInput): Feature[] {
   const specs = Object.entries(object ?? {}).map(([kind, stored]) => [kind, stored && { spec: stored.spec }]);
@@ -57,6 +64,7 @@ export function featuresOfChange({ object, ...change }: ChangeInput, present?: S
   const spec = change.action === 'DELETE' ? undefined : object?.service?.spec;
   const spellings = labelFeaturesOf(present).flatMap(({ name, isSpelling }) => (isSpelling ? name : []));
   features.push(...labelFeaturesOf(spec).filter(({ name }) => !spellings.includes(name)));
+  if (namesInterfaces(spec?.task?.networks) && !namesInterfaces(present?.task?.networks)) features.push(interfaceNames);
   const network = isCreated ? object?.network?.spec : undefined;
   if (network && getsSingleInterface(network)) features.push(...featuresOf('Network', { singleInterface: true }));
   const isEncrypted = parseEncryptedOption(network?.driverOptions) === true;
@@ -117,8 +125,17 @@ export function versionRefusal(
   clusterVersion: number,
   nodes: readonly Node[],
 ): string | undefined {
+  return featureRefusal(featuresOf(typeName, message), clusterVersion, nodes);
+}
+
+/** Returns the error message if the cluster's format version lacks some of a request's features. */
+export function featureRefusal(
+  features: readonly Feature[],
+  clusterVersion: number,
+  nodes: readonly Node[],
+): string | undefined {
   const allowed = Math.max(clusterVersion, lastHandGatedVersion);
-  const missing = featuresOf(typeName, message).filter(({ version }) => version > allowed);
+  const missing = features.filter(({ version }) => version > allowed);
   if (missing.length === 0) return undefined;
   return describeRefusal('this request', missing, managersOlderThan(nodes, allowed + 1));
 }

@@ -118,6 +118,20 @@ it('a macvlan range of one address serves a service through an update and a cras
   assert.deepEqual(await lookUp(await onlyTask('single_dns'), 'a', 'dns'), ['192.168.91.53']);
 });
 
+it('a task and a standalone container get the interface names that they ask for', async () => {
+  const { image } = cluster;
+  const project = (side: object): object => ({
+    services: { app: { image, networks: { default: {}, side }, deploy: on('h4') } },
+    networks: { side: {} },
+  });
+  await assert.rejects(deploy(cluster, 'named', project({ interface_name: 'lo' })), /invalid interface name "lo"/);
+  await deploy(cluster, 'named', project({ interface_name: 'fifteen-letters' }));
+  const list = ['ls', '-1', '/sys/class/net'];
+  assert.equal(await inTask(cluster, await onlyTask('named_app'), list), 'eth0\nfifteen-letters\nlo\n');
+  const network = 'name=named_side,driver-opt=com.docker.network.endpoint.ifname=shop0';
+  assert.equal(await tsctl(cluster, ['run', '--rm', '--network', network, image, ...list]), 'lo\nshop0\n');
+});
+
 it("an nginx that resolves names once allows and reaches its stack's service through a move and scaling", async () => {
   const { image } = cluster;
   const nginx = await pushImage(cluster.lab, { name: 'test/nginx:1', programs: ['/usr/sbin/nginx'], command: ['sh'] });

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { Socket, createServer } from 'node:net';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { interfaceNameOption } from '../../../proto/model/network/interface-name.ts';
 import {
   Netlink,
   addFilterHooks,
@@ -208,6 +209,35 @@ test('packets that are larger than the usual bucket pass', async () => {
   const [own, host] = [await lab.datagrams(large.namespacePath), await lab.datagrams(lab.host.namespace, port + 2)];
   own.send(Buffer.alloc(19_000), port + 2, large.endpoints[0]?.gatewayIpv4);
   assert.equal((await once(host, 'message'))[0].length, 19_000);
+});
+
+test('interfaces with long names that begin alike are limited, and can be disconnected', async () => {
+  const named = (network: string, name: string) => ({
+    network,
+    aliases: [],
+    driverOptions: { [interfaceNameOption]: name },
+  });
+  await lab.host.call('createNetwork', { name: 'second' });
+  const attachments = [named('bridge', 'fifteen-letter1'), named('second', 'fifteen-letter2')];
+  const { namespacePath, endpoints } = await lab.host.call(
+    'setUp',
+    sandboxRequest('long', { attachments, bandwidth: both }),
+  );
+  const queued = async (): Promise<number> =>
+    Number(/Sent (\d+)/.exec(await inside(shaperOf(namespacePath), 'tc -s qdisc show dev outbound'))?.[1]);
+  const [own, host] = [await lab.datagrams(namespacePath), await lab.datagrams(lab.host.namespace, port + 3)];
+  assert.deepEqual(
+    endpoints.map(({ device }) => device),
+    ['fifteen-letter1', 'fifteen-letter2'],
+  );
+  for (const { gatewayIpv4 } of endpoints) {
+    const before = await queued();
+    own.send(Buffer.alloc(1200), port + 3, gatewayIpv4);
+    await once(host, 'message');
+    assert.ok((await queued()) >= before + 1200);
+  }
+  await lab.host.call('disconnect', 'long', 'second');
+  assert.deepEqual((await inside(namespacePath, 'ip -o link')).match(/fifteen-\w+/g), ['fifteen-letter1']);
 });
 
 test('a macvlan network is refused, whether it or the limit comes first', async () => {

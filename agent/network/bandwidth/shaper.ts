@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto';
 import type { Bandwidth } from '../../../proto/model/network/bandwidth.ts';
+import { interfaceNameBytesMax } from '../../../proto/model/network/interface-name.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
   Netlink,
@@ -34,8 +36,14 @@ import { setSysctls } from '../underlay/sysctl.ts';
 
 export const shaperOf = (namespace: string): string => `${namespace}.shaper`;
 
-const innerOf = (device: string): string => `${device}-inner`;
-const outerOf = (device: string): string => `${device}-outer`;
+/** Names a veth end in the shaper after the container's interface, or after a hash of its name if that leaves no room for the suffix. */
+function endName(device: string, suffix: string): string {
+  const room = interfaceNameBytesMax - suffix.length;
+  return (device.length <= room ? device : createHash('sha256').update(device).digest('hex').slice(0, room)) + suffix;
+}
+
+const innerOf = (device: string): string => endName(device, '-inner');
+const outerOf = (device: string): string => endName(device, '-outer');
 
 /** For each direction: its IFB device, its field of `Bandwidth`, and the veth end in the shaper that transmits its packets. */
 const directions = [

@@ -17,6 +17,7 @@ import {
   shapeEndpoints,
   updateMtus,
 } from './endpoints.ts';
+import { nameInterfaces } from './interface-names.ts';
 import { isEncrypted } from '../namespaces/host-plan.ts';
 import { HostPorts } from '../ports/host-ports.ts';
 import { readIfExists, type HostResolver } from '../names/host-resolver.ts';
@@ -379,8 +380,8 @@ export class Sandboxes {
     const gatewayPriority = Math.max(0, ...open.map((attachment) => attachment.gatewayPriority ?? 0));
     const gateways = needsGateway ? [{ network: networks.gatewayNameFor(wanted), aliases: [], gatewayPriority }] : [];
     const chosen: EndpointRecord[] = [];
-    for (const attachment of [...attachments, ...gateways]) {
-      const device = freeDevice([...present, ...chosen]);
+    const devices = present.map(({ endpoint }) => endpoint.device);
+    for (const [attachment, device] of nameInterfaces([...attachments, ...gateways], devices)) {
       const record = this.#endpointAllocator.choose(request, attachment, device, chosen);
       const needsOuter = isOverlay(model.network(attachment.network)) && record.endpoint.gatewayIpv4 !== '';
       const bridge = needsOuter ? networks.gatewayNameFor([attachment]) : undefined;
@@ -553,10 +554,3 @@ const isAlive = ({ path }: SandboxRecord): boolean => path === '' || isNamespace
  */
 const withDots = (options: readonly string[]): readonly string[] =>
   options.some((option) => option.startsWith('ndots:')) ? options : [...options, 'ndots:0'];
-
-function freeDevice(endpoints: readonly EndpointRecord[]): string {
-  const taken = new Set(endpoints.map(({ endpoint }) => endpoint.device));
-  let number = 0;
-  while (taken.has(`eth${number}`)) number++;
-  return `eth${number}`;
-}

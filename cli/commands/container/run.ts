@@ -6,7 +6,7 @@ import { attachConsole } from '../../client/console.ts';
 import type { Engine, HijackedStream } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
-import { requireBandwidthLimits } from '../../legacy/agents.ts';
+import { requireBandwidthLimits, requireInterfaceNames } from '../../legacy/agents.ts';
 import { addFlags, applyFlags } from '../shared/flags.ts';
 import { pullImage } from '../image/pull.ts';
 import { repeated } from '../shared/repeated-option.ts';
@@ -99,6 +99,7 @@ function bodyOf(image: string, args: string[], flags: RunFlags, self: Command): 
 async function createContainer(context: Context, body: CreateBody, flags: CreateFlags): Promise<string> {
   const engine = await context.engine();
   await requireBandwidthLimits(engine, body.HostConfig);
+  await requireInterfaceNames(engine, Object.values(body.NetworkingConfig.EndpointsConfig));
   const headers = context.node === undefined ? {} : { 'tallship-node-selected': '1' };
   const query = { name: flags.name, platform: flags.platform };
   const pull = (): Promise<void> => pullImage(context, body.Image, { ...flags, toStderr: true });

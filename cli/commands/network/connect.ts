@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
+import { requireInterfaceNames } from '../../legacy/agents.ts';
 import { pairsOf } from '../../values/pairs.ts';
 import { repeated } from '../shared/repeated-option.ts';
 import { parseCount } from '../../values/quantity.ts';
@@ -38,7 +39,9 @@ export function connectCommand(context: Context): Command {
           DriverOpts: pairsOf(driverOpt),
         };
         const body = { Container: container, EndpointConfig: settings };
-        await (await context.engine()).json('POST', `/networks/${network}/connect`, { body });
+        const engine = await context.engine();
+        await requireInterfaceNames(engine, [settings]);
+        await engine.json('POST', `/networks/${network}/connect`, { body });
       },
     );
 }

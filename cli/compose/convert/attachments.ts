@@ -1,4 +1,5 @@
 import type { NetworkWishInput } from '../../../proto/gen/tallship/v1/NetworkWish.ts';
+import { interfaceNameOption } from '../../../proto/model/network/interface-name.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import { tableOf } from '../tree.ts';
@@ -47,7 +48,7 @@ export function convertAttachments(
       network: network.name,
       aliases: [...new Set([key, service.text('container_name') || key, ...options.texts('aliases')])],
       links,
-      driverOptions: options.pairs('driver_opts'),
+      driverOptions: driverOptionsOf(options, conversion),
       ipv4: options.text('ipv4_address') ?? '',
       ipv6: options.text('ipv6_address') ?? '',
       mac: network.spec?.driver === 'overlay' ? '' : mac,
@@ -59,6 +60,15 @@ export function convertAttachments(
   const carriesPorts = ({ network }: Joined): boolean =>
     network.spec?.driver !== 'macvlan' && !['host', 'none'].includes(network.name);
   return { attachments, canPublish: joined.some(carriesPorts) };
+}
+
+function driverOptionsOf(options: Fields, { warn }: Conversion): Record<string, string> {
+  const given = options.pairs('driver_opts');
+  const name = options.text('interface_name') ?? '';
+  if (name === '') return given;
+  if ((given[interfaceNameOption] ?? name) !== name)
+    warn(options.positionOf('interface_name'), `interface_name overrides the driver option ${interfaceNameOption}`);
+  return { ...given, [interfaceNameOption]: name };
 }
 
 function priorityOf(options: Fields, key: string): number {

@@ -39,7 +39,6 @@ export const unsupportedKeys: Readonly<Record<string, KeySupport>> = {
   'services.*.gpus.options': cdiOnly,
   'services.*.isolation': windowsOnly,
   'services.*.models': noModels,
-  'services.*.networks.*.interface_name': warned('interfaces are named eth0, eth1 and so on, in order of priority'),
   'services.*.networks.*.link_local_ips': refused('link-local addresses cannot be assigned; use ipv4_address'),
   'services.*.ports.app_protocol': warned('ports are forwarded without inspecting the protocol'),
   'services.*.provider': refused('provider plugins are not supported; run the service from an image'),

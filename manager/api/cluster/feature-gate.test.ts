@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { missingFeature } from '../../../proto/gate/feature-gate.ts';
 import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
 import { formatCapabilities } from '../../../proto/model/cluster/format-version.ts';
+import { interfaceNameOption } from '../../../proto/model/network/interface-name.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { createMemoryStore } from '../../store/index.ts';
 import { requireUpgraded } from './feature-gate.ts';
@@ -45,4 +47,28 @@ test('the spelling of a label holds up a change only if the service does not hav
     change(service('cache', { labels: { ...labels, 'tallship.disposable': 'yes' } })),
     /\(tallship.disposable spelt/,
   );
+});
+
+test('an interface name waits for the end of the upgrade, and keeps its tasks off older nodes', async () => {
+  const named = (name: string) => ({
+    name,
+    task: { networks: [{ network: 'n', driverOptions: { [interfaceNameOption]: 'lan' } }] },
+  });
+  const store = createMemoryStore();
+  const older = formatCapabilities.filter((capability) => capability !== 'format-6');
+  await store.update((tx) => {
+    tx.create('CLUSTER', { id: 'c', formatVersion: 5 });
+    tx.create('NODE', { id: 'new', spec: { role: 'MANAGER' }, description: { capabilities: formatCapabilities } });
+    tx.create('NODE', { id: 'old', spec: { role: 'WORKER' }, description: { capabilities: older } });
+    tx.create('SERVICE', { spec: named('stored') });
+  });
+  const change = (name: string) => () =>
+    requireUpgraded(store.view(), [decode('Change', encode('Change', { object: { service: { spec: named(name) } } }))]);
+  assert.throws(change('web'), /would ignore \(interface_name\); finish the upgrade first/);
+  assert.doesNotThrow(change('stored'));
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 6 }));
+  assert.doesNotThrow(change('web'));
+  const task = decode('Task', encode('Task', { spec: named('web').task }));
+  const lacks = (id: string): unknown => missingFeature(store.view().get('NODE', id) ?? assert.fail(), task);
+  assert.deepEqual([lacks('old'), lacks('new')], ["for the service's settings", undefined]);
 });

@@ -1,4 +1,4 @@
-import { featuresOfChange, upgradeRefusal, versionRefusal } from '../../../proto/gate/feature-gate.ts';
+import { featureRefusal, featuresOfChange, upgradeRefusal, versionRefusal } from '../../../proto/gate/feature-gate.ts';
 import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import { type Node } from '../../../proto/model/index.ts';
 import { isOnNode } from '../../../proto/model/services/task-status.ts';
@@ -7,12 +7,13 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
 
 /**
- * Refuses changes that need nodes to be upgraded first. Followers run this check too, because their leader may be one of the outdated
- * nodes.
+ * Refuses changes that need nodes to be upgraded, or the upgrade to be finished. Followers run this check too, because their leader
+ * may be one of the outdated nodes.
  */
 export function requireUpgraded(view: View, changes: readonly Change[]): void {
   const nodes = view.list('NODE');
-  if (!nodes.some((node) => isOlderThan(node, formatVersion))) return;
+  const version = clusterVersion(view);
+  if (version >= formatVersion && !nodes.some((node) => isOlderThan(node, formatVersion))) return;
   for (const change of changes.filter((one) => featuresOfChange(one).length > 0)) {
     const name = change.object.service?.spec.name;
     // For a service, the affected nodes are those that have one of its tasks. An update would stop the task there, and the service's data
@@ -22,7 +23,9 @@ export function requireUpgraded(view: View, changes: readonly Change[]): void {
         ? status.state !== 'DOWN'
         : view.tasksOfNode(id).some((task) => task.serviceName === name && isOnNode(task));
     const present = name === undefined ? undefined : view.byName('SERVICE', name)?.spec;
-    const refusal = upgradeRefusal(change, nodes, isAffected, present);
+    const refusal =
+      upgradeRefusal(change, nodes, isAffected, present) ??
+      featureRefusal(featuresOfChange(change, present), version, nodes);
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 }

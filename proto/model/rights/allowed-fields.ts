@@ -116,7 +116,7 @@ const specs = {
     placement: { ...allow('constraints', 'spread', 'maxReplicasPerNode'), platforms: allow('os', 'architecture') },
     networks: {
       ...allow('network', 'aliases', 'links', 'ipv4', 'ipv6', 'mac', 'gatewayPriority'),
-      driverOptions: false,
+      driverOptions: keysMatching(/^com\.docker\.network\.endpoint\.ifname$/),
     },
     logDriver: {
       name: matching(/^(json-file|local|none)$/),

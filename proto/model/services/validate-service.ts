@@ -4,6 +4,7 @@ import type { UpdatePolicy } from '../../gen/tallship/v1/UpdatePolicy.ts';
 import { hasBandwidthLimit, problemsOfBandwidth } from '../network/bandwidth.ts';
 import { parseConstraint } from './constraint.ts';
 import { parseAddress } from '../network/cidr.ts';
+import { problemsOfInterfaceNames } from '../network/interface-name.ts';
 import { problemsOfGenericResources } from './generic-resources.ts';
 import { label } from '../labels/table.ts';
 import { problemsOfOutagePolicy } from '../cluster/outage.ts';
@@ -33,6 +34,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
       (name) => `network ${name} is listed twice`,
     ),
     ...problemsOfAddresses(spec),
+    ...problemsOfInterfaceNames(spec.task.networks),
     ...problemsOfSharing(spec),
     ...problemsOfOutagePolicy(spec),
     ...problemsOfMember(spec),

@@ -9,6 +9,7 @@ import type { NetworkSpec } from '../../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceDependency } from '../../gen/tallship/v1/ServiceDependency.ts';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import type { BackupSource } from '../backups/backups.ts';
+import { interfaceNameOf, interfaceNameOption } from '../network/interface-name.ts';
 import { isWithin, managedPathOf } from '../images/content.ts';
 import { isDockerSocket } from '../containers/docker-socket.ts';
 import { withoutAutoscaleLabel } from '../services/autoscale.ts';
@@ -206,7 +207,9 @@ export class StackCopy {
       // Add the original service's name as an alias, because the services may call each other by their full names.
       const aliases = [...new Set([...attachment.aliases, spec.name])];
       const network = this.nameOf(attachment.network);
-      return { ...attachment, network, aliases, driverOptions: {}, ipv4: '', ipv6: '', mac: '' };
+      const name = interfaceNameOf(attachment);
+      const driverOptions = name === undefined ? {} : { [interfaceNameOption]: name };
+      return { ...attachment, network, aliases, driverOptions, ipv4: '', ipv6: '', mac: '' };
     });
     return {
       ...this.#own(spec),

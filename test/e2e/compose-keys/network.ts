@@ -142,6 +142,11 @@ export const networkTopic: Topic = {
         /^02:00:00:00:85:01 02:00:00:00:86:01 default via 10.86.0.254/,
       ],
     },
+    named: {
+      file: { networks: { side: {} } },
+      service: { networks: { default: { interface_name: 'fifteen-letters' }, side: {} } },
+      sees: ['ls /sys/class/net', /^eth0 fifteen-letters lo$/],
+    },
     slowed: {
       service: { networks: { default: { driver_opts: { rate: '10mbit' } } } },
       sees: ['ip link show eth0', /qdisc tbf/],

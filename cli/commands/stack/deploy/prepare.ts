@@ -28,6 +28,7 @@ import type { Project } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
 import { withHeldNotes } from '../../../base/held-notes.ts';
 import { note, printMessage } from '../../../base/io.ts';
+import { requireInterfaceNamesKnown } from '../../../legacy/change-gate.ts';
 import { refuseOldUpgrade } from '../../../legacy/data-upgrades.ts';
 import { callIfSupported, noRehearsal } from '../../../legacy/managers.ts';
 import { previewPolicies } from '../../network/policy-preview.ts';
@@ -127,6 +128,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const upgradedServices = flags.upgradeService?.map((name) => fullNameIn(project, name));
   const control = await context.control();
   if (upgradedServices) await requireSupported(context, 'DesiredStack', { upgradedServices });
+  await requireInterfaceNamesKnown(written.services, control);
   if (!named) await checkImplicitName(control, read);
   else if ((flags.service ?? flags.imported) === undefined) await checkServiceName(context, read, flags);
   for (const text of flags.scale ?? []) applyScale(project, written, text);

@@ -54,7 +54,7 @@ services:
     mem_swappiness: 0
     memswap_limit: -1
     networks:
-      default: { aliases: [www], driver_opts: { rate: 1mbit }, gw_priority: 1 }
+      default: { aliases: [www], driver_opts: { rate: 1mbit }, gw_priority: 1, interface_name: front }
       lan: { ipv4_address: 10.1.0.5, ipv6_address: 'fd00::5', mac_address: '02:00:00:00:00:05', priority: 9 }
       shared:
     oom_kill_disable: true
