@@ -2,20 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { certificateOf } from '../../agent/ingress/proxy/testing/configs.ts';
+import { outerAddresses } from '../../cli/topology/model.ts';
 import { down, exec, mainAddress, routerName } from '../../deploy/lab/index.ts';
 import { stacksDirectory } from '../../deploy/location.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
+import type { Observation } from '../../proto/model/index.ts';
 import { findProgram } from '../../proto/testing/requirements.ts';
-import {
-  converged,
-  eventually,
-  inTask,
-  onHost,
-  openOwnCluster,
-  tsctl,
-  waitLimitMs,
-  type Cluster,
-} from '../e2e/cluster.ts';
+import { converged, eventually, onHost, openOwnCluster, tsctl, waitLimitMs, type Cluster } from '../e2e/cluster.ts';
 import { officialImages } from '../e2e/compose-project/images.ts';
 import { bundleDirectory } from './bench-hosts.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
@@ -58,7 +51,7 @@ function stackOverride(image: string): string {
   return `services:\n  proxy: { ports: !override ['${traefik.port}:443'] }\n  app: ${JSON.stringify(app)}\n`;
 }
 
-/** What one would write for this site. It reaches the container directly, through the host's bridge. */
+/** What one would write for this site. It reaches the container directly, at the address by which the host knows it. */
 function manualConfig(certificate: string, address: string): string {
   return `defaults
     mode http
@@ -91,8 +84,12 @@ async function startProxies(cluster: Cluster, directory: string, traefikProgram:
     timeoutMs: waitLimitMs,
   });
   for (const app of await converged(cluster, 'https_app', 1)) {
-    const route = await inTask(cluster, app, ['ip', 'route', 'get', mainAddress('h1')]);
-    const config = write('haproxy.cfg', manualConfig(certificate, /src (\S+)/.exec(route)?.[1] ?? ''));
+    const request = ['curl', '-fsS', '--unix-socket', '/run/tallship/agent.sock', 'http://localhost/tallship/network'];
+    const seen: Observation = JSON.parse(await onHost(cluster, 'h1', request));
+    const container = seen.containers.find(({ id }) => id === app.task.status.containerId);
+    const address = container && outerAddresses(seen, container).find((one) => !one.includes(':'));
+    if (address === undefined) throw new Error('the host has no address for the app');
+    const config = write('haproxy.cfg', manualConfig(certificate, address));
     await exec(cluster.lab, 'h1', ['haproxy', '-D', '-f', config]);
   }
   await onHost(cluster, routerName, ['sh', '-c', `echo ${mainAddress('h1')} ${domain} >>/etc/hosts`]);
