@@ -44,6 +44,9 @@ export interface Host extends Named {
 export interface Network extends Named {
   readonly driver: string;
   readonly subnets: readonly string[];
+  /** The layout of an overlay network. */
+  readonly layout?: string;
+  readonly gateways?: readonly string[];
   readonly encrypted: boolean;
 }
 

@@ -1,6 +1,7 @@
 import { describeCrashLoop } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEncrypted } from '../../../proto/model/network/encryption.ts';
+import { layoutOf, observedLayout } from '../../../proto/model/network/layout.ts';
 import { isFinal, isGlobal, isJob, optionsOf } from '../../../proto/model/index.ts';
 import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
 import { hidden, isVisibleLabel } from '../../../proto/model/stacks/hidden-values.ts';
@@ -52,6 +53,7 @@ export function describeObjects(
       name: network.spec.name,
       driver: network.spec.driver,
       subnets: network.subnets.map(({ cidr }) => cidr),
+      ...describeLayout(network),
       encrypted: isEncrypted(network, objects.cluster),
     })),
     services: rows.map(({ service, tasks }) => {
@@ -198,4 +200,10 @@ function words(constant: string): string {
     .replace(/^TASK_/, '')
     .replaceAll('_', ' ')
     .toLowerCase();
+}
+
+function describeLayout(network: Network): Pick<api.Network, 'layout' | 'gateways'> {
+  if (network.spec.driver !== 'overlay') return {};
+  const { gateways } = observedLayout({ ...network, internal: network.spec.internal });
+  return { layout: layoutOf(network), ...(gateways && { gateways }) };
 }

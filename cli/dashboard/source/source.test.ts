@@ -199,6 +199,26 @@ test('a report that arrives while the snapshot waits for a leader confirms its h
   assert.equal(hosts.find(({ id }) => id === 'a')?.state, 'reporting');
 });
 
+test('an overlay network has its layout, and its gateway if it has one', () => {
+  const subnets = [{ cidr: '10.0.1.0/24', gateway: '10.0.1.1' }];
+  const stored = [
+    { subnets, spec: { driver: 'overlay' }, singleInterface: true },
+    { subnets, spec: { driver: 'overlay', internal: true }, singleInterface: true },
+    { subnets, spec: { driver: 'overlay' } },
+    { subnets, spec: { driver: 'macvlan' } },
+  ].map((network) => decode('Network', encode('Network', network)));
+  const { networks } = describeObjects({ ...objectsWith(), networks: stored }, 0);
+  assert.deepEqual(
+    networks.map(({ layout, gateways }) => [layout, gateways]),
+    [
+      ['compose', ['10.0.1.1']],
+      ['compose', undefined],
+      ['swarm', undefined],
+      [undefined, undefined],
+    ],
+  );
+});
+
 test('a service has its domains', () => {
   const objects = objectsWith(running);
   for (const { spec } of objects.services) spec.labels['tallship.domain'] = 'A.test,b.test/api';

@@ -51,6 +51,8 @@ export function NetworkPanel({ page: { model, reveal }, id }: ObjectProps): VNod
         facts={{
           Driver: network.driver,
           Subnets: network.subnets.join('\n'),
+          Layout: network.layout ?? '',
+          Gateway: network.gateways?.join('\n') ?? '',
           Encryption: network.encrypted ? 'WireGuard' : 'none',
         }}
       />
