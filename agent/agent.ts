@@ -36,7 +36,7 @@ import {
 } from './worker/disk/index.ts';
 import { margins, minimumOf } from './worker/disk/space.ts';
 import { StorageState } from './worker/storage/state.ts';
-import { discardAssignments, followLeftovers, showLeftovers } from './worker/index.ts';
+import { discardAssignments, followLeftovers, showLeftovers, type TaskRunner } from './worker/index.ts';
 
 /** The components of a running agent. */
 export interface Agent {
@@ -55,6 +55,7 @@ export interface Agent {
   readonly pruneGuard: PruneGuard;
   readonly remoteVolumes: RemoteVolumes;
   readonly node: () => ClusterNode | undefined;
+  readonly findRunner: (taskId: string) => Promise<TaskRunner | undefined>;
   readonly stateDirectory: string;
   readonly format: StateFormat;
   readonly clock: Clock;
@@ -140,6 +141,7 @@ export async function openAgent(
   const settings = { stateDirectory, runDirectory, socket, labels, flows, genericResources, disk };
   const cluster = await openMembership({ ...settings, ...parts });
   const metrics = await openMetrics(config, { ...parts, ...cluster });
+  const resumed = Promise.withResolvers<void>();
   return {
     ...parts,
     ...cluster,
@@ -147,8 +149,13 @@ export async function openAgent(
     ...openGuards({ ...parts, ...cluster, stateDirectory }),
     remapsUsers: containerGid !== undefined,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
+    async findRunner(taskId) {
+      // The API listens before the tasks are loaded, and must not take them for ended.
+      await resumed.promise;
+      return cluster.node()?.worker.runnerOf(taskId);
+    },
     async resume() {
-      await cluster.encryption.resume();
+      await cluster.encryption.resume().finally(resumed.resolve);
       attachments.leader.setMembership(
         () => cluster.membership.member !== undefined || cluster.encryption.lockReason !== undefined,
       );

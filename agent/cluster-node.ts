@@ -167,6 +167,10 @@ export class ClusterNode {
     return this.#workerNode.foundPaths;
   }
 
+  get worker(): WorkerNode['worker'] {
+    return this.#workerNode.worker;
+  }
+
   get storage(): WorkerNode['storage'] {
     return this.#workerNode.storage;
   }

@@ -7,6 +7,7 @@ import type { HostNetwork } from '../network/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 import type { VolumeStore } from '../volume/index.ts';
 import type { PruneGuard, RemoteVolumes } from '../worker/disk/index.ts';
+import type { CommandPorts } from './containers/commands.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { ServerLog } from './http/server.ts';
 
@@ -49,7 +50,7 @@ export function runtimeNames({ runtime }: HostDescription): string[] {
 }
 
 /** The agent components that the API's handlers use. */
-export interface ApiContext {
+export interface ApiContext extends Pick<CommandPorts, 'findRunner'> {
   readonly runtime: Runtime;
   readonly images: ImageStore;
   readonly volumes: VolumeStore;

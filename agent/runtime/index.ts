@@ -13,6 +13,6 @@ export { findRival, sharesData, type WriterVolumes } from './data/rival-writers.
 export type * from './config.ts';
 export type * from './container.ts';
 export type * from './runtime-port.ts';
-export type { StopOptions } from './lifecycle/stop.ts';
+export { signalNumber, type StopOptions } from './lifecycle/stop.ts';
 export { findAppArmor } from './security/apparmor.ts';
 export { cdiDeviceNames } from './resources/cdi.ts';

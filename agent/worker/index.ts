@@ -1,3 +1,4 @@
+export type { TaskRunner } from './task-runner.ts';
 export { dialTask } from './dial-task.ts';
 export { discardAssignments } from './discard-assignments.ts';
 export { FoundPaths } from './found-paths.ts';

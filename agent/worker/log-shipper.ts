@@ -3,7 +3,7 @@ import { Reconciler } from '../../proto/base/index.ts';
 import { isEqual, type Task } from '../../proto/model/index.ts';
 import { publishLog, type BusLog, type BusLogPorts } from '../legacy/bus-logs.ts';
 import type { LogSource } from '../logs/index.ts';
-import type { Runtime } from '../runtime/index.ts';
+import type { Container, Runtime } from '../runtime/index.ts';
 import { LogLink, type LogLinkPorts } from './log-link.ts';
 import { LogSpool, type LogOwner } from './log-spool.ts';
 
@@ -67,6 +67,15 @@ export class LogShipper {
     if (this.#logs.has(taskId) || status.containerId === '') return;
     const source = this.#ports.runtime.logSource(status.containerId);
     if (source !== undefined) this.add({ serviceId, taskId, slot }, source);
+  }
+
+  /** Continues a task's log when its container has started again, because a source ends with its run. */
+  reopen({ id, config }: Container): void {
+    const log = this.#logs.get(config.taskId ?? '');
+    if (log === undefined || log.isPaused) return;
+    log.source = this.#ports.runtime.logSource(id) ?? log.source;
+    log.complete.clear();
+    this.#reconcile(log);
   }
 
   /**
@@ -168,10 +177,10 @@ export class LogShipper {
 
   async #transfer(log: TaskLog, destination: string, signal: AbortSignal): Promise<void> {
     const link = this.#links.get(destination);
+    const { source } = log;
     try {
-      if (await (link === undefined ? publishLog(log, this.#ports, signal) : send(log, link, signal))) {
-        log.complete.add(destination);
-      }
+      const hasEnded = await (link === undefined ? publishLog(log, this.#ports, signal) : send(log, link, signal));
+      if (hasEnded && log.source === source) log.complete.add(destination);
     } catch (error) {
       if (!signal.aborted) this.#ports.log.warn({ err: error, task: log.owner.taskId }, 'cannot read the task log');
     } finally {

@@ -2,17 +2,27 @@ import { sleep, type Clock } from '../../proto/base/index.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, MountSpec, Runtime } from '../runtime/index.ts';
+import type { ContainerPhase } from './container-phase.ts';
+
+/** The part of a task's runner that its siblings ask. */
+export interface SiblingRunner {
+  readonly task: Task;
+  phaseOf(container: Container): ContainerPhase;
+  stopWithOwner(ownerId: string): Promise<void>;
+}
 
 /** Resolves `service:<name>` modes and `volumes_from` to containers of other tasks on this node. */
 export interface Siblings {
   /** Every task that this node knows. */
   readonly tasks: () => readonly Task[];
+  readonly runnerOf: (taskId: string) => SiblingRunner | undefined;
   readonly runtime: Pick<Runtime, 'find'>;
-  readonly onWaiting: (service: string) => void;
+  readonly onWaiting: (reason: string) => void;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
+type Lookups = Pick<Siblings, 'runnerOf' | 'runtime'>;
 type Need = 'namespace' | 'mounts';
 
 const pollMs = 200;
@@ -48,6 +58,41 @@ export function namespaceOwners({ network, namespaces }: ContainerConfig): strin
   return [...new Set([network?.joins, ...others])].filter((id) => id !== undefined);
 }
 
+/** Whether the container may start in the namespaces that it joins. */
+export function areOwnersReady({ config }: Container, task: Task, lookups: Lookups): boolean {
+  return namespaceOwners(config).every((id) => isReadyOwner(id, task, lookups));
+}
+
+/** Waits until a stopped container may start again in the namespaces that it joins. Throws if the task of an owner ends. */
+export async function waitForOwners({ config }: Container, task: Task, siblings: Siblings): Promise<void> {
+  for (;;) {
+    const id = namespaceOwners(config).find((owner) => !isReadyOwner(owner, task, siblings));
+    if (id === undefined) return;
+    const owner = siblings.runtime.find(id);
+    const runner = siblings.runnerOf(owner?.config.taskId ?? '');
+    if (owner === undefined || runner === undefined || runner.phaseOf(owner) === 'ended')
+      throw new AppError('failedPrecondition', `${owner?.name ?? id}, whose namespace this task shares, has stopped`);
+    siblings.onWaiting(describeWait(task, runner.task.serviceName));
+    await sleep(siblings.clock, pollMs, siblings.signal);
+  }
+}
+
+/** Whether a container runs, is to keep running, and meets the task's `depends_on` condition. One without a health check counts as healthy. */
+function isReadyOwner(id: string, task: Task, { runtime, runnerOf }: Lookups): boolean {
+  const owner = runtime.find(id);
+  const runner = runnerOf(owner?.config.taskId ?? '');
+  if (owner?.status !== 'running' || runner?.phaseOf(owner) !== 'running') return false;
+  return !needsHealthy(task, runner.task.serviceName) || (owner.health?.status ?? 'healthy') === 'healthy';
+}
+
+function needsHealthy({ healthyOwners }: Task, service: string): boolean {
+  return healthyOwners?.names.includes(service) === true;
+}
+
+function describeWait(task: Task, service: string): string {
+  return `waiting for ${service} to ${needsHealthy(task, service) ? 'become healthy' : 'start'}`;
+}
+
 /** Adds the volumes and binds of another container. They replace anonymous volumes at the same target, but no other mount. */
 export function withMountsOf(config: ContainerConfig, other: Container, isReadOnly: boolean): ContainerConfig {
   const mounts = new Map(config.mounts?.map((mount) => [mount.target, mount]));
@@ -74,8 +119,8 @@ async function waitForSibling(task: Task, service: string, need: Need, siblings:
     const sameSlot = candidates.filter(({ slot }) => slot === task.slot);
     const [newest] = (sameSlot.length > 0 ? sameSlot : candidates).toSorted((a, b) => b.createdAtMs - a.createdAtMs);
     const container = newest?.status.containerId ? siblings.runtime.find(newest.status.containerId) : undefined;
-    if (container !== undefined && (need === 'mounts' || container.status === 'running')) return container;
-    if (attempt === 0) siblings.onWaiting(service);
+    if (container !== undefined && (need === 'mounts' || isReadyOwner(container.id, task, siblings))) return container;
+    if (attempt === 0) siblings.onWaiting(describeWait(task, service));
     absentMs = active.length === 0 ? absentMs + pollMs : 0;
     await sleep(siblings.clock, pollMs, siblings.signal);
   }

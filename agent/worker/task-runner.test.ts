@@ -6,7 +6,8 @@ import type { TaskState } from '../../proto/gen/tallship/v1/TaskState.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import type { Container } from '../runtime/index.ts';
-import { TaskRunner, type TaskPorts, type TaskRuntime } from './task-runner.ts';
+import type { TaskPorts, TaskRuntime } from './task-ports.ts';
+import { TaskRunner } from './task-runner.ts';
 
 const log = createLog({ component: 'test', level: 'silent' });
 
@@ -77,6 +78,8 @@ function run(
   const runner = new TaskRunner(task, 'web.1.t1', {
     runtime,
     tasks: () => [],
+    runnerOf: () => undefined,
+    interruptionRecord: { read: () => undefined, write: async () => undefined, remove: () => undefined },
     processEnd: () => new Promise(() => undefined),
     pendingHooks: pendingHooks(),
     prepare: async () => ({ name: 'web.1.t1', image: 'web' }),

@@ -1,62 +1,32 @@
-import { Backoff, SerialQueue, sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
+import { Backoff, SerialQueue, sleep, untilAborted } from '../../proto/base/index.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { compareTaskStates, isFinal, type Listener, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
-import { cannotRun, outOfMemoryCause, summarizeProbe, unhealthyCause } from './failure-cause.ts';
-import type { Fence } from './fence.ts';
-import { execHooks, removeInitContainer, runInitContainers, type HookRuntime } from './hooks.ts';
+import type { Container, ContainerConfig, Runtime, StopOptions } from '../runtime/index.ts';
+import { isLive, type ContainerPhase } from './container-phase.ts';
+import { cannotRun, summarizeProbe, unhealthyCause } from './failure-cause.ts';
+import { execHooks, removeInitContainer, runInitContainers } from './hooks.ts';
+import type { Goal } from './interruption-record.ts';
+import { Interruption } from './interruption.ts';
 import { judgePort } from './port-wait.ts';
 import { needsReload } from './reload.ts';
-import { joinSiblings, namespaceOwners } from './siblings.ts';
-import type { PendingHooks } from './task-store.ts';
-
-export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
-
-/** A task's role behind published ports. A `fallback` task gets traffic only while its service has no healthy task. */
-export type BackendRole = 'ready' | 'fallback' | 'none';
+import { errorStatus, exitStatus, isLastAttempt, startedStatus } from './run-status.ts';
+import { areOwnersReady, joinSiblings, namespaceOwners, waitForOwners } from './siblings.ts';
+import type { TaskPorts } from './task-ports.ts';
 
 /** How often a task that has not been healthy yet reports its check's output. Each change is a write to the Raft log. */
 const checkReports = { firstMs: 2000, maxMs: 600_000 };
 const portChecks = { firstMs: 50, maxMs: 1000 };
 /** How long a missing health check program is tolerated after the start, because an entrypoint may still be installing it. */
 const installMs = 10_000;
+const restartingError = 'its container is restarting';
 
-export interface TaskPorts {
-  readonly runtime: TaskRuntime;
-  /** Every task on this node, for sharing namespaces and volumes. */
-  readonly tasks: () => readonly Task[];
-  /** Pulls the image, waits for the networks and returns the container's configuration. */
-  readonly prepare: (task: Task, signal: AbortSignal) => Promise<ContainerConfig>;
-  /** Resolves when no other container's use of the same data forbids the start. */
-  readonly admit: (
-    task: Task,
-    container: Container,
-    onWaiting: (reason: string) => void,
-    signal: AbortSignal,
-  ) => Promise<void>;
-  /** Adds the container to the backends of its published ports, or removes it. */
-  readonly serve: (task: Task, role: BackendRole) => Promise<void>;
-  /** The TCP ports that are open in a network namespace. Throws if it is gone. */
-  readonly listeners: (namespace: string) => readonly Listener[];
-  /** Rewrites a task's secrets and configs and signals its container; see `reloadContainer`. */
-  readonly reload: (task: Task) => Promise<void>;
-  /** Resolves when the process has ended, long before the runtime has cleaned up after it. */
-  readonly processEnd: (pid: number) => Promise<void>;
-  readonly pendingHooks: PendingHooks;
-  /** Saves and reports a new status. */
-  readonly onStatus: (task: Task) => void;
-  /**
-   * The lease of a task that may run only while the leader renews it. The task's final status frees the lease, so that status must not be
-   * reported while the container runs.
-   */
-  readonly fence?: Pick<Fence, 'leaseFile' | 'explains' | 'hold' | 'leave' | 'release'> | undefined;
-  readonly clock: Clock;
-  readonly log: Log;
-}
-
-/** Runs one task once, from ACCEPTED to a final state. A restarted agent finds the container by its name and resumes. */
+/**
+ * Runs one task once, from ACCEPTED to a final state, and is the only one to start its container. A restarted agent finds the container by
+ * its name and resumes.
+ */
 export class TaskRunner {
+  readonly interruption: Interruption;
   readonly #ports: TaskPorts;
   readonly #shutdown = new AbortController();
   readonly #detached = new AbortController();
@@ -73,12 +43,25 @@ export class TaskRunner {
    */
   #verdict: Pick<TaskStatus, 'checkFailure'> = {};
   #wasHealthy: boolean;
+  /** True from an interruption until the container has become ready again. The task's state stays RUNNING meanwhile. */
+  #isRecovering = false;
+  /** Resolves when the leader has granted the lease of a fenced task to this agent. */
+  #lease: Promise<void> | undefined;
+  /** The containers whose namespaces the current run has joined, as they were at its start. */
+  #owners: ReadonlyMap<string, Container | undefined> = new Map();
 
   constructor(task: Task, name: string, ports: TaskPorts) {
     this.#task = task;
     this.#name = name;
     this.#ports = ports;
     this.#wasHealthy = task.status.state === 'RUNNING' && task.status.checkFailure === undefined;
+    this.interruption = new Interruption({
+      record: ports.interruptionRecord,
+      stop: (id, options) => this.#interrupt(id, options),
+      report: (container, goal, waitReason) => this.#reportInterruption(container, goal, waitReason),
+      clock: ports.clock,
+      log: ports.log,
+    });
   }
 
   get task(): Task {
@@ -89,8 +72,24 @@ export class TaskRunner {
     this.#done ??= this.#run();
   }
 
+  phaseOf({ name, status }: Container): ContainerPhase {
+    const { goal } = this.interruption;
+    const isOver = this.#shutdown.signal.aborted || this.#detached.signal.aborted || isFinal(this.#task.status.state);
+    if (isOver || goal === 'end') return 'ended';
+    // A container with another name belongs to a `pre_start` hook.
+    if (name !== this.#name || status === 'created') return 'starting';
+    if (goal !== undefined) return goal === 'hold' ? 'held' : 'restarting';
+    if (!isLive({ status })) return 'ended';
+    return this.#hasPendingHooks() ? 'starting' : 'running';
+  }
+
   /** Applies the leader's desired state and keeps the local status. */
   update(task: Task): void {
+    this.interruption.confirm();
+    this.#apply(task);
+  }
+
+  #apply(task: Task): void {
     if (compareTaskStates(task.desiredState, this.#task.desiredState) < 0) return;
     this.#task = { ...task, status: this.#task.status };
     // Trust the leader's record that the task was healthy, because the previous agent may have reported that and crashed before saving it.
@@ -121,10 +120,11 @@ export class TaskRunner {
   /** Handles a change of the container's health, and the start or end of a pause. */
   observe(container: Container): void {
     // Ignore health changes during a stop. The container may fail its check then, and a second signal would interrupt its shutdown.
-    if (this.#shutdown.signal.aborted) return;
+    if (this.#isStopping()) return;
     if (container.status === 'paused') return this.#reportPause(container);
     const wasPaused = this.#task.status.obstacle === 'OBSTACLE_PAUSED';
     if (wasPaused && this.#task.status.state === 'STARTING') this.#set('STARTING', {});
+    else if (wasPaused && this.#isRecovering) this.#setUnready({ error: restartingError });
     const health = container.health?.status ?? (wasPaused ? 'healthy' : undefined);
     if (health === 'unhealthy' && !this.#isSpared()) {
       if (!isFinal(this.#task.status.state)) this.#failUnhealthy(container);
@@ -134,15 +134,38 @@ export class TaskRunner {
     }
   }
 
+  #isStopping(): boolean {
+    return this.#shutdown.signal.aborted || this.interruption.stopped !== undefined;
+  }
+
   /** Reports a paused container as unhealthy, as Docker does. The task is not replaced, because a user has asked for the pause. */
   #reportPause(container: Container): void {
     const { state, obstacle } = this.#task.status;
     if (isFinal(state)) return;
     if (this.#wasHealthy) void this.#ports.serve(this.#task, 'fallback');
-    if (obstacle === 'OBSTACLE_PAUSED') return;
-    const pause = { error: 'its container is paused', obstacle: 'OBSTACLE_PAUSED' } as const;
-    if (state !== 'RUNNING') this.#set('STARTING', pause);
-    else this.#set('RUNNING', { ...this.#started(container), ...pause, checkFailure: 'CHECK_FAILS' });
+    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, 'its container is paused');
+  }
+
+  #setPaused(container: Container, error: string): void {
+    const pause = { error, obstacle: 'OBSTACLE_PAUSED' } as const;
+    if (this.#task.status.state !== 'RUNNING') this.#set('STARTING', pause);
+    else
+      this.#set('RUNNING', {
+        ...(isLive(container) && startedStatus(this.#task, container)),
+        ...pause,
+        checkFailure: 'CHECK_FAILS',
+      });
+  }
+
+  #reportInterruption(container: Container, goal: Goal, waitReason: string): void {
+    this.#isRecovering = true;
+    if (goal === 'hold') this.#setPaused(container, 'its container is stopped');
+    else this.#setUnready({ error: goal === 'run' ? waitReason || restartingError : '' });
+  }
+
+  /** Reports that the task is not ready, without a verdict on its health. */
+  #setUnready(change: Partial<TaskStatus>): void {
+    this.#set(this.#task.status.state === 'RUNNING' ? 'RUNNING' : 'STARTING', { ...change, healthy: false });
   }
 
   /**
@@ -157,7 +180,7 @@ export class TaskRunner {
 
   #awaitsHealth(): boolean {
     const { state, checkFailure } = this.#task.status;
-    return state === 'STARTING' || checkFailure !== undefined;
+    return state === 'STARTING' || checkFailure !== undefined || this.#isRecovering;
   }
 
   /**
@@ -176,7 +199,8 @@ export class TaskRunner {
     if (this.#isSpared() && hasVerdict) {
       const error = unhealthyCause(this.#task, probe, container.oomKilled);
       const checkFailure = cannotRun(probe) ? 'CHECK_CANNOT_RUN' : 'CHECK_FAILS';
-      if (error !== status.error) this.#set('RUNNING', { ...this.#started(container), error, checkFailure });
+      if (error !== status.error)
+        this.#set('RUNNING', { ...startedStatus(this.#task, container), error, checkFailure });
     } else {
       const message = `waiting for the health check: ${summarizeProbe(probe)}`;
       if (message !== status.message) this.#set('STARTING', { message });
@@ -195,16 +219,16 @@ export class TaskRunner {
     }
   }
 
-  /** The domain port on which the task must listen to become ready. It is 0 without a domain, and once the task has been ready. */
+  /** The domain port on which the task must listen to become ready. It is 0 without a domain, and once this run has been ready. */
   #awaitedPort(): number {
-    return this.#wasHealthy ? 0 : (this.#task.options?.domain?.port ?? 0);
+    return this.#wasHealthy && !this.#isRecovering ? 0 : (this.#task.options?.domain?.port ?? 0);
   }
 
   /** Whether the task listens on its domain's port. If not, the reason is put in the task's status. */
   #isListening(container: Container): boolean {
     const port = this.#awaitedPort();
     if (port === 0 || container.sandboxPath === '') return true;
-    let listeners: readonly Listener[];
+    let listeners: ReturnType<TaskPorts['listeners']>;
     try {
       listeners = this.#ports.listeners(container.sandboxPath);
     } catch {
@@ -215,13 +239,18 @@ export class TaskRunner {
     if (wait === undefined) return true;
     const { status } = this.#task;
     const { id: containerId, pid } = container;
-    const error = wait.isSuspect ? wait.reason : '';
+    const error = wait.isSuspect || status.state === 'RUNNING' ? wait.reason : '';
     const kind = wait.obstacle && { obstacle: wait.obstacle };
-    if (wait.isOverdue || status.state === 'RUNNING') {
-      if (wait.reason !== status.error)
-        this.#set('RUNNING', { ...this.#started(container), error: wait.reason, checkFailure: 'CHECK_FAILS', ...kind });
+    if (wait.isOverdue || (status.state === 'RUNNING' && !this.#isRecovering)) {
+      if (wait.reason !== status.error || status.checkFailure === undefined)
+        this.#set('RUNNING', {
+          ...startedStatus(this.#task, container),
+          error: wait.reason,
+          checkFailure: 'CHECK_FAILS',
+          ...kind,
+        });
     } else if (wait.reason !== status.message || error !== status.error)
-      this.#set('STARTING', { containerId, pid, message: wait.reason, error, ...kind });
+      this.#setUnready({ containerId, pid, message: wait.reason, error, ...kind });
     return false;
   }
 
@@ -231,11 +260,11 @@ export class TaskRunner {
     const signal = AbortSignal.any([ended, this.#detached.signal, this.#shutdown.signal]);
     const backoff = new Backoff(portChecks);
     // Serve the task's published ports meanwhile, because they need not wait for the domain's port.
-    if (!signal.aborted) await this.#ports.serve(this.#task, 'fallback');
+    if (!signal.aborted && !this.#isStopping()) await this.#ports.serve(this.#task, 'fallback');
     while (this.#awaitedPort() !== 0) {
       await sleep(this.#ports.clock, backoff.next(), signal).catch(() => undefined);
       const container = this.#ports.runtime.find(id);
-      if (signal.aborted || container === undefined || !isLive(container)) return;
+      if (signal.aborted || this.#isStopping() || container === undefined || !isLive(container)) return;
       if (container.status === 'paused') this.#reportPause(container);
       else if ((container.health?.status ?? 'healthy') === 'healthy') await this.#markRunning(container);
     }
@@ -259,12 +288,13 @@ export class TaskRunner {
     const { runtime } = this.#ports;
     await removeInitContainer(this.#task, this.#name, runtime);
     if (runtime.find(this.#name) !== undefined) await runtime.remove(this.#name, { force: true });
+    this.#ports.interruptionRecord.remove();
   }
 
   async #run(): Promise<void> {
     if (isFinal(this.#task.status.state)) return this.#stopLeftover();
     this.#set('ACCEPTED', { message: 'accepted by the node' });
-    this.update(this.#task);
+    this.#apply(this.#task);
     try {
       const container = this.#ports.runtime.find(this.#name) ?? (await this.#create());
       await this.#resume(container);
@@ -297,61 +327,93 @@ export class TaskRunner {
   }
 
   async #prepare(task: Task, signal: AbortSignal): Promise<ContainerConfig> {
-    const onWaiting = (service: string): void => this.#set('PREPARING', { message: `waiting for ${service} to start` });
-    const joined = await joinSiblings(await this.#ports.prepare(task, signal), task, {
-      ...this.#ports,
-      onWaiting,
-      signal,
-    });
+    const onWaiting = (message: string): void => this.#set(this.#task.status.state, { message });
+    const siblings = { ...this.#ports, onWaiting, signal };
+    const joined = await joinSiblings(await this.#ports.prepare(task, signal), task, siblings);
     const config = task.options?.compose === true ? { ...joined, probesEarly: true } : joined;
     return this.#ports.fence === undefined ? config : { ...config, leaseFile: this.#ports.fence.leaseFile };
   }
 
-  async #holdLease(): Promise<void> {
-    await this.#ports.fence?.hold((reason) => {
+  #holdLease(): Promise<void> | undefined {
+    return (this.#lease ??= this.#ports.fence?.hold((reason) => {
       const error = `waiting for a lease: ${reason}`;
       if (this.#task.status.error !== error) this.#set('TASK_READY', { error });
-    });
+    }));
   }
 
-  /**
-   * Recreates the task's container if it joins the namespace of another container, and that container was replaced while the task waited to
-   * start.
-   */
-  async #withLiveOwners(container: Container, signal: AbortSignal): Promise<Container> {
-    const { runtime } = this.#ports;
-    if (namespaceOwners(container.config).every((id) => runtime.find(id)?.status === 'running')) return container;
-    const config = await this.#prepare(this.#task, signal);
-    await runtime.remove(container.id);
-    const created = await runtime.create(config);
-    this.#set('TASK_READY', { containerId: created.id });
+  /** Resolves when the container may use its data, and the task holds its lease. */
+  async #admit(container: Container, onWaiting: (reason: string) => void, signal: AbortSignal): Promise<void> {
+    await this.#ports.admit(this.#task, container, onWaiting, signal);
+    const lease = this.#holdLease();
+    if (lease !== undefined) await untilAborted(lease, signal);
     signal.throwIfAborted();
-    return created;
+  }
+
+  /** Recreates the task's container until every container whose namespace it joins is ready. They may have changed while the task waited. */
+  async #withReadyOwners(prepared: Container, signal: AbortSignal): Promise<Container> {
+    const { runtime } = this.#ports;
+    let container = prepared;
+    while (!areOwnersReady(container, this.#task, this.#ports)) {
+      const config = await this.#prepare(this.#task, signal);
+      await runtime.remove(container.id);
+      container = await runtime.create(config);
+      this.#set(this.#task.status.state, { containerId: container.id });
+      signal.throwIfAborted();
+    }
+    return container;
   }
 
   async #startContainer(prepared: Container): Promise<Container> {
-    const { runtime, pendingHooks } = this.#ports;
+    const { runtime } = this.#ports;
     const signal = AbortSignal.any([this.#shutdown.signal, this.#detached.signal]);
-    await this.#ports.admit(this.#task, prepared, (error) => this.#set('TASK_READY', { error }), signal);
-    if (this.#ports.fence !== undefined) await untilAborted(this.#holdLease(), signal);
-    signal.throwIfAborted();
-    const container = await this.#withLiveOwners(prepared, signal);
+    await this.#admit(prepared, (error) => this.#set('TASK_READY', { error }), signal);
+    const container = await this.#withReadyOwners(prepared, signal);
     this.#set('STARTING', { containerId: container.id, message: 'starting' });
     // Apply a pending reload, because the secrets or configs may have changed while the container was being created.
     if (needsReload(this.#task)) await this.reload();
     await runInitContainers(this.#task, container, { runtime, signal, prepare: (task) => this.#prepare(task, signal) });
-    if (this.#task.spec.container.postStart.length === 0) return runtime.start(container.id);
-    await pendingHooks.set(true);
-    const started = await runtime.start(container.id);
-    if (signal.aborted) return started;
+    return this.#runPostStart(await this.#launch(await this.#withReadyOwners(container, signal)), signal);
+  }
+
+  /** Starts the container again if its run was interrupted. Returns undefined if the task ends instead. */
+  async #startAgain(container: Container): Promise<Container | undefined> {
+    if (this.interruption.stopped === undefined) return undefined;
+    const ended = AbortSignal.any([this.#shutdown.signal, this.#detached.signal]);
+    const admit = async (onWaiting: (reason: string) => void, signal: AbortSignal): Promise<void> => {
+      if (this.#ports.fence !== undefined) onWaiting('waiting for a lease');
+      await this.#admit(container, onWaiting, signal);
+      await waitForOwners(container, this.#task, { ...this.#ports, onWaiting, signal });
+    };
+    const launch = (): Promise<Container> => this.#launch(container);
+    return this.interruption
+      .resume({ admit, launch, finish: (started) => this.#runPostStart(started, ended) }, ended)
+      .catch((error: unknown) => {
+        this.#abandon(error instanceof Error ? error.message : String(error));
+        return undefined;
+      });
+  }
+
+  async #launch(container: Container): Promise<Container> {
+    this.#noteOwners(container);
+    if (this.#task.spec.container.postStart.length > 0) await this.#ports.pendingHooks.set(true);
+    return this.#ports.runtime.start(container.id);
+  }
+
+  #noteOwners({ config }: Container): void {
+    this.#owners = new Map(namespaceOwners(config).map((id) => [id, this.#ports.runtime.find(id)]));
+  }
+
+  async #runPostStart(started: Container, signal: AbortSignal): Promise<Container> {
+    const { runtime, pendingHooks } = this.#ports;
+    if (this.#task.spec.container.postStart.length === 0 || signal.aborted) return started;
     this.#set('STARTING', { pid: started.pid, message: 'running post_start hooks' });
     try {
-      await untilAborted(execHooks(runtime, this.#task, container.id, 'post_start'), signal);
+      await untilAborted(execHooks(runtime, this.#task, started.id, 'post_start'), signal);
       await pendingHooks.set(false);
     } catch (error) {
       this.#abandon(error instanceof Error ? error.message : String(error));
     }
-    return runtime.find(container.id) ?? started;
+    return runtime.find(started.id) ?? started;
   }
 
   #hasPendingHooks(): boolean {
@@ -365,23 +427,44 @@ export class TaskRunner {
     this.#shutdown.abort(new AppError('cancelled', reason));
   }
 
-  /**
-   * Fails the task when the container whose namespace it has joined stops. The task's replacement then joins that container's replacement.
-   */
-  async #followOwner(id: string, ended: AbortSignal): Promise<void> {
+  /** Fails the task when the run whose namespace it has joined ends. An owner that stops within its task interrupts this task first. */
+  async #followOwner(id: string, owner: Container | undefined, ended: AbortSignal): Promise<void> {
     const { runtime } = this.#ports;
-    const owner = runtime.find(id);
-    if (owner !== undefined) await runtime.wait(id, 'not-running', ended).catch(() => undefined);
-    if (!ended.aborted) this.#abandon(`${owner?.name ?? id}, whose namespace this task shares, has stopped`);
+    if (owner !== undefined && runtime.find(id)?.pid === owner.pid)
+      await runtime.wait(id, 'not-running', ended).catch(() => undefined);
+    if (ended.aborted || this.#isStopping()) return;
+    this.#abandon(`${owner?.name ?? id}, whose namespace this task shares, has stopped`);
   }
 
-  async #stopContainer(id: string): Promise<void> {
+  /** Stops the container until the owner of its namespace runs again. A one-off command fails instead, because it must not run twice. */
+  async stopWithOwner(ownerId: string): Promise<void> {
+    if (!this.#owners.has(ownerId)) return;
+    while (this.interruption.launch !== undefined) await this.interruption.launch;
+    const container = this.#ports.runtime.find(this.#name);
+    const canRestart = container !== undefined && this.phaseOf(container) === 'running' && !this.#task.options?.oneOff;
+    await (canRestart ? this.interruption.suspend(container) : this.interruption.stopped);
+  }
+
+  /** Stops the container within the task. The containers in its namespaces stop first, so that they never run without it. */
+  async #interrupt(id: string, options: StopOptions): Promise<void> {
+    const { runtime, tasks, runnerOf } = this.#ports;
+    await Promise.all(tasks().map(async (task) => runnerOf(task.id)?.stopWithOwner(id)));
+    const isRunning = (): boolean => isLive(runtime.find(id) ?? { status: 'dead' });
+    if (isRunning() && !this.#detached.signal.aborted) await this.#stopContainer(id, options);
+    if (!isRunning()) return;
+    this.#abandon('its container could not be stopped');
+    throw new AppError('failedPrecondition', `cannot stop container ${this.#name}`);
+  }
+
+  async #stopContainer(id: string, options: StopOptions = {}): Promise<void> {
     const { runtime, log } = this.#ports;
     await this.#ports.serve(this.#task, 'none');
     await execHooks(runtime, this.#task, id, 'pre_stop').catch((error: unknown) => {
       log.warn({ err: error, task: this.#task.id }, 'pre_stop hook failed; stopping the container anyway');
     });
-    await runtime.stop(id).catch((error: unknown) => log.warn({ err: error, task: this.#task.id }, 'stop failed'));
+    await runtime
+      .stop(id, options)
+      .catch((error: unknown) => log.warn({ err: error, task: this.#task.id }, 'stop failed'));
   }
 
   async #resume(container: Container): Promise<void> {
@@ -393,51 +476,70 @@ export class TaskRunner {
       this.#shutdown.signal.throwIfAborted();
       this.#detached.signal.throwIfAborted();
       current = await this.#startContainer(container);
-    } else {
-      if (isLive(container)) void this.#holdLease();
-      // Fail the task, because the interrupted hook's result is unknown and it may not be safe to repeat. The task's replacement runs all
-      // hooks.
-      if (this.#hasPendingHooks()) this.#abandon('the agent restarted before the post_start hooks had finished');
+    } else this.#adopt(container);
+    for (;;) {
+      if (isLive(current)) await this.#markStarted(current);
+      const exit = await this.#waitForExit(current);
+      const next = await this.#startAgain(current);
+      if (next === undefined) return this.#reportExit(current, exit);
+      current = next;
     }
-    if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
-      await this.#markRunning(current);
-    else if (isLive(current)) await this.#markStarting(current);
-    // Handle an unhealthy container now, because the previous agent may have crashed before it acted on the health event.
-    if (isLive(current) && current.health?.status === 'unhealthy') this.observe(current);
-    await this.#waitForExit(current);
   }
 
-  async #waitForExit(container: Container): Promise<void> {
+  /** Takes over a container that the previous agent has started. */
+  #adopt(container: Container): void {
+    const { state, pid, healthy, checkFailure } = this.#task.status;
+    this.#isRecovering = state === 'RUNNING' && (pid !== container.pid || (!healthy && checkFailure === undefined));
+    this.#noteOwners(container);
+    this.interruption.adopt(container);
+    const isInterrupted = this.interruption.goal !== undefined;
+    if (isLive(container) || isInterrupted) void this.#holdLease();
+    // Fail the task, because the interrupted hook's result is unknown and it may not be safe to repeat. The task's replacement runs all
+    // hooks.
+    if (this.#hasPendingHooks() && !isInterrupted)
+      this.#abandon('the agent restarted before the post_start hooks had finished');
+  }
+
+  async #markStarted(current: Container): Promise<void> {
+    if (this.interruption.stopped !== undefined) return;
+    if (this.#isRecovering) this.#setUnready({ ...startedStatus(this.#task, current), error: restartingError });
+    if (current.health === undefined || current.health.status === 'healthy') await this.#markRunning(current);
+    else await this.#markStarting(current);
+    // Handle an unhealthy container now, because the previous agent may have crashed before it acted on the health event.
+    if (current.health?.status === 'unhealthy') this.observe(current);
+  }
+
+  async #waitForExit(container: Container): ReturnType<Runtime['wait']> {
     const { runtime } = this.#ports;
     const { signal } = this.#shutdown;
-    const stop = (): void => void this.#stopContainer(container.id);
+    const stopNow = (): Promise<void> => this.#stopContainer(container.id);
+    // Leave a stop that is under way to finish, because a second signal would interrupt the container's shutdown.
+    const stop = (): void => void (this.interruption.stopped?.catch(stopNow) ?? stopNow());
     signal.addEventListener('abort', stop, { once: true });
     if (signal.aborted && isLive(container)) stop();
     void this.#ports.processEnd(container.pid).then(() => this.#markUnhealthy());
     const ended = new AbortController();
-    for (const id of namespaceOwners(container.config)) void this.#followOwner(id, ended.signal);
+    for (const [id, owner] of this.#owners) void this.#followOwner(id, owner, ended.signal);
     void this.#followCheck(container.id, ended.signal);
     void this.#followPort(container.id, ended.signal);
-    const { exitCode, error } = await runtime.wait(container.id);
+    const exit = await runtime.wait(container.id);
     ended.abort();
     signal.removeEventListener('abort', stop);
-    const wanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || signal.aborted;
+    return exit;
+  }
+
+  #reportExit({ id }: Container, exit: Awaited<ReturnType<Runtime['wait']>>): void {
+    const { exitCode } = exit;
+    const isWanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || this.#shutdown.signal.aborted;
     if (this.#ports.fence?.explains(exitCode) === true) this.#failure ??= 'fenced: its lease expired';
-    const { status } = this.#task;
-    const exit = error || (exitCode === 0 ? '' : `task: non-zero exit (${exitCode})`);
-    const isOutOfMemory = runtime.find(container.id)?.oomKilled === true;
-    const cause = isOutOfMemory ? outOfMemoryCause(this.#task, exit || 'a child process was killed') : exit;
-    if (this.#failure !== undefined)
-      this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure, ...this.#verdict });
-    // Keep the health check's error, so that the task history still shows why a failed update gave up on the task.
-    else if (wanted)
-      this.#set('SHUTDOWN', { exitCode, message: 'shut down', error: status.checkFailure ? status.error : '' });
-    else if (exit === '') this.#set('COMPLETE', { exitCode, message: 'finished', error: cause });
-    else this.#set('FAILED', { exitCode, message: 'failed', error: cause });
+    const isOutOfMemory = this.#ports.runtime.find(id)?.oomKilled === true;
+    if (this.#failure === undefined) this.#set(...exitStatus(this.#task, exit, { isWanted, isOutOfMemory }));
+    else this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure, ...this.#verdict });
   }
 
   async #markStarting({ id, pid }: Container): Promise<void> {
     if (this.#isSpared() && !this.#shutdown.signal.aborted) await this.#ports.serve(this.#task, 'fallback');
+    if (this.interruption.stopped !== undefined) return;
     this.#set('STARTING', { containerId: id, pid, message: 'waiting for the health check' });
   }
 
@@ -446,23 +548,13 @@ export class TaskRunner {
    * ready.
    */
   async #markRunning(container: Container): Promise<void> {
-    if (this.#shutdown.signal.aborted || !this.#isListening(container)) return;
+    if (this.#isStopping() || !this.#isListening(container)) return;
     this.#wasHealthy = true;
+    this.#isRecovering = false;
     await this.#ports.serve(this.#task, 'ready');
-    if (this.#shutdown.signal.aborted) return;
+    if (this.#isStopping()) return;
     if (this.#ports.runtime.find(container.id)?.status === 'paused') this.#reportPause(container);
-    else this.#set('RUNNING', this.#started(container));
-  }
-
-  #started(container: Container): Partial<TaskStatus> {
-    const ports = this.#task.hostPorts.map((port) => {
-      if (port.publishedPort !== 0) return port;
-      const protocol = port.protocol === 'UDP' ? 'udp' : 'tcp';
-      const bound = container.ports.filter((own) => own.protocol === protocol && own.containerPort === port.targetPort);
-      const chosen = bound.find((own) => own.hostIp === port.hostIp) ?? bound[0];
-      return { ...port, publishedPort: chosen?.hostPort ?? 0 };
-    });
-    return { containerId: container.id, pid: container.pid, message: 'started', ports };
+    else this.#set('RUNNING', startedStatus(this.#task, container));
   }
 
   /** Takes the task out of load balancing without waiting for the runtime's cleanup. */
@@ -487,37 +579,20 @@ export class TaskRunner {
   }
 
   #fail(error: unknown): void {
-    if (this.#shutdown.signal.aborted) {
-      this.#set('SHUTDOWN', { message: 'shut down before it ran' });
-      return;
-    }
-    const known = error instanceof AppError;
-    if (!known) this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed with an internal error');
-    const message = error instanceof Error ? error.message : String(error);
-    // As in Swarm, report the task as REJECTED instead of FAILED if the error is permanent on this node.
-    const state = known && ['invalid', 'notFound', 'unsupported'].includes(error.code) ? 'REJECTED' : 'FAILED';
-    this.#set(state, { message: state === 'REJECTED' ? 'preparing' : 'starting', error: message });
+    if (this.#shutdown.signal.aborted) return this.#set('SHUTDOWN', { message: 'shut down before it ran' });
+    if (!(error instanceof AppError))
+      this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed with an internal error');
+    this.#set(...errorStatus(error));
   }
 
   #set(state: TaskStatus['state'], change: Partial<TaskStatus>): void {
     if (this.#detached.signal.aborted) return;
     if (isFinal(this.#task.status.state) || compareTaskStates(state, this.#task.status.state) < 0) return;
-    const healthy = state === 'RUNNING' && change.checkFailure === undefined;
+    const healthy = change.healthy ?? (state === 'RUNNING' && change.checkFailure === undefined);
     const atMs = this.#ports.clock.now();
     const { checkFailure: _checkFailure, obstacle: _obstacle, ...kept } = this.#task.status;
     const status: TaskStatus = { ...kept, error: '', ...change, healthy, state, atMs };
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);
   }
-}
-
-/** Whether the restart policy would give the slot up if the task failed now. The leader's `restartTime` counts in the same way. */
-function isLastAttempt({ spec, attemptsAtMs }: Task, nowMs: number): boolean {
-  const { condition, maxAttempts, windowMs } = spec.restart;
-  const counted = attemptsAtMs.filter((atMs) => windowMs === 0 || atMs >= nowMs - windowMs);
-  return condition === 'RESTART_NONE' || (maxAttempts > 0 && counted.length >= maxAttempts);
-}
-
-function isLive({ status }: Container): boolean {
-  return status === 'running' || status === 'paused';
 }

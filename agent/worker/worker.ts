@@ -15,13 +15,15 @@ import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
 import { stopMsMaxOf } from './hooks.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
+import { interruptionRecordOf } from './interruption-record.ts';
 import type { NetworkSync } from './network-sync.ts';
 import { endInput, OneOffClients } from './one-off-clients.ts';
 import type { FoundPaths } from './found-paths.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskDependencies } from './task-dependencies.ts';
-import { TaskRunner, type BackendRole, type TaskRuntime } from './task-runner.ts';
+import type { BackendRole, TaskRuntime } from './task-ports.ts';
+import { TaskRunner } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 import { WriterGate } from './writer-gate.ts';
 
@@ -62,7 +64,7 @@ export class Worker {
     this.#options = options;
     this.#store = new TaskStore(join(options.directory, 'tasks'), options.log);
     this.#images = new ImageFetcher(options.images, options.clock, options.content);
-    this.#writers = new WriterGate({ ...options, runnerOf: (taskId) => this.#runners.get(taskId) });
+    this.#writers = new WriterGate({ ...options, runnerOf: (taskId) => this.runnerOf(taskId) });
     this.oneOffs = new OneOffClients(options.clock, {
       find: (taskId) => this.#runners.get(taskId)?.task,
       stop: ({ id }) => void this.#runners.get(id)?.stop(),
@@ -80,6 +82,7 @@ export class Worker {
   async start(): Promise<void> {
     const { runtime } = this.#options;
     this.#unsubscribe = runtime.subscribe((event) => {
+      if (event.action === 'start') this.logs.reopen(event.container);
       const isPause = event.action === 'pause' || event.action === 'unpause';
       const container =
         isPause || event.action.startsWith('health_status') ? runtime.find(event.containerId) : undefined;
@@ -100,6 +103,10 @@ export class Worker {
   /** The latest status of every task, to report to a new leader. */
   tasks(): readonly Task[] {
     return [...this.#runners.values()].map(({ task }) => task);
+  }
+
+  runnerOf(taskId: string): TaskRunner | undefined {
+    return this.#runners.get(taskId);
   }
 
   apply(assignments: Assignments): void {
@@ -193,8 +200,10 @@ export class Worker {
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd: this.#options.processEnd ?? processEnd,
       pendingHooks: this.#store.pendingHooks(task.id),
+      interruptionRecord: interruptionRecordOf(task.id, this.#options),
       fence: needsLease(task) ? new Fence(task.id, this.#options) : undefined,
       tasks: () => this.tasks(),
+      runnerOf: (taskId) => this.runnerOf(taskId),
       onStatus: (changed) => {
         this.#save(changed);
         this.logs.follow(changed);

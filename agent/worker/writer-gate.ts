@@ -6,7 +6,7 @@ import type { TaskRunner } from './task-runner.ts';
 export interface WriterGateOptions {
   readonly runtime: Pick<Runtime, 'list'>;
   readonly volumes: WriterVolumes;
-  readonly runnerOf: (taskId: string) => Pick<TaskRunner, 'task' | 'stop'> | undefined;
+  readonly runnerOf: (taskId: string) => Pick<TaskRunner, 'task' | 'stop' | 'interruption'> | undefined;
   readonly clock: Clock;
 }
 
@@ -71,9 +71,9 @@ export class WriterGate {
   #isActive({ status, config }: Container): boolean {
     if (status === 'running' || status === 'paused' || status === 'restarting') return true;
     const runner = this.#options.runnerOf(config.taskId ?? '');
-    return (
-      status === 'created' && runner !== undefined && this.#admitted.has(runner) && !isFinal(runner.task.status.state)
-    );
+    if (runner === undefined || isFinal(runner.task.status.state)) return false;
+    // A container that is stopped within its task keeps its claim on its data.
+    return status === 'created' ? this.#admitted.has(runner) : runner.interruption.stopped !== undefined;
   }
 }
 

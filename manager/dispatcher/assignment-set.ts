@@ -13,7 +13,7 @@ import { proxyEndpointPrefix } from '../../proto/model/routes/ingress-nodes.ts';
 import { isAdoptable } from '../../proto/model/cluster/outage.ts';
 import { hasStack } from '../../proto/model/rights/rights.ts';
 import { awaitsHooks, withoutSkippedHooks } from '../../proto/model/services/pre-start.ts';
-import type { View } from '../store/index.ts';
+import { healthyOwnersOf, type View } from '../store/index.ts';
 
 /** The objects that one node needs to run its tasks. Nothing else is included, so secrets never reach a node that does not need them. */
 export interface AssignmentSet {
@@ -65,7 +65,12 @@ export function assignmentSetOf(
       : task;
   };
   return {
-    tasks: new Map(tasks.map((task) => [task.id, withFileTrust(view, withHookDecision(assignmentOf(task)))])),
+    tasks: new Map(
+      tasks.map((task) => [
+        task.id,
+        withOwnerConditions(view, withFileTrust(view, withHookDecision(assignmentOf(task)))),
+      ]),
+    ),
     secrets: found(files('secrets'), (id) => view.get('SECRET', id)),
     configs: found(files('configs'), (id) => view.get('CONFIG', id)),
     networks: found(networks, (id) => view.get('NETWORK', id)),
@@ -89,6 +94,11 @@ function withFileTrust(view: View, task: Task): Task {
   const { mounts } = task.spec.container;
   const isUntrusted = mounts.some(({ project }) => hasStack(delegated, project?.key.split('/', 1)[0]));
   return isUntrusted ? { ...task, hasUntrustedFiles: true } : task;
+}
+
+function withOwnerConditions(view: View, task: Task): Task {
+  const names = healthyOwnersOf(view, task);
+  return names.length > 0 ? { ...task, healthyOwners: { names } } : task;
 }
 
 function slotOf({ serviceId, slot }: Task): string {
@@ -126,6 +136,7 @@ export function diffAssignmentSets(before: AssignmentSet, now: AssignmentSet): A
 function isSameAssignment(a: Task, b: Task): boolean {
   if (a === b) return true;
   if (a.reload?.sequence !== b.reload?.sequence || a.hasUntrustedFiles !== b.hasUntrustedFiles) return false;
+  if (!isEqual(a.healthyOwners, b.healthyOwners)) return false;
   return a.desiredState === b.desiredState && isEqual(a.endpointIds, b.endpointIds) && isEqual(a.spec, b.spec);
 }
 

@@ -3,7 +3,7 @@ export { createMemoryStore } from './memory.ts';
 export { Projection, type Model } from './projection.ts';
 export { Store, type Proposer, type StoreOptions } from './store.ts';
 export { type NewObject, type Transaction } from './transaction.ts';
-export { dependenciesOf, namesService } from './dependencies.ts';
+export { dependenciesOf, healthyOwnersOf, namesService } from './dependencies.ts';
 export { clusterVersion, sinceVersion5 } from './encoding.ts';
 export { type View } from './view.ts';
 export { type Batch, type Watcher } from './watch.ts';

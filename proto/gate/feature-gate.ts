@@ -6,6 +6,7 @@ import { getsSingleInterface } from '../model/network/layout.ts';
 import { isOlderThan, lastHandGatedVersion, versionOf } from '../model/cluster/format-version.ts';
 import { unfinishedUpgradeOf } from '../model/cluster/upgrade-state.ts';
 import { findLabel, label, type Holder } from '../model/labels/table.ts';
+import { holdsOnStop } from '../model/services/service-options.ts';
 import type { Labels } from '../model/labels/types.ts';
 import type { Node, Task } from '../model/objects.ts';
 import { isFenced } from '../model/cluster/outage.ts';
@@ -48,6 +49,7 @@ export function missingFeature(node: Node, task: Task): string | undefined {
   );
   if (missing.some(({ name }) => name === 'imageContent')) return 'to fetch built images';
   if (isFenced(task) && versionOf(node) < 2) return 'to fence tasks';
+  if (holdsOnStop(task) && versionOf(node) < label.onStop.since) return `for ${label.onStop.key}`;
   return missing.length > 0 ? "for the service's settings" : undefined;
 }
 

@@ -429,8 +429,8 @@ export const mutations: readonly Mutation[] = [
     world: 'agent',
     scenario: 'a job has a post_start hook',
     file: 'agent/worker/task-runner.ts',
-    find: 'if (this.#hasPendingHooks()) this.#abandon(',
-    replace: 'if (false) this.#abandon(',
+    find: 'if (this.#hasPendingHooks() && !isInterrupted)',
+    replace: 'if (false)',
   },
   {
     name: "agent: a task label makes a container the cluster's",

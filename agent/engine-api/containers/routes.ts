@@ -15,6 +15,7 @@ import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
 import { availableLimits } from './available-limits.ts';
 import { checkClusterVolumes } from './cluster-volumes.ts';
+import { isOwnedByTask, requireStandalone, runContainerCommand } from './commands.ts';
 import { execRoutes, sizeOf } from './exec.ts';
 import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
@@ -55,7 +56,7 @@ export function containerRoutes(context: ApiContext): Routes {
     'POST /containers/{id}/start': async (_, exchange) => {
       const id = exchange.parameter('id');
       const running = isRunning(runtime.get(id));
-      await runtime.start(id);
+      await runContainerCommand(context, 'start', id);
       exchange.send(running ? 304 : 204);
     },
     'POST /containers/{id}/stop deployer': [
@@ -63,7 +64,7 @@ export function containerRoutes(context: ApiContext): Routes {
       async (_, exchange) => {
         const id = exchange.parameter('id');
         const running = isRunning(runtime.get(id));
-        await runtime.stop(id, stopOptions(exchange));
+        await runContainerCommand(context, 'stop', id, stopOptions(exchange));
         exchange.send(running ? 204 : 304);
       },
     ],
@@ -77,14 +78,21 @@ export function containerRoutes(context: ApiContext): Routes {
         runtime.overrideStopTimeout(id, timeoutMs, (exchange.number('valid') ?? 0) * 1000);
       }),
     ],
-    'POST /containers/{id}/restart': act(204, (id, exchange) => runtime.restart(id, stopOptions(exchange))),
+    'POST /containers/{id}/restart': act(204, (id, exchange) =>
+      runContainerCommand(context, 'restart', id, stopOptions(exchange)),
+    ),
     'POST /containers/{id}/kill deployer': [
       ownContainer,
-      act(204, (id, exchange) => runtime.kill(id, exchange.text('signal') || 'SIGKILL')),
+      act(204, (id, exchange) =>
+        runContainerCommand(context, 'kill', id, defined({ signal: exchange.text('signal') || undefined })),
+      ),
     ],
-    'POST /containers/{id}/pause': act(204, (id) => runtime.pause(id)),
-    'POST /containers/{id}/unpause': act(204, (id) => runtime.unpause(id)),
-    'POST /containers/{id}/rename': act(204, (id, exchange) => runtime.rename(id, exchange.text('name'))),
+    'POST /containers/{id}/pause': act(204, (id) => runContainerCommand(context, 'pause', id)),
+    'POST /containers/{id}/unpause': act(204, (id) => runContainerCommand(context, 'unpause', id)),
+    'POST /containers/{id}/rename': act(204, async (id, exchange) => {
+      requireStandalone(runtime.get(id), 'name');
+      await runtime.rename(id, exchange.text('name'));
+    }),
     'POST /containers/{id}/resize deployer': [
       ownContainer,
       act(200, async (id, exchange) => {
@@ -206,6 +214,7 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   const hasPolicy = key('RestartPolicy.Name', word).read(body, {}) !== undefined;
   const restart = hasPolicy ? key('RestartPolicy', restartPolicy).read(body, {}) : undefined;
   if (restart !== undefined) checkRestartPolicy(restart);
+  if (restart !== undefined && restart.name !== 'no') requireStandalone(context.runtime.get(id), 'restart policy');
   const change = defined({ restart, limits: isEmpty(limits) ? undefined : limits });
   await context.runtime.update(id, change);
   const warnings = [...dropped, ...limitWarnings(context, limits, context.runtime.get(id))];
@@ -217,10 +226,11 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
  * replaces it inherits those volumes.
  */
 async function remove(context: ApiContext, id: string, exchange: Exchange): Promise<void> {
-  const [force, volumes] = [exchange.flag('force'), exchange.flag('v')];
+  const command = exchange.flag('force') ? 'rm -f' : 'rm';
+  const volumes = exchange.flag('v');
   const container = context.runtime.find(id);
-  if (!volumes || !container?.config.taskId) return context.runtime.remove(id, { force, volumes });
-  await context.runtime.remove(id, { force });
+  if (!volumes || !container?.config.taskId) return runContainerCommand(context, command, id, { volumes });
+  await runContainerCommand(context, command, id);
   const anonymous = container.mounts
     .flatMap(({ name }) => context.volumes.find(name) ?? [])
     .filter((one) => one.anonymous);
@@ -244,6 +254,7 @@ async function pruneStopped(context: ApiContext, exchange: Exchange, prune: Prun
     .filter((container) => !isRunning(container) && filters.labels(container.config.labels ?? {}))
     .filter(({ createdAt }) => Date.parse(createdAt) < before);
   const kept = lastOfReplicas(context.runtime.list());
+  for (const container of unused) if (await isOwnedByTask(context, container)) kept.add(container.id);
   for (const { name } of unused.filter(({ id }) => kept.has(id)))
     prune.keep(`container ${name}`, 'its service continues with its files when it starts again');
   const stopped = unused.filter(({ id, name }) => !kept.has(id) && prune.select(id, name));

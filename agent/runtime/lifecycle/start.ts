@@ -31,13 +31,14 @@ import { processIds } from '../resources/stats.ts';
 import { cgroupPathOf, gatherSpecContext, hostnameOf } from '../spec-context.ts';
 import type { ContainerEntry } from '../container-entry.ts';
 import { idMapOf } from '../security/user-namespace.ts';
-import { startWatchdog } from './watchdog.ts';
+import { endWatchdog, startWatchdog } from './watchdog.ts';
 
 /** Sets up a run and starts the main process. The caller holds the container's lock. A failure leaves nothing behind. */
 export async function startContainer(context: Context, entry: ContainerEntry): Promise<void> {
   try {
     refuseBusyLayer(context, entry);
     await refuseSecondServer(context, entry);
+    if (entry.container.startedAt !== '') await endWatchdog(context.clock, entry.container.config.leaseFile);
     const { sandbox, spec, appArmorProfile } = await setUpRun(context, entry);
     const pid = await context.seccompCache.launch(entry.id, spec, (filtered) => launch(context, entry, filtered));
     entry.markRunning();
@@ -147,7 +148,9 @@ async function launch(context: Context, entry: ContainerEntry, spec: OciSpec): P
 const netAdmin = 'CAP_NET_ADMIN';
 
 export function sandboxRequest(context: Context, entry: ContainerEntry): SandboxRequest {
-  const { network = { mode: 'networks' }, sysctls = {}, security = {}, limits } = entry.container.config;
+  const { network = { mode: 'networks' }, sysctls = {}, security = {}, limits, taskId } = entry.container.config;
+  const bound = entry.container.ports;
+  const requested = [...(network.ports ?? []), ...(network.publishAll === true ? unpublished(network) : [])];
   const own = Object.entries(sysctls).filter(([name]) => name.startsWith('net.'));
   return {
     containerId: entry.id,
@@ -156,7 +159,8 @@ export function sandboxRequest(context: Context, entry: ContainerEntry): Sandbox
     mode: network.mode,
     ...(network.joins === undefined ? {} : { joins: context.containers.get(network.joins).id }),
     attachments: network.attachments ?? [],
-    ports: [...(network.ports ?? []), ...(network.publishAll === true ? unpublished(network) : [])],
+    // A task keeps the host ports that were chosen for its first run.
+    ports: taskId && bound.length > 0 ? bound : requested,
     dns: {
       servers: network.dns?.servers ?? [],
       search: network.dns?.search ?? [],

@@ -1,8 +1,10 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Clock } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { readTextIfReadable, replaceFileSync, spawnProcess } from '../../host/index.ts';
 import { environment, type Tools } from '../processes/conmon.ts';
+import { killMatching } from '../processes/kill-matching.ts';
 
 /** Milliseconds since boot. This clock cannot be set, counts during suspend, and is the same for every process. */
 export function uptimeMs(): number {
@@ -64,4 +66,12 @@ export function startWatchdog(tools: Pick<Tools, 'runtime' | 'runtimeArgs'>, con
   if (readDeadline(leaseFile) <= uptimeMs()) {
     throw new AppError('failedPrecondition', 'the container belongs to a fenced task that holds no lease');
   }
+}
+
+/**
+ * Ends the watchdog of a container's previous run. It may sleep through the cleanup of that run, and would then kill the next run as the
+ * remains of its own.
+ */
+export async function endWatchdog(clock: Clock, leaseFile: string | undefined): Promise<void> {
+  if (leaseFile !== undefined) await killMatching(clock, `\0lease-watchdog\0${leaseFile}\0`);
 }

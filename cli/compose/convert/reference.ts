@@ -84,7 +84,7 @@ const notes: Readonly<Record<string, string>> = {
   'services.*.container_name':
     'Other services can connect to the service by its `container_name`, but its containers are named after their tasks.',
   'services.*.depends_on':
-    'Dependencies set the order of a deploy and of `tsctl stack start`, but not of restarts after a failure.',
+    'Dependencies set the order of a deploy and of `tsctl stack start`, but not of restarts after a failure, except those of a [sidecar](stack-services.md#sidecars).',
   'services.*.deploy.resources.reservations.devices': gpus,
   'services.*.entrypoint': "An empty list or an empty string removes the image's entrypoint.",
   'services.*.gpus': gpus,

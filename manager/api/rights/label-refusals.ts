@@ -17,6 +17,7 @@ const serviceLabels = [
   label.host,
   label.outagePolicy,
   label.reloadSignal,
+  label.onStop,
   label.keepScale,
   label.autoscale,
   label.memberOf,

@@ -103,6 +103,12 @@ export const label = {
     effect:
       'Sends this signal to the running tasks when a [secret or config changes](secrets-and-configs.md#reloading-by-signal), instead of replacing the tasks.',
   }),
+  onStop: service('tallship.on-stop', 6, choice({ replace: 'replace', hold: 'hold' }), {
+    gate: 'nodes',
+    default: 'replace',
+    effect:
+      'With `hold`, a container that `docker stop` has stopped [stays stopped](docker-api.md#stop-a-container-for-a-backup) until `docker start`, instead of being replaced.',
+  }),
   keepScale: service('tallship.keep-scale', 3, boolean, {
     default: 'false',
     wasExact: true,

@@ -60,6 +60,14 @@ export function groupKeyOf(service: Pick<Task, 'options'> & { readonly spec: Ser
 }
 
 /**
+ * Whether `docker stop` leaves a task's container stopped until `docker start`. It is not a stored option, so that it also works before an
+ * upgrade is finished. The client of a one-off job stops it in order to end it.
+ */
+export function holdsOnStop({ labels }: Pick<Task, 'labels'>): boolean {
+  return readLabel(labels, label.onStop) === 'hold' && !(oneOffLabel in labels);
+}
+
+/**
  * Parses a service's options from its labels, and returns undefined if no option is set. Invalid values are ignored: the API refuses them,
  * but a release that ignored a label may have stored one.
  */

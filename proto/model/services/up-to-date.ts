@@ -4,6 +4,7 @@ import { isEqual } from '../equal.ts';
 import type { Service, Task } from '../objects.ts';
 import { isFenced } from '../cluster/outage.ts';
 import { withoutVolumeSettings } from '../data/replication-options.ts';
+import { holdsOnStop } from './service-options.ts';
 
 /** The service's `mode: host` ports. Each task binds them on its own node, and keeps them as long as it runs. */
 export function hostPortsOf(service: Pick<Service, 'spec'>): PublishedPort[] {
@@ -35,6 +36,7 @@ export function isUpToDate(task: Task, service: Service): boolean {
   // A task's spec version can be newer than the service's, if the caller read the service before an update. Such a task is up to date.
   if (task.specVersion >= service.specVersion) return true;
   if (isFenced(task) !== isFenced(service.spec)) return false;
+  if (holdsOnStop(task) !== holdsOnStop(service.spec)) return false;
   return hasSameRuntime(task.spec, service.spec.task) && isEqual(task.hostPorts, hostPortsOf(service));
 }
 

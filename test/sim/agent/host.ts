@@ -11,6 +11,7 @@ import { createLog } from '../machine/modules/log.ts';
 import type { Line } from '../machine/network.ts';
 import { currentProcess, type SimProcess } from '../machine/process.ts';
 import { Violation } from '../violation.ts';
+import { runCommand, type ContainerCommand } from './commands.ts';
 import { Containers, isHook, type ContainerOptions } from './containers.ts';
 import { FakeKernel } from './kernel.ts';
 import { SimulatedPool } from './pool.ts';
@@ -64,6 +65,8 @@ export class SimulatedHost {
   readonly containers: Containers;
   readonly disk: SimulatedDisk;
   readonly pool: SimulatedPool | undefined;
+  /** How often the host has been switched on. */
+  boots = 0;
   /** The agent reads it when it starts. */
   architecture = 'amd64';
   capabilities = ['vxlan', 'macvlan', ...formatCapabilities];
@@ -79,6 +82,8 @@ export class SimulatedHost {
   readonly #knownTasks = new Map<string, Task>();
   #process: SimProcess | undefined;
   #agent: RunningAgent | undefined;
+  /** Resolves when the agent has loaded its tasks. */
+  #started = Promise.resolve();
   /** How long the agent stays away after it has died by `crashAfter`. */
   #crashMs: number | undefined;
   /** Counts stops and starts, to cancel a restart that another one has overtaken. */
@@ -163,6 +168,7 @@ export class SimulatedHost {
 
   powerOn(): void {
     if (this.isOn) return;
+    this.boots += 1;
     this.machine.powerOn();
     this.machine.disk.moveTree(runDirectory);
     this.#start();
@@ -199,6 +205,17 @@ export class SimulatedHost {
   inAgent(action: (agent: RunningAgent) => Promise<unknown> | void): void {
     const agent = this.#agent;
     if (agent !== undefined) void this.#process?.run(() => action(agent));
+  }
+
+  /**
+   * Runs a Docker command on a container, as the Docker API does, and checks that a success is true. Resolves with the error's message, or
+   * with an empty string for a success.
+   */
+  command(command: ContainerCommand, containerId: string): Promise<string> {
+    const [process, agent] = [this.#process, this.#agent];
+    if (process === undefined || agent === undefined) return Promise.resolve('the agent does not answer');
+    const host = { process, agent, started: this.#started, containers: this.containers, report: this.#options.report };
+    return runCommand(host, command, containerId);
   }
 
   /** Sends the inventory now. The agent finds changes on the disk at its next scan. */
@@ -307,7 +324,8 @@ export class SimulatedHost {
     if (!process.isAlive) return;
     this.#agent = { node, volumes, runtime };
     this.#options.onBoot?.(this.#agent);
-    await node.start();
+    this.#started = node.start();
+    await this.#started;
   }
 
   /** The agent logs an error only for a bug. */
@@ -328,6 +346,7 @@ export class SimulatedHost {
     if (!reports) return;
     const effect = `report ${reports.map(({ taskId, status }) => `${taskId} ${status?.state}`).join(', ')}`;
     if (this.#process?.mayAct(effect) !== true) throw new Error('the agent has died');
-    for (const { taskId = '', status } of reports) this.containers.checkReport(taskId, status?.state);
+    for (const { taskId = '', status } of reports)
+      this.containers.checkReport(taskId, status?.state, status?.healthy === true);
   }
 }

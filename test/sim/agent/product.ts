@@ -5,3 +5,5 @@ installMachine();
 export const { WorkerNode } = await import('../../../agent/worker-node.ts');
 export const { openVolumeStore } = await import('../../../agent/volume/index.ts');
 export const { blankContainer } = await import('../../../agent/runtime/lifecycle/create.ts');
+export const { containerCommands, runContainerCommand } =
+  await import('../../../agent/engine-api/containers/commands.ts');

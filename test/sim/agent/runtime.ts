@@ -6,7 +6,7 @@ import { untilAborted } from '../../../proto/base/index.ts';
 import { normalizeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { SimProcess } from '../machine/process.ts';
-import type { Containers } from './containers.ts';
+import { isLive, type Containers } from './containers.ts';
 import { blankContainer } from './product.ts';
 
 const stepMsMax = 200;
@@ -119,7 +119,7 @@ export class FakeRuntime implements WorkerRuntime {
 
   async start(reference: string): Promise<Container> {
     await this.#perform('start', reference);
-    const container = this.#get(reference);
+    const container = this.get(reference);
     if (container.status === 'running') return container;
     const { disk } = this.#process.machine;
     // Like a database, the process initializes its directories.
@@ -127,24 +127,54 @@ export class FakeRuntime implements WorkerRuntime {
     disk.syncNames();
     if (!this.#containers.start(container)) throw new AppError('failedPrecondition', 'cannot start the process');
     this.#checkHealth(container.id);
-    return this.#get(reference);
+    return this.get(reference);
   }
 
   async stop(reference: string): Promise<void> {
     await this.#perform('stop', reference, 1);
-    const container = this.#get(reference);
-    if (container.status === 'running') this.#containers.signal(container);
+    const container = this.get(reference);
+    if (isLive(container)) this.#containers.signal(container);
     await this.wait(reference);
   }
 
-  async kill(reference: string, signal = 'KILL'): Promise<void> {
+  async restart(reference: string): Promise<void> {
+    await this.stop(reference);
+    await this.start(reference);
+  }
+
+  pause(reference: string): Promise<void> {
+    return this.#changeStatus(reference, 'pause', 'running', 'paused');
+  }
+
+  async unpause(reference: string): Promise<void> {
+    await this.#changeStatus(reference, 'unpause', 'paused', 'running');
+    this.#checkHealth(this.get(reference).id);
+  }
+
+  async #changeStatus(
+    reference: string,
+    action: string,
+    from: Container['status'],
+    to: Container['status'],
+  ): Promise<void> {
+    await this.#perform(action, reference, 5);
+    const { id, status } = this.get(reference);
+    if (status !== from) throw new AppError('conflict', `container ${reference} is not ${from}`);
+    this.#containers.change(id, action, { status: to });
+  }
+
+  async kill(reference: string, signal = 'SIGKILL'): Promise<void> {
     await this.#perform(`send ${signal} to`, reference, 1);
-    this.#containers.note(this.#get(reference), signal);
+    const container = this.get(reference);
+    this.#containers.note(container, signal);
+    if (signal !== 'SIGKILL') return;
+    if (!isLive(container)) throw new AppError('conflict', `container ${reference} is not running`);
+    this.#containers.exit(container.id, 137);
   }
 
   async rewriteFiles(reference: string): Promise<void> {
     await this.#perform('rewrite the files of', reference, 5);
-    this.#containers.note(this.#get(reference), 'rewrite');
+    this.#containers.note(this.get(reference), 'rewrite');
   }
 
   async attach(reference: string): Promise<never> {
@@ -152,16 +182,16 @@ export class FakeRuntime implements WorkerRuntime {
   }
 
   async remove(reference: string, { force = false }: { readonly force?: boolean } = {}): Promise<void> {
-    this.#get(reference);
+    this.get(reference);
     await this.#perform('remove', reference, 20);
     const container = this.find(reference);
-    if (container?.status === 'running' && !force) throw new AppError('conflict', `${reference} is running`);
+    if (isLive(container) && !force) throw new AppError('conflict', `${reference} is running`);
     if (container !== undefined) this.#containers.remove(container);
   }
 
   async wait(reference: string, _condition?: string, signal?: AbortSignal): ReturnType<Runtime['wait']> {
-    const container = this.#get(reference);
-    if (container.status !== 'running') return container;
+    const container = this.get(reference);
+    if (!isLive(container)) return container;
     const { promise, resolve } = Promise.withResolvers<Container>();
     const unsubscribe = this.subscribe((event) => {
       if (event.action === 'die' && event.containerId === container.id) resolve(event.container);
@@ -170,7 +200,8 @@ export class FakeRuntime implements WorkerRuntime {
   }
 
   async processEnd(pid: number): Promise<void> {
-    if (this.find(`c${pid}`) !== undefined) await this.wait(`c${pid}`);
+    const container = pid === 0 ? undefined : this.list().find((one) => one.pid === pid);
+    if (container !== undefined) await this.wait(container.id);
   }
 
   /** A command dies with the agent, so it counts as run only when it has finished. */
@@ -178,7 +209,7 @@ export class FakeRuntime implements WorkerRuntime {
     ...[reference, { command }]: Parameters<Runtime['execCollect']>
   ): ReturnType<Runtime['execCollect']> {
     await this.#perform(`run ${command.join(' ')} in`, reference, 50);
-    const container = this.#get(reference);
+    const container = this.get(reference);
     if (container.status !== 'running') throw new AppError('conflict', `container ${reference} is not running`);
     this.#containers.note(container, command.join(' '));
     return { exitCode: 0, output: '' };
@@ -224,7 +255,7 @@ export class FakeRuntime implements WorkerRuntime {
     });
   }
 
-  #get(reference: string): Container {
+  get(reference: string): Container {
     const container = this.find(reference);
     if (container === undefined) throw new AppError('notFound', `No such container: ${reference}`);
     return container;

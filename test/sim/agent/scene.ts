@@ -5,6 +5,7 @@ import type { Task } from '../../../proto/model/index.ts';
 import type { SimulatedCluster } from '../control-plane/cluster.ts';
 import { stateDirectory } from '../control-plane/disk.ts';
 import { Violation } from '../violation.ts';
+import type { ContainerCommand } from './commands.ts';
 import { runDirectory, type SimulatedHost } from './host.ts';
 import { newContainer } from './runtime.ts';
 
@@ -40,6 +41,15 @@ export class Scene {
   async update(): Promise<void> {
     await this.cluster.update(this.#serviceId, (spec) => ({ ...spec, task: { ...spec.task, forceUpdate: 1 } }));
     await this.until('the update', () => this.running()?.task.spec.forceUpdate === 1);
+  }
+
+  /** Runs a Docker command on a task's container, and returns its error. */
+  async command(command: ContainerCommand, { nodeId, status }: Task): Promise<string> {
+    let error: string | undefined;
+    const host = this.cluster.agents.find((one) => one.nodeId === nodeId);
+    void host?.command(command, status.containerId).then((result) => (error = result));
+    await this.until(`the end of ${command}`, () => error !== undefined);
+    return error ?? '';
   }
 
   /** Repeats the request until a move succeeds, as a user would. */
@@ -95,6 +105,9 @@ export class Scene {
 
   /** Each task appends a row to each of its mounts, where it must find the rows of all earlier tasks. */
   #checkStart({ id, nodeId, status, createdAtMs }: Task): void {
+    const [other] = this.cluster.agents.flatMap((host) => host.running());
+    if (other !== undefined)
+      this.#violation ??= new Violation('never two running containers of one slot', `${id} starts beside ${other.id}`);
     if (createdAtMs < this.#newestStartedMs)
       this.#violation ??= new Violation('a replaced task never starts', `${id} starts on ${nodeId}`);
     this.#newestStartedMs = createdAtMs;

@@ -99,6 +99,11 @@ export interface TaskInput {
    */
   'hasRestartLease'?: (boolean);
   /**
+   * The services whose namespaces the task shares, and which must be healthy whenever its container starts (`service_healthy`). It is set
+   * only for the agent, from the dependencies that the stack's last deployment stores.
+   */
+  'healthyOwners'?: (_tallship_v1_ServiceNamesInput);
+  /**
    * Why the task keeps running although it is due to stop: another member of its group has to be healthy first, or a job has to end.
    */
   'waitsFor'?: (string);
@@ -207,6 +212,11 @@ export interface Task {
    * True while the task may still be running on the longer lease that covers a restart of its agent.
    */
   'hasRestartLease'?: (boolean);
+  /**
+   * The services whose namespaces the task shares, and which must be healthy whenever its container starts (`service_healthy`). It is set
+   * only for the agent, from the dependencies that the stack's last deployment stores.
+   */
+  'healthyOwners'?: (_tallship_v1_ServiceNames);
   /**
    * Why the task keeps running although it is due to stop: another member of its group has to be healthy first, or a job has to end.
    */

@@ -1,0 +1,127 @@
+/** What Docker's container commands do to a task's container. The manual shows the table in reference/docker-api.md. */
+import { label } from '../../../proto/model/labels/table.ts';
+import { holdsOnStop } from '../../../proto/model/services/service-options.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { signalNumber, type Container, type Runtime, type StopOptions } from '../../runtime/index.ts';
+import type { ContainerPhase } from '../../worker/container-phase.ts';
+import type { TaskRunner } from '../../worker/task-runner.ts';
+
+export const containerCommands = ['start', 'stop', 'restart', 'kill', 'pause', 'unpause', 'rm', 'rm -f'] as const;
+export type ContainerCommand = (typeof containerCommands)[number];
+
+export interface CommandPorts {
+  readonly runtime: Pick<Runtime, 'get' | 'start' | 'stop' | 'restart' | 'kill' | 'pause' | 'unpause' | 'remove'>;
+  /** Finds the runner of a task. Absent if this agent cannot be part of a cluster. */
+  readonly findRunner?: (taskId: string) => Promise<TaskRunner | undefined>;
+}
+
+/**
+ * * `pass`: the runtime treats the container like any other. If its process exits, the task ends.
+ * * `end`: the same, but the task ends even if the container was to run again.
+ * * `hold`: the container stops, and the task waits for a `run`.
+ * * `run`: the container stops, unless it is stopped already, and starts again within the task.
+ * * `check`: nothing happens, and the command fails unless the container runs.
+ *
+ * No action lets the runtime start the container, because only the task's runner may.
+ */
+type Action = 'pass' | 'end' | 'hold' | 'run' | 'check' | 'refuse';
+
+const actions: Record<ContainerCommand | 'stop with hold', Record<ContainerPhase, Action>> = {
+  start: { starting: 'check', running: 'check', restarting: 'run', held: 'run', ended: 'check' },
+  restart: { starting: 'refuse', running: 'run', restarting: 'run', held: 'run', ended: 'refuse' },
+  stop: { starting: 'pass', running: 'end', restarting: 'end', held: 'end', ended: 'pass' },
+  'stop with hold': { starting: 'refuse', running: 'hold', restarting: 'hold', held: 'hold', ended: 'pass' },
+  kill: { starting: 'pass', running: 'pass', restarting: 'pass', held: 'pass', ended: 'pass' },
+  pause: { starting: 'pass', running: 'pass', restarting: 'refuse', held: 'refuse', ended: 'pass' },
+  // A held container is reported as a paused one, so the advice for that must work.
+  unpause: { starting: 'pass', running: 'pass', restarting: 'pass', held: 'run', ended: 'pass' },
+  rm: { starting: 'pass', running: 'pass', restarting: 'refuse', held: 'end', ended: 'pass' },
+  'rm -f': { starting: 'pass', running: 'end', restarting: 'end', held: 'end', ended: 'pass' },
+};
+
+const refusals: Record<ContainerPhase, string> = {
+  starting: 'its task is still starting; try again when the task runs',
+  running: 'it is paused; unpause it instead',
+  restarting: 'it is restarting',
+  held: 'it is stopped',
+  ended:
+    'its task has ended, and a task runs only once; `tsctl service update --force SERVICE` starts new tasks, ' +
+    `and the service label ${label.onStop.key}=hold keeps a stopped container's task for a later start`,
+};
+
+/** Runs a command on any container. `options.volumes` also removes the anonymous volumes of a removed container. */
+export async function runContainerCommand(
+  { runtime, findRunner }: CommandPorts,
+  command: ContainerCommand,
+  reference: string,
+  options: StopOptions & { readonly volumes?: boolean } = {},
+): Promise<void> {
+  const { id, config } = runtime.get(reference);
+  if (!config.taskId) return passToRuntime(runtime, command, reference, options);
+  // Refuse an invalid signal before the task is affected.
+  if (options.signal !== undefined) signalNumber(options.signal);
+  const runner = await findRunner?.(config.taskId);
+  while (runner?.interruption.launch !== undefined) await runner.interruption.launch;
+  const container = runtime.get(id);
+  const phase = runner?.phaseOf(container) ?? 'ended';
+  const holds = runner !== undefined && holdsOnStop(runner.task);
+  const refusal = (reason = refusals[phase]): AppError =>
+    new AppError('conflict', `cannot ${command} container ${container.name}: ${reason}`);
+  switch (actions[command === 'stop' && holds ? 'stop with hold' : command][phase]) {
+    case 'end':
+      await runner?.interruption.end();
+      return passToRuntime(runtime, command, id, options);
+    case 'pass':
+      return passToRuntime(runtime, command, id, options);
+    case 'hold':
+      return runner?.interruption.hold(container, options);
+    case 'run':
+      if (runner?.task.options?.oneOff === true) throw refusal('a command of `tsctl stack run` runs only once');
+      return runner?.interruption.restart(container, options);
+    case 'check':
+      if (container.status === 'running') return;
+      throw refusal();
+    case 'refuse':
+      throw refusal();
+  }
+}
+
+async function passToRuntime(
+  runtime: CommandPorts['runtime'],
+  command: ContainerCommand,
+  reference: string,
+  { volumes = false, ...options }: StopOptions & { readonly volumes?: boolean },
+): Promise<void> {
+  switch (command) {
+    case 'start':
+      await runtime.start(reference);
+      return;
+    case 'stop':
+    case 'restart':
+      return runtime[command](reference, options);
+    case 'kill':
+      return runtime.kill(reference, options.signal ?? 'SIGKILL');
+    case 'pause':
+    case 'unpause':
+      return runtime[command](reference);
+    case 'rm':
+    case 'rm -f':
+      return runtime.remove(reference, { force: command === 'rm -f', volumes });
+  }
+}
+
+/** Whether the container's task has not ended, so that the container may yet run. */
+export async function isOwnedByTask({ findRunner }: CommandPorts, container: Container): Promise<boolean> {
+  const { taskId } = container.config;
+  const runner = taskId ? await findRunner?.(taskId) : undefined;
+  return runner !== undefined && runner.phaseOf(container) !== 'ended';
+}
+
+/**
+ * Refuses a change that would take a container away from its task. The runner finds the container by its name, and a restart policy would
+ * start it after the task has ended.
+ */
+export function requireStandalone({ name, config }: Container, property: 'name' | 'restart policy'): void {
+  if (!config.taskId) return;
+  throw new AppError('conflict', `cannot change the ${property} of container ${name}: its service decides that`);
+}

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
+import { readTextIfReadable } from '../../host/index.ts';
+import { makeTestHost } from '../testing/test-host.ts';
+import { uptimeMs, writeDeadline } from './watchdog.ts';
+
+if (inOwnMounts(import.meta.filename)) {
+  test("a restart ends the previous run's watchdog, which would kill the new run", async (t) => {
+    const host = makeTestHost();
+    const runtime = await host.open();
+    t.after(() => host.destroy(runtime));
+    const leaseFile = join(host.directory, 'lease');
+    writeDeadline(leaseFile, uptimeMs() + 600_000);
+    const watchedPids = (): Set<string | undefined> => {
+      const commands = readdirSync('/proc').map((pid) => readTextIfReadable(`/proc/${pid}/cmdline`)?.split('\0') ?? []);
+      return new Set(
+        commands.filter((args) => args.includes(leaseFile)).map((args) => args[args.indexOf(leaseFile) + 1]),
+      );
+    };
+    const { id } = await runtime.create({ name: '', image: 'busybox', command: ['sleep', '1000'], leaseFile });
+    await runtime.start(id);
+    await runtime.restart(id, { signal: 'KILL' });
+    assert.deepEqual(watchedPids(), new Set([String(runtime.get(id).pid)]));
+  });
+}
