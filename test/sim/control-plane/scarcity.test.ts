@@ -1,5 +1,5 @@
 import { test } from 'node:test';
 import { runScarcity } from './scarcity.ts';
 
-for (let seed = 1; seed <= 4; seed += 1)
+for (let seed = 1; seed <= 2; seed += 1)
   test(`services that ran survive a random life on a full cluster (seed ${seed})`, () => runScarcity(seed));

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { createRandom, type Random } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { containerCommands } from '../agent/commands.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { gibibyte, ScarceCluster } from './scarce-cluster.ts';
 
 const stepsMax = 20;
@@ -43,6 +45,7 @@ class Run {
       [`crash one task of ${name}`]: () => this.#crash(name, 1),
       [`crash all tasks of ${name}`]: () => this.#crash(name, Infinity),
       [`crash ${name} between two leaders`]: () => scarce.changeLeader(() => this.#crash(name, 1)),
+      [`docker commands on ${name}`]: () => this.#sendCommands(name),
       [`drain ${agent.nodeId}`]: () => scarce.setAvailability(agent.nodeId, 'drain'),
       [`activate ${agent.nodeId}`]: () => scarce.setAvailability(agent.nodeId, 'active'),
       [`reboot ${agent.nodeId}`]: () => this.#reboot(agent),
@@ -116,7 +119,21 @@ class Run {
     for (const task of this.#scarce.running(name).slice(0, count)) this.#scarce.crash(task);
   }
 
-  async #reboot(agent: ScarceCluster['cluster']['agents'][number]): Promise<void> {
+  /** Sends a few commands to one task's container, whatever has become of it. The host checks that each success is true. */
+  async #sendCommands(name: string): Promise<void> {
+    const { agents, world } = this.#scarce.cluster;
+    const [task] = this.#scarce.running(name);
+    const agent = agents.find(({ nodeId }) => nodeId === task?.nodeId);
+    if (task === undefined || agent === undefined) return;
+    const commands = Array.from({ length: 3 }, () => this.#pick(containerCommands));
+    // A container that stayed paused would rightly count as missing.
+    for (const command of [...commands, 'unpause' as const]) {
+      await world.runUntil(agent.command(command, task.status.containerId));
+      await this.#scarce.wait(this.#random() * 2);
+    }
+  }
+
+  async #reboot(agent: SimulatedHost): Promise<void> {
     agent.powerOff(this.#random() * 25_000);
     // No command can be truthful about a node before the leader has noticed its silence.
     await this.#scarce.wait(8);
