@@ -60,8 +60,8 @@ export function groupKeyOf(service: Pick<Task, 'options'> & { readonly spec: Ser
 }
 
 /**
- * Whether `docker stop` leaves a task's container stopped until `docker start`. It is not a stored option, so that it also works before an
- * upgrade is finished. The client of a one-off job stops it in order to end it.
+ * Whether `docker stop` leaves a task's container stopped until `docker start`. A one-off job is never held, because its client stops it in
+ * order to end it.
  */
 export function holdsOnStop({ labels }: Pick<Task, 'labels'>): boolean {
   return readLabel(labels, label.onStop) === 'hold' && !(oneOffLabel in labels);

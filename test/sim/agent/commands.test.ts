@@ -214,11 +214,13 @@ describe('a held container', () => {
     assert.deepEqual([site.task('db').id === task.id, site.host.running().length], [false, 1]);
   });
 
-  it('is held before an upgrade is finished, and is kept off a node of the previous release', async (t) => {
-    const site = await Site.open(t, { db: database }, 5);
-    assert.equal(await site.docker('stop', site.task('db')), '');
-    await site.settle();
-    assert.deepEqual(site.host.running(), []);
+  it('is refused until an upgrade is finished', async (t) => {
+    const site = await Site.open(t, undefined, 5);
+    assert.match(await site.deploy({ db: database }), /tallship.on-stop.*finish the upgrade first/);
+  });
+
+  it('is kept off a node of the previous release', async (t) => {
+    const site = await Site.open(t);
     site.host.capabilities = site.host.capabilities.filter((name) => name !== formatCapabilities.at(-1));
     site.host.restart(500);
     await site.settle();
