@@ -1,7 +1,7 @@
 import { matchesPeer, type PolicyDirection, type PolicyRule } from '../../../proto/model/network/policy.ts';
 import { ingressAddresses, ingressDevice, type Cluster } from '../namespaces/host-plan.ts';
 import { families, type Family } from '../ip.ts';
-import { gatewayPrefix } from '../gateway/addresses.ts';
+import { gatewayPrefix, translationsOf } from '../gateway/addresses.ts';
 import { withoutPrefixLength } from '../records.ts';
 import { addCounting } from './counters.ts';
 import { advertisedAddress, asNumber, bindingRules, macOf, neighbourDiscovery, rulesOf } from './guard.ts';
@@ -100,7 +100,25 @@ export function gatewayRulesOf(
   nodes: Nodes,
 ): readonly PolicyRule[] | undefined {
   const rules = rulesOf(guard, direction);
-  return rules && direction === 'allow-from' ? [...rules, ...meshRules(rules, nodes)] : rules;
+  return (
+    rules && [...rules, ...hostRules(rules, guard), ...(direction === 'allow-from' ? meshRules(rules, nodes) : [])]
+  );
+}
+
+const subnetRulesFor = (rules: readonly PolicyRule[], address = ''): PolicyRule[] =>
+  rules.filter((rule) => rule.kind === 'PEER_SUBNET' && matchesPeer(rule, { address }, false));
+
+const forAddress = (rule: PolicyRule, address: string): PolicyRule => ({
+  ...rule,
+  peer: `${address}/${address.includes(':') ? 128 : 32}`,
+});
+
+/** Repeats the rules that cover the network's gateway address for the address that the host has in its place. */
+function hostRules(rules: readonly PolicyRule[], { sandbox, record }: Guard): PolicyRule[] {
+  const translations = translationsOf(sandbox.endpoints.filter(({ outer }) => outer === record));
+  return [...translations.values()]
+    .filter(({ isHost }) => isHost)
+    .flatMap(({ inner, outer }) => subnetRulesFor(rules, inner).map((rule) => forAddress(rule, outer)));
 }
 
 /**
@@ -108,14 +126,12 @@ export function gatewayRulesOf(
  * ports that the policy opens to both that peer and this node; see `PolicyParty.sharedBy`.
  */
 function meshRules(rules: readonly PolicyRule[], { self, peers }: Nodes): PolicyRule[] {
-  const admitting = (address = ''): PolicyRule[] =>
-    rules.filter((rule) => rule.kind === 'PEER_SUBNET' && matchesPeer(rule, { address }, false));
-  const own = admitting(self?.network.vtepAddress);
+  const own = subnetRulesFor(rules, self?.network.vtepAddress);
   return (own.length === 0 ? [] : peers).flatMap(({ network }) => {
-    const shared = admitting(network.vtepAddress).flatMap((theirs) => own.flatMap((one) => sharedPorts(one, theirs)));
-    return ingressAddresses(network).flatMap((address) =>
-      shared.map((rule) => ({ ...rule, peer: `${address}/${address.includes(':') ? 128 : 32}` })),
+    const shared = subnetRulesFor(rules, network.vtepAddress).flatMap((theirs) =>
+      own.flatMap((one) => sharedPorts(one, theirs)),
     );
+    return ingressAddresses(network).flatMap((address) => shared.map((rule) => forAddress(rule, address)));
   });
 }
 

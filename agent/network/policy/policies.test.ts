@@ -277,6 +277,13 @@ test('allow-to limits outbound traffic, the host itself and published ports, but
   await receives(nameServer.received, ['query']);
 });
 
+test('a rule can name the host by the address that the container has for it', async () => {
+  const gateway = /via (\S+)/.exec(await sh(box(web), 'ip route show default'))?.[1] ?? '';
+  await spread({ web: testPolicy({ to: [`${gateway}/32 tcp 80`] }) });
+  assert.deepEqual([await tryPort(box(web), gateway, 80), await tryPort(box(web), gateway, 81)], ['open', refused]);
+  assert.equal(await tryPort(box(web), outside.ipv4, 80), refused);
+});
+
 test('another address on the gateway bridge does not escape allow-to', async (t) => {
   await spread({ web: testPolicy({ to: ['external udp 5021'] }) });
   const forged = (await addressOf(web, `dev ${exit}`)).replace(/\d+$/, '200');
