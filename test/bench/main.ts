@@ -32,6 +32,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   diagnosis: () => import('./diagnosis.ts'),
   bandwidth: () => import('./bandwidth.ts'),
   encryption: () => import('./encryption.ts'),
+  'kernel-wireguard': () => import('./kernel-wireguard.ts'),
   ingress: () => import('./ingress.ts'),
   remote: () => import('./remote.ts'),
   runtime: () => import('./runtime.ts'),

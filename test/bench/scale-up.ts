@@ -14,7 +14,7 @@ import { boxImage, withSystem, type System } from './two-systems.ts';
 export const parts: readonly string[] = ['release', 'swarm', 'bare', 'alone'];
 export const options: readonly string[] = ['hosts', 'tasks', 'rounds', 'image'];
 
-const baseline = 'b18d9c5f';
+const baseline = '0bbc13b6';
 /** The tasks are listed rarely, because the daemon that answers is being measured. */
 const pollMs = 250;
 const scalingMsMax = 900_000;
