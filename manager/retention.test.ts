@@ -79,12 +79,12 @@ it('the health series of removed services are not retained, even if they are rep
 
 it('released ports are not retained', () => {
   const services = Array.from({ length: 100 }, (_, at) =>
-    decode('Service', encode('Service', { ports: [{ publishedPort: 8000 + at }] })),
+    decode('Service', encode('Service', { ports: [{ publishedPort: 8000 + 500 * at }] })),
   );
   const registry = new PortRegistry();
   for (const service of services) registry.reserve(service);
-  const before = queryObjects(Map, { format: 'count' });
+  const before = queryObjects(Set, { format: 'count' });
   for (const service of services) registry.release(service);
-  assert.ok(before - queryObjects(Map, { format: 'count' }) >= services.length);
+  assert.ok(before - queryObjects(Set, { format: 'count' }) >= services.length);
   for (const port of services.flatMap(({ ports }) => ports)) assert.equal(registry.conflict('other', port), undefined);
 });

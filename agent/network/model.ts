@@ -12,6 +12,7 @@ import { hostAliasOf } from './gateway/gateway-plan.ts';
 import { gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './namespaces/host-plan.ts';
 import { applyIncrement, selectPeers, type PeerChange } from './namespaces/increments.ts';
 import { memoize } from '../../proto/base/memoize.ts';
+import { expandPorts, mergePorts } from '../../proto/model/network/port-range.ts';
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './namespaces/plan.ts';
 import { RecordStore } from './record-store.ts';
@@ -65,7 +66,21 @@ function parseCluster(value: unknown, lines: readonly unknown[]): ClusterRecord 
   }
   const published = changes.findLast((change) => change.published !== undefined)?.published ?? [];
   // `usesMesh` defaults to true, because an older agent always set up the routing mesh, which may still carry connections.
-  return { nodeId: first.nodeId, usesMesh: first.usesMesh ?? true, nodes: [...nodes.values()], published };
+  return {
+    nodeId: first.nodeId,
+    usesMesh: first.usesMesh ?? true,
+    nodes: [...nodes.values()],
+    published: withPorts(published, mergePorts),
+  };
+}
+
+/** Converts between ranges and the single ports in the stored record, which the previous release must be able to read. */
+function withPorts(services: readonly PublishedService[], convert: typeof expandPorts): PublishedService[] {
+  const converted = <T extends Pick<PublishedService, 'ports'>>(one: T): T => ({ ...one, ports: convert(one.ports) });
+  return services.map(({ retained, ...service }) => ({
+    ...converted(service),
+    ...(retained && { retained: { groups: retained.groups.map(converted) } }),
+  }));
 }
 
 function parseIndex(value: unknown, lines: readonly unknown[]): NetworkIndex | undefined {
@@ -282,7 +297,7 @@ class Model {
   async setPublished(published: readonly PublishedService[]): Promise<void> {
     this.published = published;
     this.changes.published.notify();
-    await this.#saveCluster({ published });
+    await this.#saveCluster({ published: withPorts(published, expandPorts) });
   }
 
   async setNodes(nodes: readonly NodeAddress[]): Promise<void> {
@@ -323,9 +338,10 @@ class Model {
   }
 
   async #saveCluster(change?: ClusterChange): Promise<void> {
-    const whole = { nodeId: this.nodeId, nodes: this.nodes, published: this.published, usesMesh: this.usesMesh };
-    if (change === undefined) await this.#clusterStore.write('cluster', whole);
-    else await this.#clusterStore.append('cluster', change, () => whole);
+    const { nodeId, nodes, published, usesMesh } = this;
+    const whole = (): ClusterRecord => ({ nodeId, nodes, published: withPorts(published, expandPorts), usesMesh });
+    if (change === undefined) await this.#clusterStore.write('cluster', whole());
+    else await this.#clusterStore.append('cluster', change, whole);
   }
 
   cluster(): Cluster {

@@ -1,6 +1,8 @@
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/health/telemetry.ts';
 import { memoize } from '../../proto/base/memoize.ts';
+import { hasTarget, publishes } from '../../proto/model/network/port-range.ts';
+import { bindingRanges } from '../network/ports/binding-ranges.ts';
 import { innerAddress, innerOf } from '../network/gateway/addresses.ts';
 import { parseSubnets, subnetHas } from '../network/ip.ts';
 import type { NetworkModel } from '../network/model.ts';
@@ -85,7 +87,7 @@ export class FlowNames {
 
   publishedService(address: string, protocol: string, port: number): FlowPeer | undefined {
     const found = this.#view.published.find(({ ports }) =>
-      ports.some((one) => one.publishedPort === port && one.protocol.toLowerCase() === protocol),
+      ports.some((one) => publishes(one, port) && one.protocol.toLowerCase() === protocol),
     );
     return found && { kind: 'service', address, name: found.name, service: found.name, nodeId: '' };
   }
@@ -130,7 +132,7 @@ export class FlowNames {
   /** Names an inbound connection that reached the container through the host. */
   #arrival(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow {
     const isPublished =
-      container.sandbox.ports.some(({ containerPort }) => containerPort === port) ||
+      bindingRanges(container.sandbox.ports).some((one) => hasTarget(one, port)) ||
       this.#publishesTarget(container.service, port);
     const [source, destination] = [this.#hostSeenFrom(container, peer), this.container(container, target)];
     return { source, destination, protocol, port, network: '', via: isPublished ? 'published' : '' };
@@ -138,7 +140,7 @@ export class FlowNames {
 
   #publishesTarget(service: string, port: number): boolean {
     return this.#view.published.some(
-      ({ name, ports }) => name === service && ports.some(({ targetPort }) => targetPort === port),
+      ({ name, ports }) => name === service && ports.some((one) => hasTarget(one, port)),
     );
   }
 

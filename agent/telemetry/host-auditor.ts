@@ -12,6 +12,7 @@ import type { Listener, Observation } from '../../proto/model/index.ts';
 import { isCrowded, isFull, readKernelTables, type KernelTable } from '../../proto/model/network/kernel-tables.ts';
 import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
+import { numbersOf } from '../../proto/model/network/port-range.ts';
 import { listenersIn, probeHalfOpen, type HostNetwork } from '../network/index.ts';
 import { withoutPrefixLength } from '../network/records.ts';
 import { examineHost, HostFindings } from './host-findings.ts';
@@ -213,7 +214,7 @@ export function auditedHost(
         const ofMesh = (published.get(serving) ?? []).filter(({ protocol }) => protocol === 'TCP');
         const ofHost = ports.filter(({ protocol }) => protocol === 'tcp');
         const all = [
-          ...ofMesh.map(({ targetPort }) => targetPort),
+          ...ofMesh.flatMap((port) => numbersOf(port, 'targetPort')),
           ...ofHost.map(({ containerPort }) => containerPort),
         ];
         const service = all.length === 0 || mode !== 'networks' ? '' : serviceOf(containerId);

@@ -1,4 +1,5 @@
 import type { PortProbe } from '../../proto/gen/tallship/v1/PortProbe.ts';
+import { countOf, numbersOf } from '../../proto/model/network/port-range.ts';
 import type { HostNetwork } from '../network/index.ts';
 
 /** A published TCP port of one node. */
@@ -45,8 +46,11 @@ export function publishedTargets(
   const targetsOf = (nodeId: string, address: string, own: typeof services): PortTarget[] =>
     (address === '' ? [] : own)
       .flatMap(({ ports }) => ports.filter(({ protocol, hostIp }) => protocol === 'TCP' && hostIp === ''))
+      // Take the shortest ranges first, so that a long one does not use up the limit.
+      .sort((a, b) => countOf(a) - countOf(b))
+      .flatMap((range) => numbersOf(range, 'publishedPort', portsMax))
       .slice(0, portsMax)
-      .map(({ publishedPort }) => ({ nodeId, address, port: publishedPort }));
+      .map((port) => ({ nodeId, address, port }));
   const peer = services.length === 0 ? undefined : model.nodes.find(({ nodeId }) => nodeId === peerId);
   const local = services.filter(({ nodeIds }) => nodeIds.includes(model.nodeId));
   return [

@@ -8,6 +8,7 @@ import { needsClient } from '../../proto/model/stacks/one-off.ts';
 import { expandText, templateValues } from '../../proto/model/services/placeholders.ts';
 import { keepsFiles } from '../../proto/model/services/replica-identity.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { expandPorts } from '../../proto/model/network/port-range.ts';
 import { gatewayNetworkName, type AttachmentRequest, type PortBinding } from '../network/index.ts';
 import { propagations, resolvedSpecFields } from '../runtime/config.ts';
 import type { ContainerConfig, DeviceSpec, Limits, MountSpec, Namespaces } from '../runtime/config.ts';
@@ -72,7 +73,7 @@ export function containerConfigOf(task: Task, context: TaskContext): ContainerCo
       mode: task.spec.networks.some((attachment) => driverOf(attachment, context) === 'host') ? 'host' : 'networks',
       attachments: spec.networkMode === 'none' ? [] : attachmentsOf(task, context),
       exposedPorts: spec.exposedPorts,
-      ports: task.hostPorts.map(bindingOf),
+      ports: expandPorts(task.hostPorts).map(bindingOf),
       dns: spec.dns,
       extraHosts: spec.extraHosts,
     },

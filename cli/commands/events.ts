@@ -4,6 +4,7 @@ import { autoscalerActor } from '../../proto/model/services/autoscale.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
+import { withSinglePorts } from '../output/single-ports.ts';
 import type { Listing } from '../output/list.ts';
 import { matcherOf } from '../output/match.ts';
 import { pairLines, shortId } from '../output/units.ts';
@@ -41,7 +42,7 @@ async function printEvent(
   { format, output }: EventsFlags,
 ): Promise<void> {
   if (output === 'json' || format === 'json') {
-    print(io, JSON.stringify(event, withoutBytes));
+    print(io, JSON.stringify(withSinglePorts(event), withoutBytes));
   } else if (format !== undefined) {
     const { printTemplate } = await import('../output/format.ts');
     printTemplate(io, format, event);

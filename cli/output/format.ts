@@ -3,6 +3,7 @@ import { evaluate } from '../../proto/template/evaluate.ts';
 import { parseTemplate } from '../../proto/template/parse.ts';
 import { unescape } from '../../proto/template/tokens.ts';
 import { isRecord, keyOf, MissingFieldError } from '../../proto/template/fields.ts';
+import { withSinglePorts } from './single-ports.ts';
 import { isTerminal, printable, printVerbatim, type Io } from '../base/io.ts';
 import { withOmittedFields } from './omitted-fields.ts';
 import type { Schema } from './stored-schema.ts';
@@ -23,7 +24,7 @@ export function printTemplate(io: Io, template: string, value: unknown): void {
 
 /** Renders one value with a `--format` template. */
 export function renderTemplate(template: string, value: unknown, escape?: Escape): string {
-  return evaluate(parseTemplate(unescapeOutside(template)), withOmittedFields(value), { escape });
+  return evaluate(parseTemplate(unescapeOutside(template)), withOmittedFields(withSinglePorts(value)), { escape });
 }
 
 interface BothForms {
@@ -40,8 +41,9 @@ interface BothForms {
 export async function printEitherForm(
   io: Io,
   template: string,
-  { stored, schema, loadDocker }: BothForms,
+  { stored: objects, schema, loadDocker }: BothForms,
 ): Promise<void> {
+  const stored = objects.map(withSinglePorts);
   const escape = escapeFor(io);
   const parts = parseTemplate(unescapeOutside(template));
   const attempt = (values: readonly unknown[], root: string, known?: Schema): string[] | undefined => {

@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import { columnsOf, printable, printVerbatim, type Io } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
+import { withSinglePorts } from './single-ports.ts';
 import { fieldsOf, fitTable, renderTable, type RowFields } from './table.ts';
 
 /** How one kind of object is listed. */
@@ -61,7 +62,7 @@ export async function listLines<Row>(
   const values = raw === undefined ? rows : rows.map(raw);
   switch (output) {
     case 'json':
-      return [printable(JSON.stringify(values, withoutBytes, 2))];
+      return [printable(JSON.stringify(withSinglePorts(values), withoutBytes, 2))];
     case 'yaml':
       return [printable(await yamlOf(values))];
     case 'table':
@@ -82,5 +83,7 @@ export async function listLines<Row>(
 
 export async function yamlOf(value: unknown): Promise<string> {
   const { stringify } = await import('yaml');
-  return stringify(JSON.parse(JSON.stringify(value, withoutBytes)), { aliasDuplicateObjects: false }).trimEnd();
+  return stringify(JSON.parse(JSON.stringify(withSinglePorts(value), withoutBytes)), {
+    aliasDuplicateObjects: false,
+  }).trimEnd();
 }

@@ -1,5 +1,6 @@
 import { isGatewayName } from '../../proto/model/network/gateway-bridge.ts';
 import { defaultDataPathPort } from '../../proto/model/network/address-plan.ts';
+import { labelsOfPorts } from './port-labels.ts';
 import type { Observation, ObservedContainer, ObservedNetwork } from '../../proto/model/index.ts';
 
 /** One host of the topology, with its agent's observation of the kernel's network state. */
@@ -115,8 +116,7 @@ export function outerAddresses({ networks }: Observation, { devices }: ObservedC
 
 /** A host's published ports as text, such as `8080/tcp` and `127.0.0.1:53/udp`. */
 export function portLabelsOf(host: Host): string[] {
-  const ports = observationOf(host)?.publishedPorts ?? [];
-  return [...new Set(ports.map(({ protocol, hostIp, port }) => `${hostIp && `${hostIp}:`}${port}/${protocol}`))];
+  return labelsOfPorts(observationOf(host)?.publishedPorts ?? []);
 }
 
 export function dataPathPortOf(hosts: readonly Host[]): number {

@@ -1,17 +1,18 @@
 import { bad, good, type Parsed } from './parsed.ts';
 
-/** A container port and the host port that it is published on. */
+/** Consecutive container ports, and the host ports that they are published on. */
 export interface PortMapping {
   readonly protocol: 'tcp' | 'udp' | 'sctp';
   readonly target: number;
-  /** The host port, or 0 for any free port. */
-  readonly published: number;
+  /** The first host port. If it is undefined, each container port gets any free port. */
+  readonly published: number | undefined;
+  readonly count: number;
   /** The host address to listen on, or empty for all addresses. */
   readonly hostIp: string;
 }
 
 /** Docker's short form: `[[ip:]host:]container[/protocol]`, where both may be ranges (`8000-8009:80-89`) and IPv6 stands in brackets. */
-export function parsePorts(text: string): Parsed<readonly PortMapping[]> {
+export function parsePorts(text: string): Parsed<PortMapping> {
   const [, front = '', target = '', protocol = 'tcp'] = /^(?:(.*):)?([^:/]+)(?:\/(\w+))?$/.exec(text) ?? [];
   const { hostIp, published } = splitHost(front);
   const targets = parseRange(target);
@@ -33,22 +34,25 @@ function splitHost(front: string): { hostIp: string; published: string } {
 
 type Range = readonly [first: number, last: number];
 
-function pairUp(
+export function pairUp(
   text: string,
   [first, last]: Range,
   host: Range | undefined,
   rest: Pick<PortMapping, 'protocol' | 'hostIp'>,
-): Parsed<readonly PortMapping[]> {
+): Parsed<PortMapping> {
   const count = last - first + 1;
   if (host !== undefined && host[1] - host[0] + 1 !== count) {
     return bad(`'${text}': the port ranges have different lengths`);
   }
-  const mappings = Array.from({ length: count }, (_, index) => ({
-    ...rest,
-    target: first + index,
-    published: host === undefined ? 0 : host[0] + index,
+  return good({ ...rest, target: first, published: host?.[0], count });
+}
+
+/** Lists each container port of a mapping with its host port, which is 0 for any free port. */
+export function pairsOf({ target, published, count }: PortMapping): { target: number; published: number }[] {
+  return Array.from({ length: count }, (_, offset) => ({
+    target: target + offset,
+    published: published === undefined ? 0 : published + offset,
   }));
-  return good(mappings);
 }
 
 /** Parses a port or a port range, such as `80` or `80-89`. */

@@ -14,6 +14,8 @@ import { isSpecChanged } from '../../proto/model/services/up-to-date.ts';
 import { ingressNetworkOf, runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { isSameMapping } from '../../proto/model/network/port-range.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { AddressPool, describeBounds, limitOf } from './address-pool.ts';
 import { largerNetworkAdvice } from './larger-network.ts';
@@ -56,7 +58,7 @@ export function allocationProblems(before: View, after: View): string[] {
       .map(({ spec, error }) => `network ${spec.name}: ${error}`),
     ...changed.flatMap((service) => {
       const old = before.get('SERVICE', service.id)?.spec;
-      const gained = service.spec.ports.filter((port) => !old?.ports.some((other) => isEqual(port, other)));
+      const gained = new PortIndex(old?.ports).outside(service.spec.ports, isSameMapping);
       const problems = [
         ...gained.flatMap((port) => ports.conflict(service.id, port) ?? []),
         ...service.spec.task.networks.flatMap((attachment) => {

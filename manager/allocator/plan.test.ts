@@ -5,6 +5,7 @@ import { createRandom } from '../../proto/base/index.ts';
 import type { NetworkSpecInput } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Network, Service, Task } from '../../proto/model/index.ts';
+import { expandPorts } from '../../proto/model/network/port-range.ts';
 import { createMemoryStore, Projection, type Store, type Transaction } from '../store/index.ts';
 import { applyAction } from './apply.ts';
 import { AllocatorModel } from './model.ts';
@@ -155,7 +156,7 @@ describe('the allocator', () => {
     const ports = [{ targetPort: 80 }, { targetPort: 81, publishedPort: 30_001 }];
     const one = await world.service({ name: 'one', ports, task: { networks: [{ network: network.id }] } });
     assert.deepEqual(
-      one.ports.map((port) => port.publishedPort),
+      expandPorts(one.ports).map((port) => port.publishedPort),
       [30_000, 30_001],
     );
     const two = await world.service({ name: 'two', ports: [{ targetPort: 80 }] });

@@ -1,37 +1,36 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
-import type { Service } from '../../proto/model/index.ts';
+import { isEqual, type Service } from '../../proto/model/index.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { formatPorts, mergePorts } from '../../proto/model/network/port-range.ts';
+import { heldPorts } from '../../proto/model/network/held-ports.ts';
 
 const firstDynamic = 30_000;
 const lastDynamic = 32_767;
 
 type PortOwner = Pick<Service, 'id' | 'spec' | 'ports' | 'removing'>;
 
-function keyOf(port: Pick<PublishedPort, 'protocol' | 'publishedPort'>): string {
-  return `${port.publishedPort}/${port.protocol.toLowerCase()}`;
+interface Reservation extends PublishedPort {
+  readonly serviceId: string;
+  readonly serviceName: string;
 }
 
 /** The owners of published ports. An `INGRESS` port is exclusive on every node, a `HOST` port only where its tasks run. */
 export class PortRegistry {
-  /**
-   * The services that publish each port, keyed by `port/protocol` and then by publish mode. The inner maps go from service ID to service
-   * name.
-   */
-  readonly #owners = new Map<string, { readonly INGRESS: Map<string, string>; readonly HOST: Map<string, string> }>();
+  readonly #reservations = new PortIndex<Reservation>();
   #next = firstDynamic;
 
   reserve(service: PortOwner): void {
-    for (const port of held(service)) {
-      const known = this.#owners.get(keyOf(port)) ?? { INGRESS: new Map(), HOST: new Map() };
-      this.#owners.set(keyOf(port), known);
-      known[port.mode].set(service.id, service.spec.name);
+    for (const port of heldPorts(service)) {
+      const reservation = { ...port, serviceId: service.id, serviceName: service.spec.name };
+      if (!this.#reservations.overlapping(port).some((other) => isEqual(other, reservation)))
+        this.#reservations.add(reservation);
     }
   }
 
   release(service: PortOwner): void {
-    for (const port of held(service)) {
-      const owners = this.#owners.get(keyOf(port));
-      owners?.[port.mode].delete(service.id);
-      if (owners?.INGRESS.size === 0 && owners.HOST.size === 0) this.#owners.delete(keyOf(port));
+    for (const port of heldPorts(service)) {
+      const own = this.#reservations.overlapping(port).filter(({ serviceId }) => serviceId === service.id);
+      for (const reservation of own) this.#reservations.delete(reservation);
     }
   }
 
@@ -40,9 +39,11 @@ export class PortRegistry {
    * number that it already has.
    */
   complete(service: PortOwner): PublishedPort[] | string {
-    const kept = [...service.ports];
+    // Take the targets of dynamic ports out of the ranges, so that they can be matched one by one.
+    const dynamic = new PortIndex(service.spec.ports.filter(({ publishedPort }) => publishedPort === 0));
+    const kept = dynamic.inside(service.ports);
     const completed: PublishedPort[] = [];
-    for (const port of service.spec.ports) {
+    for (const port of dynamic.cut(service.spec.ports)) {
       const conflict = this.conflict(service.id, port);
       if (conflict !== undefined) return conflict;
       const before = kept.findIndex((old) => isSameRequest(old, port));
@@ -53,29 +54,27 @@ export class PortRegistry {
       }
       completed.push({ ...port, publishedPort });
     }
-    return completed;
+    return mergePorts(completed);
   }
 
   conflict(serviceId: string, port: PublishedPort): string | undefined {
-    if (port.publishedPort === 0) return undefined;
-    const owners = this.#owners.get(keyOf(port));
-    const others = port.mode === 'INGRESS' ? [owners?.INGRESS, owners?.HOST] : [owners?.INGRESS];
-    const other = others.flatMap((names) => [...(names ?? [])]).find(([id]) => id !== serviceId);
-    return other && `port ${keyOf(port)} is already published by service ${other[1]}; choose another port`;
+    const other = this.#reservations
+      .overlapping(port)
+      .find((one) => one.serviceId !== serviceId && (port.mode === 'INGRESS' || one.mode === 'INGRESS'));
+    if (other === undefined) return undefined;
+    const [shared = port] = new PortIndex([other]).inside([port]);
+    const label = `${formatPorts(shared, 'publishedPort')}/${port.protocol.toLowerCase()}`;
+    return `port ${label} is already published by service ${other.serviceName}; choose another port`;
   }
 
   #pick(port: PublishedPort): number | undefined {
     for (let tried = firstDynamic; tried <= lastDynamic; tried += 1) {
       const candidate = this.#next;
       this.#next = candidate === lastDynamic ? firstDynamic : candidate + 1;
-      if (!this.#owners.has(keyOf({ protocol: port.protocol, publishedPort: candidate }))) return candidate;
+      if (this.#reservations.overlapping({ ...port, publishedPort: candidate }).length === 0) return candidate;
     }
     return undefined;
   }
-}
-
-function held({ spec, ports, removing }: PortOwner): PublishedPort[] {
-  return removing ? [] : [...spec.ports, ...ports].filter((port) => port.publishedPort !== 0);
 }
 
 function isSameRequest(old: PublishedPort, port: PublishedPort): boolean {

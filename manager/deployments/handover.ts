@@ -1,4 +1,3 @@
-import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import { withoutAutoscaleLabel } from '../../proto/model/services/autoscale.ts';
@@ -8,6 +7,9 @@ import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
 import { portOfSpec, withDomainPort } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
 import { keepScaleLabel } from '../../proto/model/stacks/kept-scale.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { fixedPorts, mergePorts, type PortRange } from '../../proto/model/network/port-range.ts';
+import { divideAllocated } from '../../proto/model/network/held-ports.ts';
 
 const noNode = 'node.id==none';
 
@@ -57,7 +59,9 @@ export class Handovers {
   /** Returns the handover that must precede writing `group`. Call it once for each group, in order. */
   before(group: readonly ServiceSpec[]): Handover {
     const live = new Map(this.#services.filter(({ removing }) => !removing).map((one) => [one.spec.name, one]));
-    const ports = new Set(group.flatMap((spec) => gained(spec, live.get(spec.name)?.spec, neededPortsOf)));
+    const ports = new PortIndex(
+      group.flatMap((spec) => new PortIndex(neededPortsOf(live.get(spec.name)?.spec)).outside(neededPortsOf(spec))),
+    );
     const running = group.filter((spec) => !isStopped(spec));
     const resources = new Set(
       running.flatMap((spec) => {
@@ -72,19 +76,21 @@ export class Handovers {
 
   /** Whether a new service asks for a port, a domain, data or an address that another service of the stack may still hold. */
   isContested(spec: ServiceSpec): boolean {
-    const claimsOf = (one: ServiceSpec): string[] => [...neededPortsOf(one), ...resourcesOf(one, this.#view)];
-    const claims = new Set(claimsOf(spec));
-    return this.#services.some((other) =>
-      [...claimsOf(other.spec), ...other.ports.map(portKey)].some((key) => claims.has(key)),
+    const ports = new PortIndex(neededPortsOf(spec));
+    const resources = new Set(resourcesOf(spec, this.#view));
+    return this.#services.some(
+      (other) =>
+        ports.inside([...neededPortsOf(other.spec), ...other.ports]).length > 0 ||
+        resourcesOf(other.spec, this.#view).some((key) => resources.has(key)),
     );
   }
 
-  #release(service: Service, ports: ReadonlySet<string>, resources: ReadonlySet<string>): Handover {
+  #release(service: Service, ports: PortIndex<PortRange>, resources: ReadonlySet<string>): Handover {
     const { id, spec: original } = service;
     const { name } = original;
     const holdsResource = resourcesOf(original, this.#view).some((key) => resources.has(key));
     if (service.removing) return { specs: [], conditions: holdsResource ? [{ id, name, until: 'UNTIL_STOPPED' }] : [] };
-    const held = [...original.ports, ...service.ports].filter((port) => ports.has(portKey(port)));
+    const held = ports.inside([...original.ports, ...service.ports]);
     const spec = this.#written.get(id) ?? original;
     if (this.#leavingIds.includes(id)) {
       const mustEnd = holdsResource || held.some(({ mode }) => mode === 'HOST');
@@ -92,11 +98,10 @@ export class Handovers {
       const until = mustEnd ? 'UNTIL_STOPPED' : 'UNTIL_PORTS_RELEASED';
       return { specs: this.#write(id, spec, stopped(spec)), conditions: [{ id, name, until }] };
     }
-    const kept = portsOf(this.#wanted.get(name) ?? original);
-    const moving = new Set(held.map(portKey).filter((key) => !kept.includes(key)));
-    if (moving.size === 0) return { specs: [], conditions: [] };
+    const moving = new PortIndex(fixedPorts((this.#wanted.get(name) ?? original).ports)).outside(held);
+    if (moving.length === 0) return { specs: [], conditions: [] };
     const labels = withDomainPort(spec.labels, portOfSpec(spec));
-    const interim = { ...spec, labels, ports: spec.ports.filter((port) => !moving.has(portKey(port))) };
+    const interim = { ...spec, labels, ports: mergePorts(new PortIndex(moving).outside(spec.ports)) };
     return { specs: this.#write(id, spec, interim), conditions: [{ id, name, until: 'UNTIL_PORTS_RELEASED' }] };
   }
 
@@ -107,12 +112,8 @@ export class Handovers {
 }
 
 /** Whether the allocator has yet to free a port that the spec no longer has. */
-export function holdsOldPort({ ports, spec }: Service): boolean {
-  const asksFor = (port: PublishedPort, own: PublishedPort): boolean =>
-    own.mode === port.mode &&
-    own.protocol === port.protocol &&
-    (own.publishedPort === 0 ? own.targetPort === port.targetPort : own.publishedPort === port.publishedPort);
-  return ports.some((port) => port.mode === 'INGRESS' && !spec.ports.some((own) => asksFor(port, own)));
+export function holdsOldPort(service: Service): boolean {
+  return divideAllocated(service).stale.some(({ mode }) => mode === 'INGRESS');
 }
 
 function gained(spec: ServiceSpec, before: ServiceSpec | undefined, keysOf: (spec: ServiceSpec) => string[]): string[] {
@@ -120,16 +121,13 @@ function gained(spec: ServiceSpec, before: ServiceSpec | undefined, keysOf: (spe
   return keysOf(spec).filter((key) => !had.includes(key));
 }
 
-function portKey({ publishedPort, protocol }: PublishedPort): string {
-  return `${publishedPort}/${protocol}`;
-}
-
-function portsOf({ ports }: ServiceSpec): string[] {
-  return ports.filter(({ publishedPort }) => publishedPort !== 0).map(portKey);
-}
-
-function neededPortsOf(spec: ServiceSpec): string[] {
-  return [...portsOf(spec), ...(optionsOf(spec).domain ? ingressPorts.map((port) => `${port}/TCP`) : [])];
+function neededPortsOf(spec: ServiceSpec | undefined): PortRange[] {
+  if (spec === undefined) return [];
+  const ofProxy = optionsOf(spec).domain ? ingressPorts : [];
+  return [
+    ...fixedPorts(spec.ports),
+    ...ofProxy.map((port) => ({ protocol: 'TCP', publishedPort: port, targetPort: port })),
+  ];
 }
 
 /** What a service holds until its tasks have ended: the data that it writes to, and its fixed addresses. */

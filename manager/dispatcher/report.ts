@@ -1,6 +1,6 @@
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { compareTaskStates, isEqual, isFinal, type Task } from '../../proto/model/index.ts';
-import { encode } from '../../proto/rpc/index.ts';
+import { encodeWithRanges } from '../../proto/rpc/protocol.ts';
 
 /**
  * Size limits for a task status, which every manager keeps in memory. Longer messages are truncated, and a status that still exceeds
@@ -33,5 +33,7 @@ export function acceptReport(
   const cut = (text: string): string => text.slice(0, textCharactersMax);
   const texts = { message: cut(report.message), error: cut(report.error) };
   const accepted = { ...report, ...texts, atMs, goodSinceMs };
-  return isEqual(accepted, status) || encode('TaskStatus', accepted).length > statusBytesMax ? undefined : accepted;
+  return isEqual(accepted, status) || encodeWithRanges('TaskStatus', accepted).length > statusBytesMax
+    ? undefined
+    : accepted;
 }

@@ -1,5 +1,4 @@
 /** Decides which settings of a replaced spec stay in force for the old tasks (`Service.retained`), and when those settings are dropped. */
-import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { RetainedSettings } from '../../proto/gen/tallship/v1/RetainedSettings.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { hostPortsOf, isEqual, isUpToDate, occupiesNode, optionsOf } from '../../proto/model/index.ts';
@@ -7,6 +6,8 @@ import type { Service, Task } from '../../proto/model/index.ts';
 import { withdrawnRules } from '../../proto/model/services/retained-settings.ts';
 import { hostnamesOf } from '../../proto/model/services/service-names.ts';
 import { hasSameRuntime } from '../../proto/model/services/up-to-date.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { isSameMapping } from '../../proto/model/network/port-range.ts';
 import { clusterVersion, type Transaction } from '../store/index.ts';
 import type { FindNode } from './slot.ts';
 
@@ -43,13 +44,13 @@ function replacedDomain(before: ServiceSpec, spec: ServiceSpec): RetainedSetting
 export function withdrawsSettings({ spec: before }: Service, spec: ServiceSpec): boolean {
   const namesOf = (one: ServiceSpec): string[] =>
     networksOf(one).flatMap(({ network, aliases }) => ['', ...aliases].map((alias) => `${network} ${alias}`));
-  const isKept = (port: PublishedPort): boolean => port.mode === 'HOST' || spec.ports.some((one) => isEqual(one, port));
+  const lostPorts = new PortIndex(spec.ports).outside(before.ports, isSameMapping);
   return (
     (['allowFrom', 'allowTo'] as const).some(
       (list) => withdrawnRules(optionsOf(before).policy, optionsOf(spec).policy, list).length > 0,
     ) ||
     !new Set(namesOf(before)).isSubsetOf(new Set(namesOf(spec))) ||
-    !before.ports.every(isKept) ||
+    lostPorts.some(({ mode }) => mode === 'INGRESS') ||
     replacedDomain(before, spec) !== undefined
   );
 }

@@ -1,4 +1,7 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { fixedPorts, formatPorts } from '../../proto/model/network/port-range.ts';
+import { heldMeshPorts } from '../../proto/model/network/held-ports.ts';
 import type { Transaction } from '../store/index.ts';
 
 /**
@@ -21,26 +24,15 @@ export function findRollbackConflict(
     if (object === undefined || ('removing' in object && object.removing))
       return `its ${kind.toLowerCase()} ${object?.spec.name ?? id} was removed`;
   }
-  const wanted = new Set(ports.filter(isIngress).map(keyOf));
-  if (wanted.size === 0) return undefined;
+  const wanted = fixedPorts(ports).filter(({ mode }) => mode === 'INGRESS');
+  if (wanted.length === 0) return undefined;
+  const index = new PortIndex(wanted);
   for (const { id } of tx.view.list('SERVICE')) {
     const other = id === serviceId ? undefined : tx.get('SERVICE', id);
-    if (other === undefined || other.removing) continue;
-    const taken = [...other.spec.ports, ...other.ports]
-      .filter(isIngress)
-      .map(keyOf)
-      .find((key) => wanted.has(key));
-    if (taken !== undefined) return `port ${taken} is now published by service ${other.spec.name}`;
+    const [taken] = other === undefined ? [] : index.inside(heldMeshPorts(other));
+    if (taken === undefined) continue;
+    const port = `${formatPorts(taken, 'publishedPort')}/${taken.protocol.toLowerCase()}`;
+    return `port ${port} is now published by service ${other?.spec.name}`;
   }
   return undefined;
-}
-
-type Port = ServiceSpec['ports'][number];
-
-function isIngress({ mode, publishedPort }: Port): boolean {
-  return mode === 'INGRESS' && publishedPort !== 0;
-}
-
-function keyOf({ publishedPort, protocol }: Port): string {
-  return `${publishedPort}/${protocol.toLowerCase()}`;
 }

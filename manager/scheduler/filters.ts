@@ -2,7 +2,7 @@ import { missingFeature } from '../../proto/gate/feature-gate.ts';
 import { lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import type { Reason } from '../../proto/model/services/constraint.ts';
 import { appliesPolicies, whyNoPolicies } from '../../proto/model/network/policy-problems.ts';
-import { portKey, type NodeLoad } from './node-load.ts';
+import type { NodeLoad } from './node-load.ts';
 
 /** The requirements that a node must meet to run a group of pending tasks with the same spec. */
 export interface Requirements {
@@ -78,10 +78,8 @@ export function temporaryRejection(load: NodeLoad, node: Node, requirements: Req
   }
   const short = load.generic.shortage(node, task);
   if (short !== undefined) return { one: `lacks ${short}`, many: `lack ${short}` };
-  const taken = task.hostPorts.find((port) => load.ports.has(portKey(port)));
-  if (taken !== undefined) {
-    return { one: `has port ${portKey(taken)} in use`, many: `have port ${portKey(taken)} in use` };
-  }
+  const taken = load.takenPorts(task);
+  if (taken !== undefined) return { one: `has port ${taken} in use`, many: `have port ${taken} in use` };
   const most = placement.maxReplicasPerNode;
   if (most === 0 || load.countOf(task.serviceId) < most) return undefined;
   const replicas = `${most} ${most === 1 ? 'replica' : 'replicas'} of the service, the maximum per node`;

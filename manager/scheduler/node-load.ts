@@ -1,10 +1,8 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import { isWanted, type Node, type Task } from '../../proto/model/index.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { fixedPorts, formatPorts } from '../../proto/model/network/port-range.ts';
 import { GenericLoad } from './generic-load.ts';
-
-export function portKey(port: Pick<PublishedPort, 'protocol' | 'publishedPort'>): string {
-  return `${port.publishedPort}/${port.protocol.toLowerCase()}`;
-}
 
 /**
  * The load of one node. A task holds its resources and ports until it has ended, but counts for spreading only until it is told to stop.
@@ -18,7 +16,8 @@ export class NodeLoad {
   taskCount = 0;
   /** The number of tasks on the node that are meant to run, by service ID. */
   readonly services = new Map<string, number>();
-  readonly ports = new Map<string, number>();
+  /** The host ports of the tasks that have any, by task ID. */
+  readonly #ports = new Map<string, readonly PublishedPort[]>();
   readonly tasks = new Map<string, Task>();
 
   add(task: Task): void {
@@ -35,11 +34,19 @@ export class NodeLoad {
     return this.services.get(serviceId) ?? 0;
   }
 
+  /** The first of a task's host ports that are in use on the node, such as `80/tcp`. */
+  takenPorts({ hostPorts }: Task): string | undefined {
+    if (hostPorts.length === 0 || this.#ports.size === 0) return undefined;
+    const [taken] = new PortIndex(fixedPorts([...this.#ports.values()].flat())).inside(hostPorts);
+    return taken && `${formatPorts(taken, 'publishedPort')}/${taken.protocol.toLowerCase()}`;
+  }
+
   #change(task: Task, by: 1 | -1): void {
     this.generic.change(task, by);
     this.nanoCpus += by * task.spec.reservations.nanoCpus;
     this.memoryBytes += by * task.spec.reservations.memoryBytes;
-    for (const port of task.hostPorts) if (port.publishedPort !== 0) count(this.ports, portKey(port), by);
+    if (by < 0) this.#ports.delete(task.id);
+    else if (task.hostPorts.length > 0) this.#ports.set(task.id, task.hostPorts);
     if (!isWanted(task)) return;
     this.taskCount += by;
     count(this.services, task.serviceId, by);

@@ -1,7 +1,11 @@
 import type { StoreAction } from '../../proto/gen/tallship/v1/StoreAction.ts';
-import type { ObjectOfKind, StoredKind } from '../../proto/model/index.ts';
+import type { ObjectOfKind, Service, StoredKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { formatPorts } from '../../proto/model/network/port-range.ts';
+import { heldMeshPorts } from '../../proto/model/network/held-ports.ts';
 import { fromStored } from './encoding.ts';
+import { publishedKeys } from './keys.ts';
 import type { Edit } from './sorted-map.ts';
 import { put, take, takenKey, type Table } from './table.ts';
 import { View, type Tables } from './view.ts';
@@ -89,6 +93,7 @@ function applyOne(
   const object = stamp(wanted, version);
   const taken = takenKey(table, object);
   if (taken !== undefined) throw takenError(table, taken);
+  if (table.kind === 'SERVICE') refuseTakenPort(table as Table<'SERVICE'>, object as Service);
   const kind = previous === undefined ? 'created' : 'updated';
   return {
     table: put(table, object, edit),
@@ -118,15 +123,23 @@ function stamp(wanted: ObjectOfKind[StoredKind], version: number): ObjectOfKind[
   return Object.freeze({ ...wanted, version, ...specVersion });
 }
 
-function takenError(table: Table<StoredKind>, { key, owner }: { key: string; owner: string }): AppError {
-  const [what, ...rest] = key.split('\0').filter((part) => part !== '');
-  const holder = table.byId.get(owner);
-  const spec = holder !== undefined && 'spec' in holder ? holder.spec : undefined;
-  const name = spec !== undefined && 'name' in spec ? spec.name : owner;
-  if (what === 'port')
-    return new AppError(
+function takenError({ kind }: Table<StoredKind>, key: string): AppError {
+  const [, name] = key.split('\0');
+  return new AppError('nameTaken', `a ${kind.toLowerCase()} with the name ${name} already exists`);
+}
+
+function refuseTakenPort({ lookup, byId }: Table<'SERVICE'>, service: Service): void {
+  const own = heldMeshPorts(service);
+  if (own.length === 0) return;
+  const index = new PortIndex(own);
+  for (const id of new Set(publishedKeys(service).flatMap((key) => [...lookup.startingWith(key)]))) {
+    const other = id === service.id ? undefined : byId.get(id);
+    const [taken] = other === undefined ? [] : index.inside(heldMeshPorts(other));
+    if (taken === undefined) continue;
+    const port = `${formatPorts(taken, 'publishedPort')}/${taken.protocol.toLowerCase()}`;
+    throw new AppError(
       'portTaken',
-      `port ${rest.toReversed().join('/').toLowerCase()} is already published by service ${name}; choose another one`,
+      `port ${port} is already published by service ${other?.spec.name}; choose another one`,
     );
-  return new AppError('nameTaken', `a ${table.kind.toLowerCase()} with the name ${rest.join(' ')} already exists`);
+  }
 }

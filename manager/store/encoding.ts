@@ -14,6 +14,7 @@ import {
 } from '../../proto/model/objects.ts';
 import { parseOptions } from '../../proto/model/services/service-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { encode, encodeWithRanges } from '../../proto/rpc/protocol.ts';
 import { fromRecord, toRecord } from '../legacy/records.ts';
 import { kinds, type View } from './view.ts';
 
@@ -41,6 +42,11 @@ export function toStored(kind: StoredKind, object: AnyObject, version: number, i
   );
   const stored = record ?? { [field]: isReference ? { id: object.id, version: object.version } : object };
   return version >= formatVersion ? stored : readableBy(version, stored);
+}
+
+/** The encoder for the log and the snapshots of a cluster of this format version. */
+export function encoderFor(version: number): typeof encode {
+  return version >= markOf('PublishedPort', 'count') ? encodeWithRanges : encode;
 }
 
 /** Leaves out the fields that a release of this format version lacks, so that the cluster can return to that release. */

@@ -14,6 +14,8 @@ import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { acceptsTasks, isShuttingDown, isStaying } from '../../proto/model/cluster/shutdown.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { countersOf } from '../../proto/model/services/task-counts.ts';
+import { blocksOf } from '../../proto/model/network/port-index.ts';
+import { heldPorts } from '../../proto/model/network/held-ports.ts';
 
 /**
  * Builds an index key from its parts. Each part is terminated by NUL, which no ID or name contains. Many objects may share a lookup key,
@@ -102,8 +104,8 @@ const counterKeys: KeysOfKind = {
 };
 
 const uniqueKeys: KeysOfKind = {
-  // A service that is being removed has no unique keys, so that users can reuse its name and ports immediately.
-  SERVICE: (service) => (service.removing ? [] : [joinKey('name', service.spec.name), ...portKeys(service)]),
+  // A service that is being removed has no unique keys, so that users can reuse its name immediately.
+  SERVICE: (service) => (service.removing ? [] : [joinKey('name', service.spec.name)]),
   NETWORK: (network) => (network.removing ? [] : [joinKey('name', network.spec.name)]),
   SECRET: (secret) => [joinKey('name', secret.spec.name)],
   CONFIG: (config) => [joinKey('name', config.spec.name)],
@@ -133,21 +135,9 @@ function domainKeys(service: Service): string[] {
   return [joinKey('routed'), ...hosts.map((host) => joinKey('host', host)), ...secrets];
 }
 
-/** Returns the lookup keys of a service's published ports, in both ingress and host mode. */
-function publishedKeys({ ports, removing }: Service): string[] {
-  const keys = ports.map(({ protocol, publishedPort }) => joinKey('published', protocol, String(publishedPort)));
-  return removing ? [] : [...new Set(keys)];
-}
-
-/**
- * Returns the unique keys of a service's ingress ports, both those in its spec and those that the allocator chose. Every node listens on an
- * ingress port, so only one service may have it.
- */
-function portKeys(service: Service): string[] {
-  const ports = [...service.spec.ports, ...service.ports].filter(
-    (port) => port.mode === 'INGRESS' && port.publishedPort !== 0,
-  );
-  return [...new Set(ports.map((port) => joinKey('port', port.protocol, String(port.publishedPort))))];
+/** Returns the lookup keys of the blocks of port numbers in which a service has published ports, in both ingress and host mode. */
+export function publishedKeys(service: Service): string[] {
+  return [...new Set(heldPorts(service).flatMap((port) => blocksOf(port)))].map((block) => joinKey('published', block));
 }
 
 export function lookupKeysOf<K extends StoredKind>(kind: K, object: ObjectOfKind[K]): string[] {

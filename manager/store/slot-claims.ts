@@ -17,6 +17,8 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { mayRestart } from '../../proto/model/services/restart-policy.ts';
+import { PortIndex } from '../../proto/model/network/port-index.ts';
+import { fixedPorts, mergePorts } from '../../proto/model/network/port-range.ts';
 import type { ChangeEvent } from './apply.ts';
 import { joinKey, slotKey } from './keys.ts';
 import type { View } from './view.ts';
@@ -77,9 +79,8 @@ export interface Room {
 export function sharedRoom(holder: Task, successor: Task): Room {
   const [held, needed] = [holder.spec.reservations, successor.spec.reservations];
   const heldCount = (kind: string): number => held.generic.find((one) => one.kind === kind)?.count ?? 0;
-  const isHeld = ({ protocol, publishedPort }: PublishedPort): boolean =>
-    publishedPort === 0 ||
-    holder.hostPorts.some((port) => port.protocol === protocol && port.publishedPort === publishedPort);
+  const heldPorts = new PortIndex(fixedPorts(holder.hostPorts));
+  const isHeld = (port: PublishedPort): boolean => port.publishedPort === 0 || heldPorts.overlapping(port).length > 0;
   return {
     reservations: {
       ...needed,
@@ -87,7 +88,7 @@ export function sharedRoom(holder: Task, successor: Task): Room {
       memoryBytes: Math.min(held.memoryBytes, needed.memoryBytes),
       generic: needed.generic.map((one) => ({ ...one, count: Math.min(one.count, heldCount(one.kind)) })),
     },
-    hostPorts: successor.hostPorts.filter(isHeld),
+    hostPorts: mergePorts(heldPorts.cut(successor.hostPorts).filter(isHeld)),
   };
 }
 

@@ -4,7 +4,7 @@ import type { SnapshotRecordInput } from '../../proto/gen/tallship/v1/SnapshotRe
 import type { StoredKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
 import { readSnapshot, type SnapshotOptions } from '../../proto/rpc/objects/snapshot.ts';
-import { clusterVersion, fromStored, toStored } from './encoding.ts';
+import { clusterVersion, encoderFor, fromStored, toStored } from './encoding.ts';
 import { asField, varint } from './frame.ts';
 import { put, type Table } from './table.ts';
 import { kinds, View, type Tables } from './view.ts';
@@ -31,11 +31,12 @@ export async function* encodeView(view: View): AsyncGenerator<Buffer> {
 /** Yields the view's encoded objects in batches, each small enough for one snapshot record. */
 async function* piecesOf(view: View): AsyncGenerator<Buffer[]> {
   const version = clusterVersion(view);
+  const encodeObject = encoderFor(version);
   let objects: Buffer[] = [];
   let bytes = 0;
   for (const kind of kinds) {
     for (const object of view.tables[kind].byId.values()) {
-      const encoded = encode('Object', toStored(kind, object, version));
+      const encoded = encodeObject('Object', toStored(kind, object, version));
       objects.push(encoded);
       bytes += encoded.length;
       if (objects.length < recordObjectsMax && bytes < recordBytesMax) continue;

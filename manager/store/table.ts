@@ -18,16 +18,9 @@ export function emptyTable<K extends StoredKind>(kind: K): Table<K> {
   return { kind, byId: new SortedMap(), lookup: new SortedMap(), unique: new SortedMap(), counters: new SortedMap() };
 }
 
-/** Returns a unique key of the object that another object already has, with that owner's ID. Returns undefined if there is none. */
-export function takenKey<K extends StoredKind>(
-  table: Table<K>,
-  object: ObjectOfKind[K],
-): { key: string; owner: string } | undefined {
-  for (const key of uniqueKeysOf(table.kind, object)) {
-    const owner = table.unique.get(key);
-    if (owner !== undefined && owner !== object.id) return { key, owner };
-  }
-  return undefined;
+/** Returns a unique key of the object that another object already has, or undefined if there is none. */
+export function takenKey<K extends StoredKind>(table: Table<K>, object: ObjectOfKind[K]): string | undefined {
+  return uniqueKeysOf(table.kind, object).find((key) => (table.unique.get(key) ?? object.id) !== object.id);
 }
 
 export function put<K extends StoredKind>(table: Table<K>, object: ObjectOfKind[K], edit: Edit): Table<K> {

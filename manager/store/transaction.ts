@@ -2,8 +2,8 @@ import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import type { StoreActionKind } from '../../proto/gen/tallship/v1/StoreActionKind.ts';
 import { fieldOfStoredKind, type StoredKind, type ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
-import { decodeFrozen } from '../../proto/rpc/protocol.ts';
-import { clusterVersion, toStored } from './encoding.ts';
+import { decodeFrozen, encodeWithRanges } from '../../proto/rpc/protocol.ts';
+import { clusterVersion, encoderFor, toStored } from './encoding.ts';
 import type { View } from './view.ts';
 
 /** The content for a new object. Fields that are omitted take their defaults. */
@@ -182,13 +182,13 @@ function bytesOf(planned: PlannedAction, view: View): Buffer {
     clusterVersion(view),
     action === 'STORE_REMOVE' || action === 'STORE_EXPECT',
   );
-  planned.bytes = encode('Transaction', { actions: [{ kind: action, object }] });
+  planned.bytes = encoderFor(clusterVersion(view))('Transaction', { actions: [{ kind: action, object }] });
   return planned.bytes;
 }
 
 function complete<K extends StoredKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
   const field = fieldOfStoredKind[kind];
-  const filled = decodeFrozen('Object', encode('Object', { [field]: content } as ObjectInput))[field];
+  const filled = decodeFrozen('Object', encodeWithRanges('Object', { [field]: content } as ObjectInput))[field];
   if (filled === undefined) throw new AppError('internal', `a ${field} was not encoded`);
   return filled as ObjectOfKind[K];
 }

@@ -5,7 +5,7 @@ import type { MethodRole } from '../model/rights/rights.ts';
 import { Decoders } from './codec/decoder.ts';
 import { encoderOf } from './codec/encoder.ts';
 import { hotPaths } from './codec/hot-paths.ts';
-import { loaderCodecOf, type Codec } from './codec/loader-codec.ts';
+import { containsPorts, loaderCodecOf, type Codec } from './codec/loader-codec.ts';
 import { packageName } from './parse-protos.ts';
 import { loadDefinition } from './schema.ts';
 import { Writer } from './codec/wire-writer.ts';
@@ -33,8 +33,8 @@ function typeOf(name: string): protobuf.Type {
   return type;
 }
 
-function write(name: string, value: object): Buffer {
-  return encoderOf(typeOf(name))(value, new Writer()).finish();
+function write(name: string, value: object, writer = new Writer()): Buffer {
+  return encoderOf(typeOf(name))(value, writer).finish();
 }
 
 function read(decoders: Decoders, name: string, bytes: Uint8Array): object {
@@ -45,9 +45,14 @@ function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** The protobuf bytes of a message; absent fields take their defaults. */
+/** The protobuf bytes of a message; absent fields take their defaults. A range of published ports is written as single ports. */
 export function encode<Name extends MessageName>(name: Name, value: Encodable<Name>): Buffer {
   return write(name, value as object);
+}
+
+/** Like `encode`, but writes a range of published ports as one entry, which only `decodeFrozen` of format version 6 reads. */
+export function encodeWithRanges<Name extends MessageName>(name: Name, value: Encodable<Name>): Buffer {
+  return write(name, value as object, new Writer({ keepsRanges: true }));
 }
 
 /** Decodes a message, and drops unknown fields. Throws if the bytes are not a valid message of this type. */
@@ -85,7 +90,8 @@ function methodOf(service: ServiceName, method: protobuf.Method): Method {
   const [role, isForwarded] = [method.getOption('(role)'), method.getOption('(forwarded)')];
   if (role === undefined || isForwarded === undefined) throw new Error(`${service}.${name} lacks its access options`);
   const hotPath = hotPaths[`${service}/${name}`];
-  const codecOf = hotPath === undefined ? loaderCodecOf : compiledCodecOf;
+  const codecOf = (type: string): Codec =>
+    hotPath === undefined && !containsPorts(type) ? loaderCodecOf(type) : compiledCodecOf(type);
   return {
     path: `/${packageName}.${service}/${name}`,
     direct: hotPath?.direct,

@@ -29,6 +29,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   policy: () => import('./policy.ts'),
   network: () => import('./network.ts'),
   'network-scale': () => import('./network-scale.ts'),
+  'port-range': () => import('./port-range.ts'),
   diagnosis: () => import('./diagnosis.ts'),
   bandwidth: () => import('./bandwidth.ts'),
   encryption: () => import('./encryption.ts'),

@@ -12,10 +12,11 @@ import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { expandPorts, mergePorts } from '../../../proto/model/network/port-range.ts';
 import { inShape } from '../http/known-case.ts';
 import { nil } from '../schema.ts';
 import { containerSpec } from './container.ts';
-import { convert, fields, key, list, since, sparse, unless, withDefault, type Mapping } from './mapping.ts';
+import { convert, fields, key, list, merge, since, sparse, unless, withDefault, type Mapping } from './mapping.ts';
 import { choice, count, duration, invalid, map, number, pids, text, texts, uint32 } from './values.ts';
 
 const discrete = key(
@@ -127,16 +128,26 @@ const port = fields<PublishedPort>({
   publishedPort: sparse('PublishedPort', uint32),
   mode: key('PublishMode', choice({ INGRESS: 'ingress', HOST: 'host' })),
   hostIp: 'unmapped',
+  count: 'unmapped',
 });
+
+const singlePorts = list(
+  port,
+  ['protocol', 'targetPort', 'publishedPort'],
+  ['protocol', 'targetPort'],
+  ['protocol', 'publishedPort'],
+);
+const expanded = (ranges: readonly PublishedPort[]): PublishedPort[] => [...expandPorts(ranges)];
 
 /**
  * Maps a service's published ports. An edited port keeps its host IP if its target port or its published port is unchanged, because losing
- * the IP would publish the port on all addresses.
+ * the IP would publish the port on all addresses. Docker's JSON lists each port of a range.
  */
-export const ports = sparse(
-  'Ports',
-  list(port, ['protocol', 'targetPort', 'publishedPort'], ['protocol', 'targetPort'], ['protocol', 'publishedPort']),
-);
+export const ports = sparse<PublishedPort[]>('Ports', {
+  ...convert(singlePorts, mergePorts, expanded),
+  merge: (stored, shown, written) =>
+    mergePorts(merge(singlePorts, expanded(stored), expanded(shown), expanded(written))),
+});
 
 export const serviceSpec = fields<ServiceSpec>(
   {

@@ -1,4 +1,5 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { Filters } from '../filters.ts';
 
@@ -63,7 +64,7 @@ export function withComposeLabels(labels: Labels): Labels {
  */
 export function presentDetails(details: ContainerDetails, portsOf: ServicePorts): ContainerDetails {
   const { Config, NetworkSettings } = details;
-  const exposed = portsOf(Config.Labels).map(({ targetPort, protocol }) => [
+  const exposed = expandPorts(portsOf(Config.Labels)).map(({ targetPort, protocol }) => [
     `${targetPort}/${protocol.toLowerCase()}`,
     null,
   ]);
@@ -75,7 +76,7 @@ export function presentDetails(details: ContainerDetails, portsOf: ServicePorts)
 }
 
 export function presentSummary(summary: ContainerSummary, portsOf: ServicePorts): ContainerSummary {
-  const exposed = portsOf(summary.Labels)
+  const exposed = expandPorts(portsOf(summary.Labels))
     .map(({ targetPort, protocol }) => ({ PrivatePort: targetPort, Type: protocol.toLowerCase() }))
     .filter(
       (port) => !summary.Ports.some(({ PrivatePort, Type }) => PrivatePort === port.PrivatePort && Type === port.Type),

@@ -33,7 +33,7 @@ async function findProblems(context: Context, sandboxes: readonly SandboxRecord[
       : undefined;
   const found = await Promise.all([
     duplicatesOf(context, model.localVtep),
-    published.size === 0 ? [] : staleFlows(targetsOf),
+    published.length === 0 ? [] : staleFlows(targetsOf),
     ...sandboxes.map((sandbox) =>
       auditContainer(context, sandbox).catch((error: unknown) => {
         if (isNamespace(sandbox.path)) throw error;

@@ -1,4 +1,5 @@
 import type { ObservedPort } from '../../../proto/model/index.ts';
+import { countOf } from '../../../proto/model/network/port-range.ts';
 import { hookCommands, hookRules, synPackets, userChain, type HookRule } from './firewall-hooks.ts';
 import { canonical, families, familyOf, type Family } from '../ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
@@ -27,16 +28,20 @@ export interface PortRule {
   readonly hostIp: string;
   readonly hostPort: number;
   readonly containerPort: number;
+  /** The number of consecutive ports; absent for one. */
+  readonly count?: number;
   /** The container's addresses on a bridge of this host, without prefix length; empty where the family is absent. */
   readonly ipv4: string;
   readonly ipv6: string;
 }
 
-/** A port of the routing mesh. */
+/** A range of ports of the routing mesh. Each port number is the first of its range. */
 export interface ServiceRule {
   readonly protocol: 'tcp' | 'udp';
   readonly publishedPort: number;
   readonly targetPort: number;
+  /** The number of consecutive ports; absent for one. */
+  readonly count?: number;
   /** The port that nodes use to forward this port's connections to each other; see ports/mesh-ports.ts. */
   readonly meshPort: number | undefined;
   /** The host address that the port is published on; empty for all. */
@@ -207,8 +212,9 @@ function ingressArrivals(family: Family, { ingress, services }: FirewallState): 
   const arrivals = services.flatMap((service) =>
     service.meshPort === undefined
       ? []
-      : balanced(
-          `-i ${ingress.device} -p ${service.protocol} --dport ${service.meshPort}`,
+      : dnatRules(
+          `-i ${ingress.device} `,
+          { protocol: service.protocol, port: service.meshPort, count: countOf(service) },
           localTargets(family, service),
         ),
   );
@@ -235,12 +241,19 @@ function localTargets(family: Family, { local, targetPort, otherTargetPorts }: S
   return local.flatMap((address) => targetsAt(family, [address], otherTargetPorts?.get(address) ?? targetPort));
 }
 
-/** A published port of a container or a service, in one family. */
-interface Route {
+/** Consecutive destination ports, of which `port` is the first. */
+interface Match {
   readonly protocol: string;
+  readonly port: number;
+  readonly count: number;
+}
+
+const isWithin = ({ port: first, count }: Match, port: number): boolean => first <= port && port < first + count;
+
+/** A published range of a container or a service, in one family. */
+interface Route extends Match {
   /** The host address that the port is published on, or empty for all addresses. */
   readonly hostIp: string;
-  readonly port: number;
   readonly targets: readonly Target[];
   /**
    * The source subnets whose clients get only the targets listed here, so that their addresses are not masqueraded on the way to another
@@ -270,15 +283,16 @@ function serviceTargets(family: Family, service: ServiceRule, state: FirewallSta
 function routesOf(family: Family, state: FirewallState): Route[] {
   const { ports, services } = state;
   const all: Route[] = [
-    ...ports.map(({ protocol, hostIp, hostPort, containerPort, [family]: address }) => ({
+    ...ports.map(({ protocol, hostIp, hostPort, containerPort, count = 1, [family]: address }) => ({
       protocol,
       hostIp,
       port: hostPort,
+      count,
       targets: address === '' ? [] : targetsAt(family, [address], containerPort),
     })),
     ...services.map((service) => {
       const { protocol, hostIp, publishedPort: port } = service;
-      return { protocol, hostIp, port, ...serviceTargets(family, service, state) };
+      return { protocol, hostIp, port, count: countOf(service), ...serviceTargets(family, service, state) };
     }),
   ];
   return all
@@ -289,32 +303,60 @@ function routesOf(family: Family, state: FirewallState): Route[] {
 
 function publishedRules(family: Family, state: FirewallState): string[] {
   const routes = routesOf(family, state);
-  const portMatch = ({ protocol, port }: Route): string => `-p ${protocol} --dport ${port}`;
-  const onAll = new Set(routes.filter(({ hostIp }) => hostIp === '').map(portMatch));
+  const onAll = routes.filter(({ hostIp }) => hostIp === '');
   return routes.flatMap((route) => {
     const { hostIp, targets, kept } = route;
-    const match = hostIp === '' ? portMatch(route) : `-d ${hostIp} ${portMatch(route)}`;
+    const address = hostIp === '' ? '' : `-d ${hostIp} `;
+    const overlaps = (other: Route): boolean =>
+      other.protocol === route.protocol && (isWithin(other, route.port) || isWithin(route, other.port));
     // If a port on one address has no target, its clients must not fall through to the rule for the same port on all addresses.
-    if (hostIp !== '' && targets.length === 0 && onAll.has(portMatch(route))) return [`${match} -j RETURN`];
-    const exceptions = kept?.sources.flatMap((source) => balanced(`-s ${source} ${match}`, kept.targets)) ?? [];
-    return [...exceptions, ...balanced(match, targets)];
+    if (hostIp !== '' && targets.length === 0 && onAll.some(overlaps))
+      return [`${address}${portMatch(route)} -j RETURN`];
+    const exceptions =
+      kept?.sources.flatMap((source) => dnatRules(`-s ${source} ${address}`, route, kept.targets)) ?? [];
+    return [...exceptions, ...dnatRules(address, route, targets)];
   });
+}
+
+function portMatch({ protocol, port, count }: Match): string {
+  return `-p ${protocol} --dport ${count === 1 ? port : `${port}:${port + count - 1}`}`;
 }
 
 /**
- * Builds DNAT rules that spread new connections over the targets by weight. Each rule's probability is its target's share of the
- * connections that the earlier rules did not take.
+ * The longest range that is shifted to other numbers with a rule for each port. The kernel's own shift is not exact: if a client uses one
+ * source port for two connections that end at the same port, as through two nodes, `nf_nat_l4proto_unique_tuple` sends the second to the
+ * next port. Neighbouring ports of a short range are usually different servers. Other rules change the source port instead.
  */
-function balanced(match: string, targets: readonly Target[]): string[] {
+const exactShiftPortsMax = 128;
+
+/**
+ * Builds DNAT rules that spread new connections over the targets by weight. Each rule's probability is its target's share of the
+ * connections that the earlier rules did not take. `prefix` has further matches, each followed by a space.
+ */
+function dnatRules(prefix: string, match: Match, targets: readonly Target[]): string[] {
+  const { protocol, port, count } = match;
+  if (count > 1 && count <= exactShiftPortsMax && targets.some((target) => target.port !== port)) {
+    return Array.from({ length: count }, (_, offset) => {
+      const shifted = targets.map((target) => ({ ...target, port: target.port + offset }));
+      return dnatRules(prefix, { protocol, port: port + offset, count: 1 }, shifted);
+    }).flat();
+  }
   let left = targets.reduce((sum, { weight }) => sum + weight, 0);
-  return targets.map(({ address, port, weight }) => {
+  return targets.map((target) => {
+    const { weight } = target;
     const share = left === weight ? '' : ` -m statistic --mode random --probability ${(weight / left).toFixed(8)}`;
     left -= weight;
-    return `${match}${share} -j DNAT --to-destination ${target(address, port)}`;
+    return `${prefix}${portMatch(match)}${share} -j DNAT --to-destination ${destinationOf(target, match)}`;
   });
 }
 
-const target = (address: string, port: number): string =>
+/** An address without a port keeps each packet's port, and `FIRST-LAST/BASE` keeps its distance from the port `BASE`. */
+function destinationOf({ address, port }: Target, { port: base, count }: Match): string {
+  if (count === 1) return withPort(address, port);
+  return port === base ? address : `${withPort(address, port)}-${port + count - 1}/${base}`;
+}
+
+const withPort = (address: string, port: number): string =>
   address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 
 /**
@@ -396,8 +438,8 @@ function clampRules(family: Family, { bridges }: FirewallState): string[] {
   );
 }
 
-/** The UDP routes by published port. */
-export type DatagramRoutes = ReadonlyMap<number, readonly (Route & { readonly family: Family })[]>;
+/** The UDP routes in rule order. */
+export type DatagramRoutes = readonly (Route & { readonly family: Family })[];
 
 export function datagramRoutes(state: FirewallState): DatagramRoutes {
   const udp = {
@@ -405,13 +447,38 @@ export function datagramRoutes(state: FirewallState): DatagramRoutes {
     ports: state.ports.filter(({ protocol }) => protocol === 'udp'),
     services: state.services.filter(({ protocol }) => protocol === 'udp'),
   };
-  const routes = families.flatMap((family) => routesOf(family, udp).map((route) => ({ ...route, family })));
-  return Map.groupBy(routes, ({ port }) => port);
+  return families.flatMap((family) => routesOf(family, udp).map((route) => ({ ...route, family })));
 }
 
 /** Where datagrams to an address of this host go; undefined if the port is not published there. */
 export function findDatagramRoute(routes: DatagramRoutes, address: string, port: number): Route | undefined {
-  return routes.get(port)?.find(({ family, hostIp }) => family === familyOf(address) && [address, ''].includes(hostIp));
+  return routes.find(
+    (route) => isWithin(route, port) && route.family === familyOf(address) && [address, ''].includes(route.hostIp),
+  );
+}
+
+/** A UDP flow to an address of this host, and the address and port that conntrack sends it to. */
+interface Flow {
+  readonly destination: string;
+  readonly port: number;
+  readonly replySource: string;
+  readonly replySourcePort: number;
+}
+
+/** Returns a test for the flows that a change of the routes leaves with a wrong target. Returns undefined if no route has changed. */
+export function staleFlowTest(before: DatagramRoutes, after: DatagramRoutes): ((flow: Flow) => boolean) | undefined {
+  const byText = (routes: DatagramRoutes): Map<string, Route> =>
+    new Map(routes.map((route) => [JSON.stringify(route), route]));
+  const [old, now] = [byText(before), byText(after)];
+  const changed = [...old, ...now].flatMap(([text, route]) => (old.has(text) && now.has(text) ? [] : route));
+  if (changed.length === 0) return undefined;
+  return ({ destination, port, replySource, replySourcePort }) => {
+    if (!changed.some((route) => isWithin(route, port))) return false;
+    const route = findDatagramRoute(after, destination, port);
+    return !route?.targets.some(
+      (target) => target.port + port - route.port === replySourcePort && canonical(target.address) === replySource,
+    );
+  };
 }
 
 /** The part of the output of `iptables-save` that shows whether rules were removed. */
@@ -438,18 +505,25 @@ export function readSaved(text: string): SavedRules {
   return { counts, jumps, dropsForwarded: text.includes('\n:FORWARD DROP') };
 }
 
-/** Parses the published ports from the output of `iptables-save`. Rules that match an input interface or a source address are skipped. */
+/**
+ * Parses the published ports from the output of `iptables-save`, and lists each port of a range. Rules that match an input interface or a
+ * source address are skipped.
+ */
 export function readPorts(saved: string): ObservedPort[] {
   const ports = new Map<string, ObservedPort>();
   for (const line of saved.split('\n')) {
     if (!line.startsWith('-A TS-PORTS ') || / -[is] /.test(line)) continue;
     const value = (option: string): string => new RegExp(` ${option} (\\S+)`).exec(line)?.[1] ?? '';
-    const [protocol, hostIp, port] = [value('-p'), value('-d').replace(/\/(32|128)$/, ''), value('--dport')];
+    const [protocol, hostIp] = [value('-p'), value('-d').replace(/\/(32|128)$/, '')];
+    const [first = 0, last = first] = value('--dport').split(':').map(Number);
     const target = value('--to-destination');
     if (target === '') continue;
-    const key = `${hostIp} ${port}/${protocol}`;
-    const targets = [...(ports.get(key)?.targets ?? []), target];
-    ports.set(key, { protocol, hostIp, port: Number(port), targets });
+    const [, ipv6, ipv4, targetPort = first] = /^(?:\[(.*)\]|([\d.]+)):(\d+)(?:-\d+\/\d+)?$/.exec(target) ?? [];
+    for (let port = first; port <= last; port++) {
+      const key = `${hostIp} ${port}/${protocol}`;
+      const own = withPort(ipv6 ?? ipv4 ?? target, Number(targetPort) + port - first);
+      ports.set(key, { protocol, hostIp, port, targets: [...(ports.get(key)?.targets ?? []), own] });
+    }
   }
   return [...ports.values()];
 }

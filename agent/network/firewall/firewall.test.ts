@@ -132,6 +132,35 @@ test('connections through the mesh outlive the last published port, and a restar
   await echo();
 });
 
+test('each port of a range reaches its own target through the mesh, shifted or not', async (t) => {
+  t.after(() => publish([]));
+  const common = { protocol: 'TCP', mode: 'INGRESS', name: '', hostIp: '', targetPort: 5000, count: 1000 } as const;
+  const ports = [5000, 20_000].map((publishedPort) => ({ ...common, publishedPort }));
+  const services = [{ serviceId: 'web', name: 'web', nodeIds: ['node2'], ports }];
+  await Promise.all(lab.hosts.map((each) => each.call('applyPublished', services)));
+  for (const offset of [0, 7, 999]) {
+    await lab.serve(task, 5000 + offset, `offset${offset}`);
+    for (const address of ['10.77.1.2', 'fd77:1::2', '10.77.2.2', 'fd77:2::2']) {
+      for (const first of [5000, 20_000])
+        assert.match(
+          await ask(lab.client, address, first + offset),
+          new RegExp(`^offset${offset} (10.77.9.2|fd77:9::2)$`),
+        );
+    }
+  }
+  await assert.rejects(ask(lab.client, '10.77.1.2', 21_000), /ECONNREFUSED/);
+  assert.equal(await shell(host(1).namespace, 'iptables -t nat -S TS-PORTS | grep -c DNAT'), '2\n');
+  const { publishedPorts } = await host(2).call('observe');
+  const targets = publishedPorts.find(({ port }) => port === 20_007)?.targets;
+  assert.deepEqual(
+    targets?.map((target) => target.replace(/.*:/, '')),
+    ['5007', '5007'],
+  );
+  // The previous release reads this record after a rollback.
+  const record = readFileSync(`${lab.directory}/host2/run/cluster/cluster.json`, 'utf8');
+  assert.ok(record.includes('"publishedPort":20999') && !record.includes('"count"'));
+});
+
 test('the rules of an earlier version are replaced under open connections', async (t) => {
   await publish([8080]);
   const echo = await connectThroughMesh(t);

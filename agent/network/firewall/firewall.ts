@@ -5,11 +5,10 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { Netlink, deleteConntrackEntries, multicastGroup, run, runOrThrow } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { PublishedTimeouts } from '../balancer/conntrack-timeouts.ts';
-import { canonical, families, type Family } from '../ip.ts';
+import { families, type Family } from '../ip.ts';
 import { userChain } from './firewall-hooks.ts';
 import {
   datagramRoutes,
-  findDatagramRoute,
   firewallPatch,
   firewallTables,
   firewallText,
@@ -17,6 +16,7 @@ import {
   readPorts,
   readSaved,
   removalText,
+  staleFlowTest,
 } from './firewall-plan.ts';
 import type { DatagramRoutes, FirewallState, SavedRules, Table } from './firewall-plan.ts';
 import { Firewalld } from './firewalld.ts';
@@ -65,7 +65,7 @@ export class Firewall {
   #isAuditDue = false;
   #isLegacy = false;
   #appliedAtMs = -Infinity;
-  #datagramRoutes: DatagramRoutes = new Map();
+  #datagramRoutes: DatagramRoutes = [];
 
   constructor(context: BaseContext, options: FirewallOptions) {
     const firewalld = new Firewalld(this.#netlink);
@@ -157,20 +157,14 @@ export class Firewall {
    * destination while the sender continues, so the flow would never reach a new container.
    */
   async #flushStaleFlows(after: DatagramRoutes): Promise<void> {
-    const before = this.#datagramRoutes;
+    const isStale = staleFlowTest(this.#datagramRoutes, after);
     this.#datagramRoutes = after;
-    const changed = new Set(
-      [...before.keys(), ...after.keys()].filter(
-        (port) => JSON.stringify(before.get(port)) !== JSON.stringify(after.get(port)),
-      ),
-    );
-    if (changed.size === 0) return;
+    if (isStale === undefined) return;
     const own = new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
-    await deleteConntrackEntries(this.#netlink, ({ destination, port, replySource, replySourcePort }) => {
-      if (!changed.has(port) || !(own.has(destination) || destination.startsWith('127.'))) return false;
-      const { targets = [] } = findDatagramRoute(after, destination, port) ?? {};
-      return !targets.some((target) => target.port === replySourcePort && canonical(target.address) === replySource);
-    });
+    await deleteConntrackEntries(
+      this.#netlink,
+      (flow) => (own.has(flow.destination) || flow.destination.startsWith('127.')) && isStale(flow),
+    );
   }
 
   async #applyFamily(family: Family, tables: readonly Table[]): Promise<void> {

@@ -1,5 +1,6 @@
 import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NodeNetwork } from '../../../proto/gen/tallship/v1/NodeNetwork.ts';
+import type { PortGroup } from '../../../proto/gen/tallship/v1/PortGroup.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
 import { defaultDataPathPort } from '../../../proto/model/network/address-plan.ts';
@@ -10,6 +11,9 @@ import { isUplinkPort } from '../gateway/addresses.ts';
 import { ingressMark, ingressMask, type IngressPeer } from '../firewall/peer-rules.ts';
 import { canonical, isAddress, parseSubnet } from '../ip.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { compactPorts } from '../../../proto/model/network/port-range.ts';
+import { bindingRanges } from '../ports/binding-ranges.ts';
 import { meshPorts } from '../ports/mesh-ports.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { emptyNamespace, type AddressState, type LinkState, type NamespaceState } from './plan.ts';
@@ -299,7 +303,12 @@ export function gatewayEndpointOf(
 
 function portRules(sandbox: SandboxRecord, gatewayNetworks: ReadonlySet<string>): PortRule[] {
   const addresses = gatewayEndpointOf(sandbox.endpoints, (id) => gatewayNetworks.has(id));
-  return sandbox.ports.map((port) => ({ ...port, ...addresses }));
+  return compactPorts(bindingRanges(sandbox.ports)).map(({ publishedPort, targetPort, ...rest }) => ({
+    ...rest,
+    hostPort: publishedPort,
+    containerPort: targetPort,
+    ...addresses,
+  }));
 }
 
 /**
@@ -320,14 +329,14 @@ function serviceRules(
   const backends = localBackends(service, model);
   const addressesOf = (sandbox: SandboxRecord): string[] =>
     Object.values(gatewayEndpointOf(sandbox.endpoints, (id) => gatewayNetworks.has(id))).filter((each) => each !== '');
-  const meshPortOf = meshPorts(model.cluster.published);
+  const { aliased, meshPortOf } = meshPorts(model.cluster.published);
   const spread = spreadOf(service, model.cluster);
-  const retained = service.retained?.groups ?? [];
-  const ports = [...service.ports, ...retained.flatMap((group) => group.ports)].filter(
-    (port, at, all) => at < service.ports.length || all.findIndex((other) => isSameListener(port, other)) === at,
+  const { current, retained } = alignedPorts(service, aliased);
+  const ports = [...current, ...retained.flatMap((group) => group.ports)].filter(
+    (port, at, all) => at < current.length || all.findIndex((other) => isSameListener(port, other)) === at,
   );
   return ports.map((port, at) => {
-    const isRetained = at >= service.ports.length;
+    const isRetained = at >= current.length;
     const groups = retained.filter((group) => group.ports.some((other) => isSameListener(port, other)));
     const otherTargetPorts = new Map(
       backends.flatMap((sandbox) => {
@@ -341,6 +350,7 @@ function serviceRules(
       protocol: port.protocol === 'UDP' ? 'udp' : 'tcp',
       publishedPort: port.publishedPort,
       targetPort: port.targetPort,
+      ...(port.count !== undefined && { count: port.count }),
       meshPort: meshPortOf(service.serviceId, port),
       // Match the local address in place of the advertised one, because traffic to a 1:1 NAT address arrives already translated.
       hostIp: port.hostIp === model.cluster.self?.network.vtepAddress ? localVtepOf(model.cluster) : port.hostIp,
@@ -353,6 +363,18 @@ function serviceRules(
       ...(spread && { spread }),
     };
   });
+}
+
+/** A service's current and retained ports, cut so that any two ranges are either the same on the host or disjoint. */
+function alignedPorts(
+  { ports, retained }: PublishedService,
+  aliased: Pick<PortIndex<PublishedPort>, 'cut'>,
+): { current: PublishedPort[]; retained: PortGroup[] } {
+  const current = compactPorts(ports);
+  const groups = (retained?.groups ?? []).map((group) => ({ ...group, ports: compactPorts(group.ports) }));
+  const all = new PortIndex([...current, ...groups.flatMap((group) => group.ports)]);
+  const cut = (ranges: readonly PublishedPort[]): PublishedPort[] => aliased.cut(all.cut(ranges));
+  return { current: cut(current), retained: groups.map((group) => ({ ...group, ports: cut(group.ports) })) };
 }
 
 function isSameListener(a: PublishedPort, b: PublishedPort): boolean {

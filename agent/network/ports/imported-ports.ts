@@ -1,6 +1,7 @@
 import { closeSync } from 'node:fs';
 import type { Reconciler } from '../../../proto/base/index.ts';
 import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import { importedStacks, KernelError, openSocket } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import type { NetworkModel } from '../model.ts';
@@ -18,7 +19,7 @@ export function portsOfStacks(
     stack ?? [...states.values()].map(({ services }) => services.get(serviceId)?.stack).find(Boolean);
   return stacks
     .flatMap((stack) => published.filter((service) => ownerOf(service) === stack))
-    .flatMap(({ ports }) => ports.filter(({ protocol }) => protocol === 'TCP'))
+    .flatMap(({ ports }) => expandPorts(ports.filter(({ protocol }) => protocol === 'TCP')))
     .map(({ hostIp, publishedPort: port }) => ({ address: hostIp || '0.0.0.0', port }));
 }
 

@@ -1,8 +1,10 @@
 import type { Input, Reconciler } from '../../../proto/base/index.ts';
+import { countOf, hasTarget, numbersOf, portMax, type PortRange } from '../../../proto/model/network/port-range.ts';
 import { Netlink, openSocket, type BoundSocket, type SocketOptions } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { innerAddress } from '../gateway/addresses.ts';
 import { attempted, startReconciler, whenChanged } from '../start-reconciler.ts';
+import { bindingRanges } from './binding-ranges.ts';
 import { fallbackRequests, type RelayedPort } from './fallback-rules.ts';
 import { relayTcp, relayUdp, type Relay } from './relay.ts';
 
@@ -12,7 +14,7 @@ interface Fallback {
   readonly namespace: string;
   readonly ipv4: string;
   readonly ipv6: string;
-  readonly targets: readonly Target[];
+  readonly ranges: readonly PortRange[];
 }
 
 /**
@@ -58,16 +60,14 @@ export class Ipv6Fallback {
     this.#closeRelays();
     const desired = this.#desired();
     if (desired === undefined) return;
-    const { namespace, ipv4, ipv6, targets } = desired;
-    let relayPort = firstRelayPort;
-    const isTarget = (wanted: number): boolean => targets.some(({ port }) => port === wanted);
-    const relayed = targets.slice(0, targetsMax).map(({ protocol, port }) => {
-      while (isTarget(relayPort)) relayPort++;
+    const { namespace, ipv4, ipv6, ranges } = desired;
+    const relayPorts = freePorts(ranges);
+    const relayed = relayedTargets(ranges).map(({ protocol, port }) => {
       const socket = bindOrAnyPort({
         namespace,
         protocol,
         address: ipv6,
-        port: relayPort++,
+        port: relayPorts.next().value ?? 0,
         listens: protocol === 'tcp',
       });
       const target = { address: () => ipv4, port, clock: this.#context.clock };
@@ -85,26 +85,37 @@ export class Ipv6Fallback {
     const { ports = [], retained } = model.published.find(({ serviceId }) => serviceId === sandbox.serving) ?? {};
     const old = retained?.groups.find(({ containerIds }) => containerIds.includes(this.#containerId));
     const mesh = old?.ports ?? ports;
-    const targets = [
-      ...sandbox.ports,
-      ...mesh.map(({ protocol, targetPort, hostIp }) => ({
-        protocol: protocol.toLowerCase(),
-        containerPort: targetPort,
-        hostIp,
-      })),
-    ].flatMap(({ protocol, containerPort: port, hostIp }): Target[] =>
-      (protocol === 'tcp' || protocol === 'udp') && !hostIp.includes('.') ? [{ protocol, port }] : [],
+    const ranges = [...bindingRanges(sandbox.ports), ...mesh].filter(
+      ({ protocol, hostIp }) => protocol !== 'sctp' && !hostIp.includes('.'),
     );
-    if (targets.length === 0) return undefined;
+    if (ranges.length === 0) return undefined;
     const { ipv4, ipv6 } = model.gatewayAddresses(this.#containerId);
     return ipv4 === '' || ipv6 === ''
       ? undefined
-      : { namespace: sandbox.path, ipv4, ipv6: innerAddress(sandbox.endpoints, ipv6), targets };
+      : { namespace: sandbox.path, ipv4, ipv6: innerAddress(sandbox.endpoints, ipv6), ranges };
   }
 
   #closeRelays(): void {
     for (const relay of this.#relays.splice(0)) relay.close();
   }
+}
+
+/** The container ports that get a relay. If there are too many, the shortest ranges come first, so that a long one takes only what is left. */
+export function relayedTargets(ranges: readonly PortRange[]): Target[] {
+  const total = ranges.reduce((sum, range) => sum + countOf(range), 0);
+  return (total > targetsMax ? ranges.toSorted((a, b) => countOf(a) - countOf(b)) : ranges)
+    .flatMap((range) => {
+      const protocol = range.protocol.toLowerCase() === 'tcp' ? 'tcp' : 'udp';
+      return numbersOf(range, 'targetPort', targetsMax).map((port): Target => ({ protocol, port }));
+    })
+    .slice(0, targetsMax);
+}
+
+/** The ports for relays, from `firstRelayPort` up and then down. They avoid the published ports, which the container's program may bind. */
+export function* freePorts(ranges: readonly PortRange[]): Generator<number, undefined> {
+  const isFree = (port: number): boolean => !ranges.some((range) => hasTarget(range, port));
+  for (let port = firstRelayPort; port <= portMax; port++) if (isFree(port)) yield port;
+  for (let port = firstRelayPort - 1; port > 0; port--) if (isFree(port)) yield port;
 }
 
 function bindOrAnyPort(options: SocketOptions): BoundSocket {

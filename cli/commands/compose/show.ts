@@ -5,6 +5,7 @@ import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort
 import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { stackLabel, stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import { print } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { printList, type ListFlags, type Listing } from '../../output/list.ts';
@@ -50,7 +51,7 @@ async function loadRows(context: Context, flags: StackFlags, names: readonly str
 
 function portsOf(task: Task, services: readonly Service[]): PublishedPort[] {
   const own = services.find(({ id }) => id === task.serviceId)?.ports ?? [];
-  return [...own.filter(({ mode }) => mode === 'INGRESS'), ...task.status.ports];
+  return [...expandPorts([...own.filter(({ mode }) => mode === 'INGRESS'), ...task.status.ports])];
 }
 
 function nameOf({ serviceName, slot, nodeId }: Task): string {

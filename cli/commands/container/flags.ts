@@ -4,7 +4,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { parseMount } from '../../values/mount.ts';
 import { pairOf } from '../../values/pairs.ts';
 import { good } from '../../values/parsed.ts';
-import { parsePorts, parseRange } from '../../values/port.ts';
+import { pairsOf, parsePorts, parseRange } from '../../values/port.ts';
 import { parseCount, parseNanoseconds, parseSize } from '../../values/quantity.ts';
 import { parseUlimit } from '../../values/ulimit.ts';
 import { readNamed } from '../../base/read-file.ts';
@@ -168,7 +168,9 @@ const otherFlags: readonly ContainerFlag[] = [
 ];
 
 function publish(body: CreateBody, value: string): void {
-  for (const { protocol, target, published, hostIp } of take('--publish', parsePorts(value))) {
+  const mapping = take('--publish', parsePorts(value));
+  const { protocol, hostIp } = mapping;
+  for (const { target, published } of pairsOf(mapping)) {
     const port = `${target}/${protocol}`;
     body.ExposedPorts[port] = {};
     body.HostConfig.PortBindings[port] ??= [];

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { isStandalone } from '../../../proto/model/network/attachable.ts';
 import { layoutOf } from '../../../proto/model/network/layout.ts';
 import type { Endpoint } from '../../../proto/model/index.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import type { Context } from '../../context.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
 import { findNetwork, withScope, type ScopeFlags } from './scope.ts';
@@ -64,7 +65,7 @@ async function servicesOn(context: Context, networkId: string): Promise<object> 
       spec.name,
       {
         VIP: virtualAddresses.find((address) => address.networkId === networkId)?.ipv4 ?? '',
-        Ports: ports.map((port) => `Target: ${port.targetPort}, Publish: ${port.publishedPort}`),
+        Ports: expandPorts(ports).map((port) => `Target: ${port.targetPort}, Publish: ${port.publishedPort}`),
         Tasks: (attached.get(id) ?? []).map((endpoint) => ({
           Name: names.get(endpoint.taskId),
           EndpointID: endpoint.id,

@@ -2,6 +2,7 @@ import type { Endpoint, Node, Observation, Task } from '../../../proto/model/ind
 import type { NetworkOutage, TopologySnapshot } from '../../../proto/model/health/telemetry.ts';
 import { observedLayout } from '../../../proto/model/network/layout.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
 import { byNumber, type Host, type Topology } from '../../topology/model.ts';
@@ -61,7 +62,7 @@ export function pastTopology(snapshot: TopologySnapshot, outages: readonly Netwo
       vtep: node.network.vtepAddress,
       networks: networks.filter(({ id }) => used.has(id)),
       containers,
-      publishedPorts: [...meshPorts, ...tasks.flatMap(({ status }) => status.ports)].map(
+      publishedPorts: expandPorts([...meshPorts, ...tasks.flatMap(({ status }) => status.ports)]).map(
         ({ protocol, hostIp, publishedPort }) => ({
           protocol: protocol.toLowerCase(),
           hostIp,

@@ -16,6 +16,7 @@ import { allowFromLabel, allowToLabel, formatRules } from '../../../proto/model/
 import { problemsOfPolicyNetworks } from '../../../proto/model/network/policy-problems.ts';
 import { coversPort, type PolicyRule } from '../../../proto/model/network/policy.ts';
 import type { FlowPeer } from '../../../proto/model/health/telemetry.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import { listSome } from '../../output/units.ts';
 import { describeConnection, hasWorked, type Connection } from './recorded-traffic.ts';
 
@@ -102,7 +103,9 @@ function labelsOf(
   const from = [
     ...inbound.filter(({ via }) => via !== 'published').map((one) => ruleFor(peerOf(one.source, one), one)),
     // Allow external clients on every published port, even if none connected during the recorded period.
-    ...ports.map(({ protocol, targetPort: port }) => ruleFor(external, { protocol: protocol.toLowerCase(), port })),
+    ...expandPorts(ports).map(({ protocol, targetPort: port }) =>
+      ruleFor(external, { protocol: protocol.toLowerCase(), port }),
+    ),
   ];
   const to = outbound.map((one) => ruleFor(peerOf(one.destination, one), one));
   const lists = [

@@ -10,6 +10,7 @@ import {
   type TopologySnapshot,
 } from '../../../proto/model/health/telemetry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { portsTo } from '../../../proto/model/network/port-range.ts';
 import { printable } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
@@ -98,9 +99,7 @@ function clientOf(peer: FlowPeer): FlowPeer {
  * from a service already has the published port.
  */
 function withPublishedPort(row: FlowRow, ports: Service['ports'] = []): FlowRow {
-  const [only, other] = ports.filter(
-    (one) => one.targetPort === row.port && one.protocol.toLowerCase() === row.protocol,
-  );
+  const [only, other] = portsTo(ports, row.port).filter((one) => one.protocol.toLowerCase() === row.protocol);
   const isArrival = row.via === 'published' && ['external', 'node'].includes(row.source.kind);
   return isArrival && only && !other ? { ...row, publishedPort: only.publishedPort } : row;
 }

@@ -7,6 +7,7 @@ import { isFenced } from '../../../proto/model/cluster/outage.ts';
 import { declaredPorts, portOfSpec, tcpPortsOf } from '../../../proto/model/routes/routes.ts';
 import { imageLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { portsAt } from '../../../proto/model/network/port-range.ts';
 import { ifFound } from '../../base/if-found.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -51,7 +52,7 @@ export async function applyDomainDefaults(context: Context, spec: ServiceSpec, o
  */
 function warnOfPublishedPort({ io }: Context, spec: ServiceSpec): void {
   const port = portOfSpec(spec);
-  const mapping = spec.ports.find(({ protocol, publishedPort }) => protocol === 'TCP' && publishedPort === port);
+  const mapping = portsAt(spec.ports, port ?? -1).find(({ protocol }) => protocol === 'TCP');
   if (mapping === undefined || declaredPorts(spec).includes(mapping.publishedPort)) return;
   note(
     io,

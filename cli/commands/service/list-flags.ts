@@ -14,7 +14,15 @@ import { defaultTarget, parseFileReference } from '../../values/file-reference.t
 import { parseUlimit } from '../../values/ulimit.ts';
 import { take, type Flag } from '../shared/flags.ts';
 import { readEnvFile } from '../shared/env-file.ts';
-import { isEqual } from '../../../proto/model/index.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import {
+  fixedPorts,
+  formatPorts,
+  isSameMapping,
+  mergePorts,
+  portsAt,
+  shiftOf,
+} from '../../../proto/model/network/port-range.ts';
 
 export interface ServiceFlag extends Flag<ServiceSpec> {
   /** The only command that has this flag. It is absent if both `service create` and `service update` have the flag. */
@@ -162,25 +170,21 @@ function addMount({ mounts }: ContainerSpec, value: string): void {
 }
 
 /** Adds published ports. Adding a mapping that already exists is not an error, so that scripts can run twice. */
-function addPort(ports: PublishedPort[], value: string): void {
-  for (const added of take('--publish', parsePublish(value))) {
-    removeWhere(ports, (port) => port.publishedPort !== 0 && isEqual(port, added));
-    ports.push(added);
-  }
+function addPort(spec: ServiceSpec, value: string): void {
+  const added = take('--publish', parsePublish(value));
+  spec.ports = mergePorts([...new PortIndex(fixedPorts(added)).outside(spec.ports, isSameMapping), ...added]);
 }
 
 /** Removes published ports. `value` is a target port, or any form of `--publish` to select one of several mappings of that port. */
-function removePort(ports: PublishedPort[], value: string): void {
-  const before = ports.length;
-  for (const { targetPort, publishedPort, protocol } of take('--publish-rm', parsePublish(value))) {
-    removeWhere(
-      ports,
-      (port) =>
-        port.targetPort === targetPort && port.protocol === protocol && [0, port.publishedPort].includes(publishedPort),
-    );
+function removePort(spec: ServiceSpec, value: string): void {
+  const removed = new PortIndex(take('--publish-rm', parsePublish(value)));
+  const selects = (one: PublishedPort, port: PublishedPort): boolean =>
+    one.publishedPort === 0 || shiftOf(one) === shiftOf(port);
+  if (removed.inside(spec.ports, selects).length > 0) {
+    spec.ports = mergePorts(removed.outside(spec.ports, selects));
+    return;
   }
-  if (ports.length < before) return;
-  const meant = ports.find(({ publishedPort }) => String(publishedPort) === value);
+  const [meant] = portsAt(spec.ports, Number(value));
   const hint =
     meant && `; name the container's port, as in --publish-rm ${meant.targetPort}/${meant.protocol.toLowerCase()}`;
   throw new AppError('notFound', `--publish-rm: container port ${value} is not published${hint ?? ''}`);
@@ -234,9 +238,9 @@ export const listFlags: readonly ServiceFlag[] = [
     short: 'p',
     value: 'port',
     description: 'a published port, such as 8080:80 or published=8080,target=80,mode=host',
-    add: (spec, value) => addPort(spec.ports, value),
-    entries: (spec) => spec.ports.map(({ targetPort, protocol }) => `${targetPort}/${protocol.toLowerCase()}`),
-    remove: (spec, value) => removePort(spec.ports, value),
+    add: (spec, value) => addPort(spec, value),
+    entries: (spec) => spec.ports.map((port) => `${formatPorts(port, 'targetPort')}/${port.protocol.toLowerCase()}`),
+    remove: (spec, value) => removePort(spec, value),
   }),
   ...listFlag({
     name: 'mount',

@@ -20,6 +20,7 @@ import { nodesByAnyId } from '../../../proto/model/cluster/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/cluster/outage.ts';
 import { appliesPolicies, isEnforced } from '../../../proto/model/network/policy-problems.ts';
 import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/objects/list.ts';
+import { expandPorts, formatPorts } from '../../../proto/model/network/port-range.ts';
 import { isTerminal, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
@@ -40,8 +41,12 @@ const serviceListing: Listing<ServiceRow> = {
   id: ({ service }, full) => shortId(service.id, full),
   labels: ({ service }) => service.spec.labels,
   raw: ({ service }) => service,
-  // In templates and JSON, `Replicas` is the bare count, without the table's remarks such as "(stopped)".
-  fields: { Replicas: replicasOf, CrashLooping: ({ counts }) => String(counts.crashing ?? 0) },
+  // In templates and JSON, `Replicas` is the bare count, without the table's remarks such as "(stopped)", and `Ports` lists single ports.
+  fields: {
+    Replicas: replicasOf,
+    Ports: ({ service }) => describePorts(expandPorts(shownPorts(service))),
+    CrashLooping: ({ counts }) => String(counts.crashing ?? 0),
+  },
   filters: { mode: ({ service }, mode) => hasMode(service, mode.toLowerCase()) },
   columns: [
     { title: 'ID', spare: 1, value: ({ service }, full) => shortId(service.id, full) },
@@ -83,12 +88,17 @@ function remarkOf({ service, ready = Infinity, counts: { running, crashing } }: 
   return ` (auto ${policy.min}-${policy.max}${state})`;
 }
 
-export function portsOf({ ports, spec }: Service): string {
-  const shown = ports.length > 0 ? ports : spec.ports;
-  return shown
+const shownPorts = ({ ports, spec }: Service): PublishedPort[] => (ports.length > 0 ? ports : spec.ports);
+
+export function portsOf(service: Service): string {
+  return describePorts(shownPorts(service));
+}
+
+function describePorts(ports: readonly PublishedPort[]): string {
+  return ports
     .map((port) => {
-      const { publishedPort, targetPort, protocol } = port;
-      return `${positionOf(port)}:${publishedPort === 0 ? '?' : publishedPort}->${targetPort}/${protocol.toLowerCase()}`;
+      const published = port.publishedPort === 0 ? '?' : formatPorts(port, 'publishedPort');
+      return `${positionOf(port)}:${published}->${formatPorts(port, 'targetPort')}/${port.protocol.toLowerCase()}`;
     })
     .join(', ');
 }
@@ -132,7 +142,7 @@ const taskListing: Listing<TaskRow> = {
   labels: ({ task }) => task.labels,
   fields: {
     Ports: ({ task }) =>
-      task.status.ports
+      expandPorts(task.status.ports)
         .map((port) => `*:${port.publishedPort}->${port.targetPort}/${port.protocol.toLowerCase()}`)
         .join(','),
   },

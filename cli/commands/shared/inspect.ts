@@ -3,6 +3,7 @@ import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { withoutBytes } from '../../../proto/template/bytes.ts';
+import { withSinglePorts } from '../../output/single-ports.ts';
 import { yamlOf } from '../../output/list.ts';
 import { onContainerNode } from './task-container.ts';
 
@@ -45,6 +46,6 @@ export async function printInspected(
   } else if (flags.output === 'yaml') {
     print(context.io, await yamlOf(objects));
   } else {
-    print(context.io, JSON.stringify(objects, withoutBytes, flags.format === 'json' ? 0 : 4));
+    print(context.io, JSON.stringify(withSinglePorts(objects), withoutBytes, flags.format === 'json' ? 0 : 4));
   }
 }

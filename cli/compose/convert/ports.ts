@@ -1,5 +1,7 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import { problemsOfReservedPort } from '../../../proto/model/network/validate-ports.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { isSameMapping, mergePorts } from '../../../proto/model/network/port-range.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import type { SourcePosition } from '../tree.ts';
@@ -30,7 +32,13 @@ export function convertPorts(service: Fields, canPublish: boolean, { report, war
   for (const problem of ports.flatMap(problemsOfReservedPort))
     report(service.positionOf('ports'), `${service.path}.ports: ${problem}`);
   // Remove duplicates. `0.0.0.0` and `[::]` both mean every address, so a port published on both counts once.
-  return [...new Map(ports.map((port) => [JSON.stringify(port), port])).values()];
+  const earlier = new PortIndex<PublishedPort>();
+  const distinct = ports.flatMap((port) => {
+    const parts = earlier.outside([port], isSameMapping);
+    earlier.add(port);
+    return parts;
+  });
+  return mergePorts(distinct);
 }
 
 function longSyntax(fields: Fields): Pick<PublishedPort, 'mode' | 'name'> & { readonly text: string } {

@@ -6,6 +6,7 @@ import { specsOf } from '../../commands/stack/deploy/changes.ts';
 import { planStack, type StackSpecs, type StoredStack } from '../../../proto/model/stacks/stack-plan.ts';
 import type { Project } from '../project.ts';
 import { adaptStack } from '../../../proto/model/stacks/adapt-stack.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import { desiredStack } from '../../commands/stack/deploy/desired.ts';
 import { good } from '../../values/parsed.ts';
@@ -66,7 +67,8 @@ test('a string command is split as docker-compose splits it', () => {
 });
 
 test('ports that Compose accepts become ports that managers accept', () => {
-  const published = (keys: string): number[] => load(fileOf(keys)).first.ports.map((port) => port.publishedPort);
+  const published = (keys: string): number[] =>
+    expandPorts(load(fileOf(keys)).first.ports).map((port) => port.publishedPort);
   assert.deepEqual(published('ports: ["8000-8010:80", "90-91:90-91"]'), [8000, 90, 91]);
   assert.deepEqual(published('ports: ["0.0.0.0:80:80", "[::]:80:80"]'), [80]);
   assert.deepEqual(published('ports: ["127.0.0.1:80:80", "192.0.2.1:80:80"]'), [80, 80]);

@@ -9,6 +9,7 @@ import { formatRule } from '../../../proto/model/network/policy-labels.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/services/task-status.ts';
+import { formatPorts } from '../../../proto/model/network/port-range.ts';
 import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
 import { jobOf } from './jobs.ts';
@@ -174,7 +175,10 @@ function describeService(
         ? 'none'
         : [...new Set([words(update.state), update.failure || update.message])].filter(Boolean).join(': '),
     ports: service.ports
-      .map((port) => `${port.publishedPort || 'any'} → ${port.targetPort}/${words(port.protocol)}`)
+      .map(
+        (port) =>
+          `${port.publishedPort === 0 ? 'any' : formatPorts(port, 'publishedPort')} → ${formatPorts(port, 'targetPort')}/${words(port.protocol)}`,
+      )
       .join(', '),
     domains: domainOf(service)?.routes.map(formatRoute) ?? [],
     networkIds: spec.task.networks.map(({ network }) => network),

@@ -7,6 +7,7 @@ import {
   type NodeReport,
   type PathSample,
 } from '../../../proto/model/health/telemetry.ts';
+import { portsTo } from '../../../proto/model/network/port-range.ts';
 import type * as api from '../api.ts';
 import { worstFirst } from '../view/health.ts';
 import { pairKey } from '../view/model.ts';
@@ -169,10 +170,7 @@ function traceOf(
   ) {
     return { kind: 'tunnel', from: hostname, to: destination.nodeId };
   }
-  const published =
-    via === 'published'
-      ? services.get(destination.service)?.ports.find(({ targetPort }) => targetPort === port)
-      : undefined;
+  const published = via === 'published' ? portsTo(services.get(destination.service)?.ports ?? [], port)[0] : undefined;
   const address = published && node ? node.status.address : destination.address;
   const withPort = `${address.includes(':') ? `[${address}]` : address}:${published?.publishedPort ?? port}`;
   return {

@@ -1,6 +1,8 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { ObservedPort } from '../../../proto/model/index.ts';
 import { partyOfService } from '../../../proto/model/network/policy.ts';
+import { publishes } from '../../../proto/model/network/port-range.ts';
+import { labelsOfPorts } from '../port-labels.ts';
 import type { Trace } from '../trace/draw-trace.ts';
 import { followAll } from '../trace/follow-probe.ts';
 import { hostNamed, localAddress } from '../model.ts';
@@ -87,11 +89,11 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
     tests.filter((test) => working.has(test)),
   );
   findings.push(...verdicts.flatMap((verdict) => verdict ?? []), ...degraded);
-  const others = new Set(
-    hosts.flatMap(portsOf).flatMap(({ protocol, port }) => (protocol === 'tcp' ? [] : `${port}/${protocol}`)),
+  const others = labelsOfPorts(
+    hosts.flatMap(portsOf).flatMap((one) => (one.protocol === 'tcp' ? [] : { ...one, hostIp: '' })),
   );
-  if (others.size > 0)
-    findings.push({ level: 'untested', message: `published ports other than TCP: ${[...others].join(', ')}` });
+  if (others.length > 0)
+    findings.push({ level: 'untested', message: `published ports other than TCP: ${others.join(', ')}` });
   const accepted = `${working.size} of ${tests.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
   const summary = [
     ...(tests.length === 0 ? [] : [`${accepted}, ${measured} pass full-size packets`]),
@@ -221,7 +223,7 @@ async function investigate(context: CheckContext, test: PortTest, shouldTrace: b
   const { agents, workloads } = context;
   const subject = `port ${port} on ${host}`;
   const service = workloads.services.find(({ ports }) =>
-    ports.some((each) => each.protocol === 'TCP' && each.publishedPort === port),
+    ports.some((each) => each.protocol === 'TCP' && publishes(each, port)),
   );
   const about = service === undefined ? {} : { serviceId: service.id };
   const local = client === host ? address : localAddress(agents.topology, host, address);

@@ -1,4 +1,5 @@
 import type { Service } from '../../../proto/model/index.ts';
+import { formatPorts } from '../../../proto/model/network/port-range.ts';
 import { hang } from '../../base/wrap.ts';
 import { fitTable, pad, type Column } from '../../output/table.ts';
 import { counted, listSome } from '../../output/units.ts';
@@ -138,8 +139,8 @@ function describeService({ virtualAddresses, ports }: Service, { networks }: Par
   const own = networks.flatMap(({ id }) => virtualAddresses.filter(({ networkId }) => networkId === id));
   const addresses = own.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6].filter(Boolean));
   const published = ports.map(
-    ({ hostIp, publishedPort, targetPort, protocol }) =>
-      `${hostIp && `${hostIp}:`}${publishedPort || '*'}->${targetPort}/${protocol.toLowerCase()}`,
+    (port) =>
+      `${port.hostIp && `${port.hostIp}:`}${port.publishedPort === 0 ? '*' : formatPorts(port, 'publishedPort')}->${formatPorts(port, 'targetPort')}/${port.protocol.toLowerCase()}`,
   );
   return [...labelled('virtual IP', addresses), ...labelled('ports', published)];
 }

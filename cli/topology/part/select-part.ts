@@ -5,6 +5,7 @@ import { observedLayout } from '../../../proto/model/network/layout.ts';
 import { ingressNetworkOf } from '../../../proto/model/routes/ingress-nodes.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import {
   byNumber,
   encryptsAll,
@@ -214,7 +215,9 @@ export function narrowTopology(topology: Topology, part: Part): Topology {
   const services = Object.fromEntries(Object.entries(topology.services).filter(([, name]) => names.has(name)));
   const members = new Set(part.members.map(({ host, name }) => `${host} ${name}`));
   const ports = new Set(
-    part.services.flatMap((one) => one.ports).map((one) => `${one.publishedPort}/${one.protocol.toLowerCase()}`),
+    part.services
+      .flatMap((one) => expandPorts(one.ports))
+      .map((one) => `${one.publishedPort}/${one.protocol.toLowerCase()}`),
   );
   const narrow = (host: string, seen: Observation): Observation => ({
     ...seen,

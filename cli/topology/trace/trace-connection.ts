@@ -5,6 +5,7 @@ import type { Trace, TraceReport } from './draw-trace.ts';
 import type { FailedLookup } from './explain-name.ts';
 import { followAll } from './follow-probe.ts';
 import { mapLimited } from '../../../proto/base/map-limited.ts';
+import { publishes } from '../../../proto/model/network/port-range.ts';
 import { shortName } from '../model.ts';
 import { untestedBackends } from './published-path.ts';
 import { addressesOf, preferIpv4 } from '../resolve.ts';
@@ -89,7 +90,7 @@ async function traceFrom(
     ({ spec, ports }) =>
       virtual.some((address) => topology.services[address] === spec.name) ||
       (paths.some(({ entry }) => entry !== undefined) &&
-        ports.some((each) => each.protocol === 'TCP' && each.publishedPort === port && port !== 0)),
+        ports.some((each) => each.protocol === 'TCP' && publishes(each, port) && port !== 0)),
   );
   const reason =
     (service && noHealthyTask(workloads, service)) ??

@@ -17,6 +17,9 @@ import { hostModeSyntax, isBusPort } from '../../../proto/model/network/validate
 import { problemOfVolumeOptions } from '../../../proto/model/data/volume-options.ts';
 import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { fixedPorts, numbersOf, portsAt } from '../../../proto/model/network/port-range.ts';
+import { heldMeshPorts } from '../../../proto/model/network/held-ports.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { canBeProbed, probeHosts, type HostReports } from './probe-hosts.ts';
 import type { OpenTunnel } from '../tunnel.ts';
@@ -67,14 +70,19 @@ export async function checkHosts(view: View, open: OpenTunnel, check: HostCheck)
   const reports = await probeHosts(
     open,
     nodes,
-    { ports: [...new Set(ports.map(({ port }) => port.publishedPort))] },
+    { ports: [...new Set(ports.flatMap(({ port }) => numbersOf(port, 'publishedPort')))] },
     check.freed,
   );
   const context = { view, nodes, reports };
   const replaced = [...check.specs.map(({ name }) => name), ...check.removed];
   const silent = nodes.filter((node) => canBeProbed(node) && !reports.has(node.id));
+  const inUse = new Set([...reports.values()].flatMap(({ listeners }) => listeners.map(({ port }) => port)));
   const findings = [
-    ...ports.flatMap(({ spec, port }) => portFindings(context, spec, port, replaced)),
+    ...ports.flatMap(({ spec, port }) =>
+      [...inUse]
+        .flatMap((number) => portsAt([port], number))
+        .flatMap((one) => portFindings(context, spec, one, replaced)),
+    ),
     ...mounts.flatMap(({ spec, mount }) => definitionFindings(context, spec, mount)),
     ...unseen.flatMap((use) => externalFindings(context, use)),
     ...(silent.length === 0 ? [] : [`${namesOf(silent)} did not answer; ports and volumes were not checked there`]),
@@ -90,22 +98,14 @@ export async function checkHosts(view: View, open: OpenTunnel, check: HostCheck)
  * addresses, for any service.
  */
 function gainedPorts(view: View, { name, ports }: ServiceSpec): PublishedPort[] {
-  const without = (wanted: PublishedPort[], held: readonly PublishedPort[]): PublishedPort[] =>
-    wanted.filter((port) => !held.some((old) => covers(old, port)));
-  const fixed = ports.filter(({ publishedPort }) => publishedPort !== 0);
-  const gained = without(fixed, view.byName('SERVICE', name)?.spec.ports ?? []);
+  const held = fixedPorts(view.byName('SERVICE', name)?.spec.ports ?? []);
+  const gained = new PortIndex(held).outside(fixedPorts(ports), isAsWide);
   if (gained.length === 0) return [];
-  const meshPorts = view
-    .list('SERVICE')
-    .flatMap((service) => (service.removing ? [] : [...service.spec.ports, ...service.ports]))
-    .filter(({ mode }) => mode === 'INGRESS');
-  return without(gained, meshPorts);
+  return new PortIndex(view.list('SERVICE').flatMap(heldMeshPorts)).outside(gained, isAsWide);
 }
 
-function covers(old: PublishedPort, port: PublishedPort): boolean {
-  const isSame = old.protocol === port.protocol && old.publishedPort === port.publishedPort;
-  const isAsWide = (old.mode === 'INGRESS' || port.mode === 'HOST') && ['', port.hostIp].includes(old.hostIp);
-  return isSame && isAsWide;
+function isAsWide(old: PublishedPort, port: PublishedPort): boolean {
+  return (old.mode === 'INGRESS' || port.mode === 'HOST') && ['', port.hostIp].includes(old.hostIp);
 }
 
 function portFindings(context: Context, spec: ServiceSpec, port: PublishedPort, replaced: string[]): Finding[] {

@@ -1,10 +1,11 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { wireguardPortOf } from '../../../proto/model/network/encryption.ts';
+import { portsAt } from '../../../proto/model/network/port-range.ts';
 import type { View } from '../../store/index.ts';
 
 const publishes = (ports: readonly PublishedPort[], port: number): boolean =>
-  ports.some(({ protocol, publishedPort }) => protocol === 'UDP' && publishedPort === port);
+  portsAt(ports, port).some(({ protocol }) => protocol === 'UDP');
 
 /** Reports a service that publishes the cluster's own VXLAN or WireGuard port, because the service would capture all overlay traffic. */
 export function dataPathPortProblems(view: View, { ports }: ServiceSpec): string[] {

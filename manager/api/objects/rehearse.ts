@@ -1,4 +1,5 @@
 import { AppError } from '../../../proto/rpc/index.ts';
+import { divideAllocated } from '../../../proto/model/network/held-ports.ts';
 import { assumeSubnets } from '../../allocator/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
@@ -83,17 +84,10 @@ function createStandIn(tx: Transaction, kind: Named, name: string): void {
 /** Simulates what the leader's components do after a write: free ports, finish removals, and choose subnets. */
 export function settle(view: View): View {
   const released = previewTransaction(view, (tx) => {
-    for (const { id, removing, spec, ports } of view.list('SERVICE')) {
-      const kept = ports.filter(({ protocol, mode, publishedPort, targetPort }) =>
-        spec.ports.some(
-          (port) =>
-            port.protocol === protocol &&
-            port.mode === mode &&
-            (port.publishedPort === 0 ? port.targetPort === targetPort : port.publishedPort === publishedPort),
-        ),
-      );
-      if (removing) tx.remove('SERVICE', id);
-      else if (kept.length < ports.length) tx.patch('SERVICE', id, { ports: kept });
+    for (const service of view.list('SERVICE')) {
+      const { kept, stale } = divideAllocated(service);
+      if (service.removing) tx.remove('SERVICE', service.id);
+      else if (stale.length > 0) tx.patch('SERVICE', service.id, { ports: kept });
     }
     for (const { id, removing } of view.list('NETWORK')) if (removing) tx.remove('NETWORK', id);
   });

@@ -11,6 +11,7 @@ import { hasStack, isGranted } from '../../../proto/model/rights/rights.ts';
 import { stackOfLabels } from '../../../proto/model/services/service-options.ts';
 import { stackLabel, withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import { isStackName } from '../../../proto/model/rights/validate-scope.ts';
+import { fixedPorts, numbersOf } from '../../../proto/model/network/port-range.ts';
 import { namesIn } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { imageRefusals } from './image-refusals.ts';
@@ -30,7 +31,7 @@ type TaskOwner = Pick<ServiceSpec, 'name' | 'labels' | 'task'>;
 export function serviceRefusals(view: View, scope: CredentialScope, spec: ServiceSpec, stored?: Service): Refusal[] {
   return inStack(view, scope, stackOfLabels(spec.labels), (author) => {
     if (stored !== undefined && isEqual(essenceOf(view, spec), essenceOf(view, stored.spec))) return [];
-    const ports = spec.ports.flatMap(({ publishedPort }) => (publishedPort === 0 ? [] : String(publishedPort)));
+    const ports = fixedPorts(spec.ports).flatMap((port) => numbersOf(port, 'publishedPort').map(String));
     return [
       ...(spec.name === stored?.spec.name ? [] : nameRefusals(author, 'SERVICE', spec.name)),
       ...fieldRefusals(scope, 'service', spec),

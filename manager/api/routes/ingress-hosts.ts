@@ -4,6 +4,7 @@ import type { Node } from '../../../proto/model/index.ts';
 import { ingressPorts, ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import { activeRoutes } from '../../../proto/model/routes/routes.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { portsAt } from '../../../proto/model/network/port-range.ts';
 import type { View } from '../../store/index.ts';
 import { namesOf, shortList, type Findings } from '../cluster/host-conflicts.ts';
 import { canBeProbed, probeHosts } from '../cluster/probe-hosts.ts';
@@ -27,9 +28,7 @@ export async function checkIngressHosts(
   // Skip the ports that a service published before the change. If the service keeps such a port, the store reports the conflict. If the
   // service gives the port up, the listener on it is the agent's own, and is no conflict.
   const published = before.lookup('SERVICE', 'ingress-port').flatMap(({ spec }) => spec.ports);
-  const ports = ingressPorts.filter(
-    (port) => !published.some((one) => one.mode === 'INGRESS' && one.publishedPort === port),
-  );
+  const ports = ingressPorts.filter((port) => !portsAt(published, port).some(({ mode }) => mode === 'INGRESS'));
   if (nodes.length === 0 || ports.length === 0) return { errors: [], warnings: [] };
   const reports = await probeHosts(open, nodes, { ports }, freed);
   const isLeaving = (name: string): boolean => name !== '' && after.byName('SERVICE', name) === undefined;

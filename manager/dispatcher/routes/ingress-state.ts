@@ -1,12 +1,15 @@
 import type { Steps } from '../../../proto/base/sliced-work.ts';
 import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
+import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { PortGroup } from '../../../proto/gen/tallship/v1/PortGroup.ts';
 import { meshNetworkId, occupiesNode, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
 import { policyInForce, retainedPortsOf } from '../../../proto/model/services/retained-settings.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { nodesFeed } from '../../../proto/rpc/feed-page.ts';
+import { blocksOf, PortIndex } from '../../../proto/model/network/port-index.ts';
+import { fixedPorts, mergePorts } from '../../../proto/model/network/port-range.ts';
 import type { View } from '../../store/index.ts';
 import { Feed } from '../network/feed.ts';
 import { nodeEncryption } from '../network/node-encryption.ts';
@@ -136,7 +139,7 @@ function describeRetained(service: Service, view: View): PortGroup[] {
   groups.delete(undefined);
   if (groups.size === 0) return [];
   return [...groups].map(([ports = [], old]) => ({
-    ports: ports.filter((port) => !isTakenOver(port, service, view)),
+    ports: withoutTakenOver(ports, service, view),
     containerIds: old.flatMap(({ status }) => status.containerId || []).toSorted(),
     nodeIds: [
       ...new Set(old.flatMap((task) => (placementOf(task, view.get('NODE', task.nodeId)) ? task.nodeId : []))),
@@ -144,12 +147,16 @@ function describeRetained(service: Service, view: View): PortGroup[] {
   }));
 }
 
-function isTakenOver({ protocol, publishedPort }: Service['ports'][number], service: Service, view: View): boolean {
-  const own = service.ports.filter((port) => port.protocol === protocol && port.publishedPort === publishedPort);
-  if (own.some(({ mode }) => mode === 'INGRESS')) return false;
-  if (view.lookup('SERVICE', 'published', protocol, String(publishedPort)).length > 0) return true;
-  const isProxyPort = protocol === 'TCP' && ingressPorts.some((port) => port === publishedPort);
-  return isProxyPort && view.routedServices().length > 0;
+function withoutTakenOver(ports: readonly PublishedPort[], service: Service, view: View): PublishedPort[] {
+  const blocks = new Set(ports.flatMap((port) => blocksOf(port)));
+  const holders = new Set([...blocks].flatMap((block) => view.lookup('SERVICE', 'published', block)));
+  const ofProxy = view.routedServices().length > 0 ? ingressPorts : [];
+  const taken = [
+    ...fixedPorts([...holders].flatMap((holder) => holder.ports)),
+    ...ofProxy.map((port) => ({ protocol: 'TCP', publishedPort: port, targetPort: port })),
+  ];
+  const own = new PortIndex(service.ports.filter(({ mode }) => mode === 'INGRESS'));
+  return mergePorts(new PortIndex(own.outside(taken)).outside(ports));
 }
 
 function placementOf(task: Task, node: Node | undefined): Placement | undefined {

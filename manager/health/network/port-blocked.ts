@@ -6,6 +6,8 @@ import { listSome } from '../../../proto/base/text/list-some.ts';
 import { failureCount, type Flow, type NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { portsAt, type PortRange } from '../../../proto/model/network/port-range.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, tsctl, type Check, type Description } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
@@ -87,20 +89,20 @@ function tcpPortsOf({ ports }: Service): Service['ports'] {
   return ports.filter(({ protocol, mode, hostIp }) => protocol === 'TCP' && mode === 'INGRESS' && hostIp === '');
 }
 
-/** The IDs of the services by their published ports. The index is built again only when a service changes. */
-const ownersByStamp = new WeakMap<object, Map<number, string>>();
+type Owners = PortIndex<PortRange & { readonly serviceId: string }>;
 
-function ownersOf(view: View): Map<number, string> {
+/** The published ports with the IDs of their services. The index is built again only when a service changes. */
+const ownersByStamp = new WeakMap<object, Owners>();
+
+function ownerOf(view: View, port: number): string | undefined {
   const stamp = view.stamp('SERVICE');
   const owners =
     ownersByStamp.get(stamp) ??
-    new Map(
-      view
-        .list('SERVICE')
-        .flatMap((one) => tcpPortsOf(one).map(({ publishedPort }) => [publishedPort, one.id] as const)),
+    new PortIndex(
+      view.list('SERVICE').flatMap((one) => tcpPortsOf(one).map((range) => ({ ...range, serviceId: one.id }))),
     );
   ownersByStamp.set(stamp, owners);
-  return owners;
+  return owners.overlapping({ protocol: 'TCP', publishedPort: port, targetPort: 0 }).at(-1)?.serviceId;
 }
 
 /** Records a report's probes, and returns the IDs of the services whose verdict they can change. */
@@ -109,7 +111,7 @@ function recordProbes(states: Map<string, ServiceState>, view: View, report: Nod
   const fromId = report.nodeId;
   for (const { nodeId, openPorts, blockedPorts } of report.audit?.portProbes ?? []) {
     for (const port of [...openPorts, ...blockedPorts]) {
-      const id = ownersOf(view).get(port);
+      const id = ownerOf(view, port);
       if (id === undefined) continue;
       const state = states.get(id) ?? { ports: new Map<string, PortState>(), visits: new Map<string, number[]>() };
       states.set(id, state);
@@ -147,7 +149,7 @@ function faultsOf(
   return [...ports.values()].flatMap((state): Fault[] => {
     const { nodeId, port, fromId, atMs, openAtMs, isBlocked } = state;
     const node = view.get('NODE', nodeId);
-    const target = tcpPortsOf(service).find(({ publishedPort }) => publishedPort === port)?.targetPort;
+    const target = portsAt(tcpPortsOf(service), port)[0]?.targetPort;
     if (!isBlocked || nowMs >= atMs + freshMs || node?.status.state !== 'READY' || target === undefined) return [];
     // Another node's answered probe has come the visitors' way, so it outweighs the node's own.
     const outside = ports.get(`${nodeId} ${port} false`);

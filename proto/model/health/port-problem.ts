@@ -2,6 +2,7 @@ import { listSome } from '../../base/text/list-some.ts';
 import { optionsOf, type Listener, type Service } from '../index.ts';
 import { domainPortLabel } from '../routes/domain-labels.ts';
 import { portOfSpec } from '../routes/routes.ts';
+import { numbersOf } from '../network/port-range.ts';
 
 export interface PortProblem {
   readonly text: string;
@@ -16,7 +17,7 @@ export const startMsMax = 60_000;
 const portsShownMax = 5;
 
 export function publishedOf({ spec }: Pick<Service, 'spec'>): number[] {
-  return spec.ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort);
+  return spec.ports.filter(({ protocol }) => protocol === 'TCP').flatMap((port) => numbersOf(port, 'targetPort'));
 }
 
 export function targetsOf(service: Pick<Service, 'spec'>): number[] {
@@ -40,12 +41,11 @@ export function portProblemOf(
   const isCertain = ageMs >= startMsMax;
   const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
   const logs = `see \`tsctl service logs ${service.spec.name}\``;
-  const published = publishedOf(service);
-  const isLabelled = (port: number): boolean =>
-    !published.includes(port) || port === optionsOf(service.spec).domain?.port;
+  const published = new Set(publishedOf(service));
+  const isLabelled = (port: number): boolean => !published.has(port) || port === optionsOf(service.spec).domain?.port;
   const places = [
     ...(closed.some(isLabelled) ? [`the label ${domainPortLabel}`] : []),
-    ...(closed.some((port) => published.includes(port)) ? ['the container port in `ports`'] : []),
+    ...(closed.some((port) => published.has(port)) ? ['the container port in `ports`'] : []),
   ];
   const advice = open.some((port) => !targets.includes(port)) ? `correct ${places.join(' and ')}, or ${logs}` : logs;
   const subject = `nothing listens on container ${portsText(closed)}`;

@@ -7,6 +7,7 @@ import { allowFromLabel, allowToLabel, formatRule, isPolicyLabel, networkPolicyO
 import { coversPort, policyCapability, policyMissingPrefix, type NetworkPolicy, type PolicyRule } from './policy.ts';
 import { optionsOf, stackOfLabels } from '../services/service-options.ts';
 import { isOnNode } from '../services/task-status.ts';
+import { countOf, expandPorts, formatPorts, mergePorts, type PortRange } from './port-range.ts';
 
 /** Validates a service's network policy labels. `drivers` lists the drivers of the service's networks. */
 export function problemsOfNetworkPolicy({ labels, task }: ServiceSpec, drivers: readonly string[]): string[] {
@@ -58,11 +59,13 @@ export function warningsOfPolicy(spec: ServiceSpec, known: KnownServices): strin
   const ofRules = (label: string, rules: readonly PolicyRule[] = []): string[] =>
     rules.flatMap((rule) => warningsOfRule(rule, spec, known)).map((warning) => `${label} names ${warning}`);
   const outside = allowFrom?.rules.filter(({ kind }) => kind !== 'PEER_SERVICE');
-  const closed = spec.ports.flatMap(({ targetPort: port, protocol: name }) => {
-    const protocol = name.toLowerCase();
-    if (outside?.some((rule) => coversPort(rule, { protocol, port })) ?? true) return [];
-    const rule = formatRule({ kind: 'PEER_EXTERNAL', peer: '', protocol, firstPort: port, lastPort: port });
-    return `${allowFromLabel} admits no client to the published container port ${port}/${protocol}; add "${rule}" or a subnet`;
+  const isClosed = ({ protocol, targetPort: port }: PortRange): boolean =>
+    outside?.some((rule) => coversPort(rule, { protocol: protocol.toLowerCase(), port })) === false;
+  const closed = (outside === undefined ? [] : mergePorts(expandPorts(spec.ports).filter(isClosed))).map((range) => {
+    const [protocol, firstPort] = [range.protocol.toLowerCase(), range.targetPort];
+    const lastPort = firstPort + countOf(range) - 1;
+    const rule = formatRule({ kind: 'PEER_EXTERNAL', peer: '', protocol, firstPort, lastPort });
+    return `${allowFromLabel} admits no client to the published container port ${formatPorts(range, 'targetPort')}/${protocol}; add "${rule}" or a subnet`;
   });
   const all = [...ofRules(allowFromLabel, allowFrom?.rules), ...ofRules(allowToLabel, allowTo?.rules), ...closed];
   return [...new Set(all)].map((warning) => `service ${spec.name}: ${warning}`);

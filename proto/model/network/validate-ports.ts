@@ -1,10 +1,10 @@
 import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import { parseAddress } from './cidr.ts';
-import { repeated } from '../validate-name.ts';
 import { stackLabel } from '../stacks/stack.ts';
+import { PortIndex } from './port-index.ts';
+import { fixedPorts, formatPorts, mergePorts, portMax, portsAt } from './port-range.ts';
 
-const portMax = 65_535;
 const bus = 'the event bus';
 
 /** The ports that Tallship itself uses on every node or manager, each with the name of the component that uses it, for error messages. */
@@ -15,6 +15,8 @@ const ownPorts: Readonly<Record<string, string>> = {
   'tcp/6222': bus,
 };
 
+const ownNumbers = Object.keys(ownPorts).map((key) => Number(key.split('/')[1]));
+
 function keyOf(port: PublishedPort): string {
   return `${port.protocol.toLowerCase()}/${port.publishedPort}`;
 }
@@ -23,8 +25,8 @@ function keyOf(port: PublishedPort): string {
 export function hostModeSyntax({ labels }: Pick<ServiceSpec, 'labels'>, port: PublishedPort): string {
   if (!(stackLabel in labels)) return 'mode=host';
   const fields = [
-    `target: ${port.targetPort}`,
-    ...(port.publishedPort === 0 ? [] : [`published: ${port.publishedPort}`]),
+    `target: ${formatPorts(port, 'targetPort')}`,
+    ...(port.publishedPort === 0 ? [] : [`published: ${formatPorts(port, 'publishedPort')}`]),
     ...(port.hostIp === '' ? [] : [`host_ip: "${port.hostIp}"`]),
     ...(port.protocol === 'TCP' ? [] : [`protocol: ${port.protocol.toLowerCase()}`]),
   ];
@@ -34,18 +36,28 @@ export function hostModeSyntax({ labels }: Pick<ServiceSpec, 'labels'>, port: Pu
 export function problemsOfPorts(spec: Pick<ServiceSpec, 'ports' | 'endpointMode' | 'labels'>): string[] {
   const { ports, endpointMode } = spec;
   const problems = ports.flatMap((port) => problemsOfPort(port, hostModeSyntax(spec, port)));
-  const fixed = ports.filter((port) => port.publishedPort !== 0);
-  for (const key of repeated(fixed.map(keyOf))) {
-    const addresses = fixed.filter((port) => keyOf(port) === key).map(({ hostIp }) => hostIp);
-    if (!addresses.includes('') && repeated(addresses).length === 0) continue;
-    problems.push(`port ${key.split('/').toReversed().join('/')} is published twice by this service`);
-  }
+  problems.push(...problemsOfRepeats(ports));
   const balanced = ports.find((port) => port.mode === 'INGRESS');
   if (endpointMode === 'DNSRR' && balanced !== undefined) {
     const vip = stackLabel in spec.labels ? 'set `endpoint_mode: vip` under `deploy`' : 'use mode vip';
     problems.push(
       `ports cannot be published on every node with endpoint mode dnsrr; ${vip}, or publish with ${hostModeSyntax(spec, balanced)}`,
     );
+  }
+  return problems;
+}
+
+function problemsOfRepeats(ports: readonly PublishedPort[]): Set<string> {
+  const sharesAddress = (a: PublishedPort, b: PublishedPort): boolean =>
+    a.hostIp === '' || b.hostIp === '' || a.hostIp === b.hostIp;
+  const earlier = new PortIndex<PublishedPort>();
+  const problems = new Set<string>();
+  for (const port of fixedPorts(ports)) {
+    for (const part of mergePorts(earlier.inside([port], sharesAddress))) {
+      const label = `${formatPorts(part, 'publishedPort')}/${part.protocol.toLowerCase()}`;
+      problems.add(`port ${label} is published twice by this service`);
+    }
+    earlier.add(port);
   }
   return problems;
 }
@@ -70,7 +82,11 @@ export function isBusPort(port: PublishedPort): boolean {
  * Refuses to publish a port that Tallship itself uses. The routing mesh may publish the event bus's ports on loopback, because nodes reach
  * the bus at the managers' advertised addresses.
  */
-export function problemsOfReservedPort(port: PublishedPort): string[] {
+export function problemsOfReservedPort(range: PublishedPort): string[] {
+  return ownNumbers.flatMap((number) => portsAt([range], number)).flatMap(problemsOfOwnPort);
+}
+
+function problemsOfOwnPort(port: PublishedPort): string[] {
   const owner = ownPorts[keyOf(port)];
   if (owner === undefined || (owner === bus && port.mode === 'INGRESS' && port.hostIp.startsWith('127.'))) return [];
   const advice = owner === bus ? 'publish a different port, or only on 127.0.0.1' : 'publish a different port';

@@ -106,7 +106,7 @@ const specs = {
     ...allow('name', 'labels', 'task', 'mode', 'replicas', 'maxConcurrent', 'endpointMode', 'exactDurationsNs'),
     update,
     rollback: update,
-    ports: allow('protocol', 'targetPort', 'publishedPort', 'mode', 'name', 'hostIp'),
+    ports: allow('protocol', 'targetPort', 'publishedPort', 'mode', 'name', 'hostIp', 'count'),
   },
   task: {
     container,

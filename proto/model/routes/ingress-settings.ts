@@ -3,6 +3,7 @@ import type { IngressSpec } from '../../gen/tallship/v1/IngressSpec.ts';
 import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import { unmetConstraints } from '../services/constraint.ts';
 import type { Node } from '../objects.ts';
+import { portsAt } from '../network/port-range.ts';
 
 export const ingressSettingsId = 'ingress';
 export const ingressPorts: readonly number[] = [80, 443];
@@ -48,5 +49,7 @@ export function isIngressNode(node: Node, { constraints }: Pick<IngressSpec, 'co
 
 /** The published ports that conflict with those of the ingress proxy (80/tcp and 443/tcp). */
 export function ingressPortsOf({ ports }: { readonly ports: readonly PublishedPort[] }): PublishedPort[] {
-  return ports.filter(({ protocol, publishedPort }) => protocol === 'TCP' && ingressPorts.includes(publishedPort));
+  return ports
+    .filter(({ protocol }) => protocol === 'TCP')
+    .flatMap((range) => ingressPorts.flatMap((port) => portsAt([range], port)));
 }

@@ -10,6 +10,7 @@ import { isJob } from '../services/service-mode.ts';
 import { optionsOf } from '../services/service-options.ts';
 import { stackLabel } from '../stacks/stack.ts';
 import { hasSameRuntime } from '../services/up-to-date.ts';
+import { numbersOf } from '../network/port-range.ts';
 
 export { withDomainPort } from './domain-labels.ts';
 export { matchRoute } from './domain-name.ts';
@@ -31,7 +32,7 @@ export function domainOf(service: Service): DomainOptions | undefined {
 
 /** The TCP ports of the container that `ports` and `expose` name. */
 export function declaredPorts({ ports, task }: Pick<ServiceSpec, 'ports' | 'task'>): number[] {
-  const published = ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort);
+  const published = ports.filter(({ protocol }) => protocol === 'TCP').flatMap((port) => numbersOf(port, 'targetPort'));
   return [...new Set([...published, ...tcpPortsOf(task.container.exposedPorts)])];
 }
 

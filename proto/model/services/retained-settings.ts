@@ -7,10 +7,11 @@ import type { NetworkWish } from '../../gen/tallship/v1/NetworkWish.ts';
 import type { PolicyRule } from '../../gen/tallship/v1/PolicyRule.ts';
 import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import type { RetainedSettings } from '../../gen/tallship/v1/RetainedSettings.ts';
-import { isEqual } from '../equal.ts';
 import type { Service, Task } from '../objects.ts';
 import { optionsOf } from './service-options.ts';
 import { isUpToDate } from './up-to-date.ts';
+import { PortIndex } from '../network/port-index.ts';
+import { isSameMapping } from '../network/port-range.ts';
 
 type PolicyList = 'allowFrom' | 'allowTo';
 
@@ -67,5 +68,5 @@ export function networksInForce({ spec, retained }: Service): NetworkWish[] {
 /** The ports that an outdated task's own spec published. Undefined if the service still publishes all of them. */
 export function retainedPortsOf(task: Task, service: Service): readonly PublishedPort[] | undefined {
   const ports = service.retained.find((one) => belongsTo(task, service, one))?.ports;
-  return ports?.some((port) => !service.ports.some((own) => isEqual(own, port))) ? ports : undefined;
+  return ports && new PortIndex(service.ports).outside(ports, isSameMapping).length > 0 ? ports : undefined;
 }

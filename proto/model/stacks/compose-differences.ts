@@ -49,7 +49,8 @@ function ofField(before: unknown, after: unknown, entry: ComposeKey, place: Plac
 /** The differences between two lists. Items with a short syntax are matched by that syntax, and other messages by their position. */
 function ofList(before: readonly never[], after: readonly never[], entry: ComposeKey, place: Place): string[] {
   const isNumbered = entry.item === undefined && typeof (before[0] ?? after[0]) === 'object';
-  const [from = {}, to = {}] = [before, after].map((items): Table =>
+  const lists = entry.split ? [entry.split(before, after), entry.split(after, before)].map(itemsOf) : [before, after];
+  const [from = {}, to = {}] = lists.map((items): Table =>
     Object.fromEntries(items.map((item, index) => [isNumbered ? index : (entry.item ?? String)(item), item])),
   );
   const changed = changedEntries(from, to);

@@ -5,6 +5,8 @@ import type { NetworkWish } from '../../gen/tallship/v1/NetworkWish.ts';
 import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import type { Ulimit } from '../../gen/tallship/v1/Ulimit.ts';
 import { formatBitRate } from '../network/bandwidth.ts';
+import { PortIndex } from '../network/port-index.ts';
+import { formatPorts } from '../network/port-range.ts';
 
 export interface ComposeKey {
   /** The field's Compose key, relative to its parent's key. Empty for a message whose fields are keys of its parent. */
@@ -19,6 +21,8 @@ export interface ComposeKey {
   readonly item?: (item: never) => string;
   /** The fields of a list item that its short syntax (see `item`) already shows. */
   readonly written?: readonly string[];
+  /** Splits a list's items where they partly overlap those of the list that it is compared with. */
+  readonly split?: (own: readonly never[], other: readonly never[]) => readonly unknown[];
   /** Splits a list item into a key and a value, for a list that is a mapping in the Compose file. */
   readonly pair?: (item: never) => readonly [key: string, value: string];
   /** True if the field is a mapping whose keys the user chooses, such as labels. */
@@ -56,7 +60,12 @@ const composeKeys: Readonly<Record<string, string | ComposeKey>> = {
   endpointMode: { key: 'deploy.endpoint_mode', text: choice },
   failureAction: { key: 'failure_action', text: choice },
   order: { key: 'order', text: choice },
-  ports: { key: 'ports', item: portText, written: ['protocol', 'targetPort', 'publishedPort', 'hostIp', 'mode'] },
+  ports: {
+    key: 'ports',
+    item: portText,
+    written: ['protocol', 'targetPort', 'publishedPort', 'count', 'hostIp', 'mode'],
+    split: (own: readonly PublishedPort[], other: readonly PublishedPort[]) => new PortIndex(other).cut(own),
+  },
   limits: 'deploy.resources.limits',
   reservations: 'deploy.resources.reservations',
   nanoCpus: { key: 'cpus', text: (nanoCpus: number) => String(nanoCpus / 1e9) },
@@ -164,10 +173,12 @@ function inUnit(value: number, units: Readonly<Record<string, number>>): string 
   return `${value / size}${name}`;
 }
 
-function portText({ hostIp, publishedPort, targetPort, protocol, mode }: PublishedPort): string {
+function portText(port: PublishedPort): string {
+  const { hostIp, publishedPort, protocol, mode } = port;
   const address = hostIp === '' ? '' : `${hostIp.includes(':') ? `[${hostIp}]` : hostIp}:`;
-  const published = publishedPort === 0 && hostIp === '' ? '' : `${publishedPort || ''}:`;
-  return `${address}${published}${targetPort}${protocol === 'UDP' ? '/udp' : ''}${mode === 'HOST' ? ' (mode: host)' : ''}`;
+  const published =
+    publishedPort === 0 && hostIp === '' ? '' : `${publishedPort === 0 ? '' : formatPorts(port, 'publishedPort')}:`;
+  return `${address}${published}${formatPorts(port, 'targetPort')}${protocol === 'UDP' ? '/udp' : ''}${mode === 'HOST' ? ' (mode: host)' : ''}`;
 }
 
 function mountText({ type, source, target, readOnly, project }: Mount): string {

@@ -32,7 +32,9 @@ function valueOf({ type, resolvedType }: protobuf.Field): fc.Arbitrary<unknown> 
 }
 
 function messageOf(type: protobuf.Type): fc.Arbitrary<Message> {
-  const fields = type.fieldsArray.map((field): [string, fc.Arbitrary<unknown>] => {
+  // The codecs differ on purpose in how they treat a range of ports, which port-ranges.test.ts covers.
+  const common = type.fieldsArray.filter(({ name }) => type.name !== 'PublishedPort' || name !== 'count');
+  const fields = common.map((field): [string, fc.Arbitrary<unknown>] => {
     const value = valueOf(field.resolve());
     if (field.map) return [field.name, fc.dictionary(fc.constantFrom('', 'k', '__proto__'), value, { maxKeys: 2 })];
     return [field.name, field.repeated ? fc.array(value, { maxLength: 2 }) : value];

@@ -6,6 +6,8 @@ import { loadDefinition } from '../schema.ts';
  * Helpers that the compiled encoder and decoder share. The generated source text comes only from the .proto files, never from a message.
  */
 
+export const portType = 'PublishedPort';
+
 const wireTypes: Readonly<Record<string, number>> = protobuf.types.basic;
 
 export function fieldsOf(type: protobuf.Type): protobuf.Field[] {
@@ -24,6 +26,11 @@ export function wireTypeOf(field: protobuf.Field): number {
 
 export function isPackable(field: protobuf.Field): boolean {
   return scalarOf(field) in protobuf.types.packed;
+}
+
+/** Whether a field lists published ports, which are ranges in memory (`port-range.ts`). */
+export function isPortList({ repeated, type }: protobuf.Field): boolean {
+  return repeated && type === portType;
 }
 
 export function isLong({ type }: protobuf.Field): boolean {

@@ -1,6 +1,7 @@
 import protobuf from 'protobufjs';
-import { compile, fieldsOf, isLong, isPackable, scalarOf } from './codegen.ts';
+import { compile, fieldsOf, isLong, isPackable, isPortList, scalarOf } from './codegen.ts';
 import { sharedType, withSharing } from './shared-specs.ts';
+import { mergePorts, type PortRange } from '../../model/network/port-range.ts';
 
 /** Reads one message, which ends at `end`. */
 export type Decoder = (reader: protobuf.Reader, end: number) => object;
@@ -14,6 +15,13 @@ const helpers = {
   /** Copies a small part of a buffer. A stored secret would otherwise keep the whole Raft batch or snapshot chunk in memory. */
   detach: (bytes: Buffer): Buffer =>
     2 * bytes.length >= bytes.buffer.byteLength ? bytes : Buffer.from(new Uint8Array(bytes).buffer),
+  storedPorts: (ports: readonly PortRange[]) => Object.freeze(mergePorts(ports).map((port) => Object.freeze(port))),
+  /** Refuses a range from a peer, because nothing has checked its length, and a few bytes could stand for millions of ports. */
+  sentPorts(ports: readonly PortRange[]): PortRange[] {
+    if (ports.some(({ count }) => count !== undefined))
+      throw new RangeError('PublishedPort.count is only stored; list each port of a range');
+    return mergePorts(ports);
+  },
   expectEnd(reader: protobuf.Reader, end: number): void {
     if (reader.pos !== end) throw new RangeError('index out of range');
   },
@@ -65,6 +73,8 @@ export class Decoders {
   #valueOf(field: protobuf.Field): string {
     const value = `field${field.id}`;
     if (!field.repeated && !field.map) return `${value} ?? ${defaultOf(field)}`;
+    if (isPortList(field))
+      return this.#isFrozen ? `${value} ? storedPorts(${value}) : noItems` : `${value} ? sentPorts(${value}) : []`;
     if (!this.#isFrozen) return `${value} ?? ${field.map ? '{}' : '[]'}`;
     // Copy the list before freezing it, because a list that grew by `push` has spare capacity.
     if (field.repeated) return `${value} ? Object.freeze(${value}.slice()) : noItems`;

@@ -1,7 +1,8 @@
 import protobuf from 'protobufjs';
-import { compile, fieldsOf, isPackable, scalarOf, wireTypeOf } from './codegen.ts';
+import { compile, fieldsOf, isPackable, isPortList, scalarOf, wireTypeOf } from './codegen.ts';
 import { sharedBytesOf, sharedType } from './shared-specs.ts';
 import { Writer } from './wire-writer.ts';
+import { expandPorts } from '../../model/network/port-range.ts';
 
 type Encoder = (message: object, writer: Writer) => Writer;
 
@@ -10,6 +11,7 @@ const compiled = new Map<protobuf.Type, Encoder>();
 
 const helpers = {
   sharedBytesOf,
+  expandPorts,
   expect(isValid: boolean, problem: string): void {
     if (!isValid) throw new TypeError(problem);
   },
@@ -50,7 +52,8 @@ function writeField(field: protobuf.Field): string {
   }
   const check = `expect(Array.isArray(value), '${field.fullName}: array expected');`;
   const item = coerce(field, 'item');
-  if (!isPackable(field)) return `${check} for (const item of value) { ${writeValue(field, field.id, item)} }`;
+  const items = isPortList(field) ? 'writer.keepsRanges ? value : expandPorts(value)' : 'value';
+  if (!isPackable(field)) return `${check} for (const item of ${items}) { ${writeValue(field, field.id, item)} }`;
   return `${check} if (value.length > 0) {
     ${open};
     for (const item of value) writer.${scalarOf(field)}(${item} ?? 0);

@@ -10,8 +10,8 @@ interface HotPath {
 }
 
 /**
- * The only methods that use the compiled codec (`encoder.ts`, `decoder.ts`). Every other one uses proto-loader, which takes three to
- * four times the CPU for stored objects, and 50 ms or more on first use. Add a method only if a benchmark shows the need.
+ * The methods that use the compiled codec (`encoder.ts`, `decoder.ts`), as do messages with published ports. The rest use proto-loader, which
+ * takes three to four times the CPU for stored objects, and 50 ms or more on first use. Add a method only if a benchmark shows the need.
  */
 export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'RaftTransport/Stream': { benchmarks: ['raft'], direct: 'always' },

@@ -1,6 +1,7 @@
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import type { IEnum, IField, IType } from 'protobufjs';
 import { descriptors, requireProtoLoader } from '../descriptors.ts';
+import { portType } from './codegen.ts';
 
 export interface Codec {
   readonly serialize: (message: object) => Buffer;
@@ -13,12 +14,20 @@ type Message = Record<string, unknown>;
 type Descriptors = Record<string, IType | IEnum>;
 
 const codecs = new Map<string, Codec>();
+const typesWithPorts = new Map<string, boolean>();
 
 /** proto-loader's serializers for one message type. Building them for the whole schema would slow every process's start. */
 export function loaderCodecOf(name: string): Codec {
   const codec = codecs.get(name) ?? load(name);
   codecs.set(name, codec);
   return codec;
+}
+
+/** Whether a message can contain published ports, whose ranges only the compiled codec converts. */
+export function containsPorts(name: string): boolean {
+  const contains = typesWithPorts.get(name) ?? Object.hasOwn(collectDescriptors(name, {}), portType);
+  typesWithPorts.set(name, contains);
+  return contains;
 }
 
 function load(name: string): Codec {

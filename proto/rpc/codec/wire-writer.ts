@@ -17,7 +17,11 @@ export class Writer {
   /** The large byte strings that are referenced instead of copied, in order, each with its position in the buffer. */
   readonly #references: { at: number; readonly bytes: Uint8Array }[] = [];
 
-  constructor() {
+  /** Whether a range of published ports is written as one entry. Only the store can read that form. */
+  readonly keepsRanges: boolean;
+
+  constructor({ keepsRanges = false }: { readonly keepsRanges?: boolean } = {}) {
+    this.keepsRanges = keepsRanges;
     spare = undefined;
   }
 

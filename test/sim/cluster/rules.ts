@@ -1,6 +1,7 @@
 import type { ChangeEvent, Store, View } from '../../../manager/store/index.ts';
 import { compareTaskStates, isFinal, isJob, type Endpoint, type Task } from '../../../proto/model/index.ts';
 import { isAdoptable } from '../../../proto/model/cluster/outage.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import type { World } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
@@ -146,7 +147,7 @@ export class Rules {
   #lookAtPorts(view: View): void {
     const owners = new Map<string, string>();
     for (const { id, ports, removing } of view.list('SERVICE')) {
-      for (const { protocol, publishedPort, mode } of removing ? [] : ports) {
+      for (const { protocol, publishedPort, mode } of removing ? [] : expandPorts(ports)) {
         if (mode === 'HOST' || publishedPort === 0) continue;
         const port = `${protocol} ${publishedPort}`;
         const other = owners.get(port);
@@ -170,7 +171,9 @@ export class Rules {
       if (nanoCpus > description.resources.nanoCpus) {
         this.#break('no host is promised twice', `${nanoCpus / 1e9} CPUs of ${id} are reserved`);
       }
-      const ports = tasks.flatMap((task) => task.hostPorts.map((port) => `${port.protocol} ${port.publishedPort}`));
+      const ports = tasks.flatMap((task) =>
+        expandPorts(task.hostPorts).map((port) => `${port.protocol} ${port.publishedPort}`),
+      );
       const twice = ports.find((port, at) => ports.indexOf(port) !== at);
       if (twice !== undefined) this.#break('no port is given twice', `two tasks on ${id} publish ${twice}`);
     }

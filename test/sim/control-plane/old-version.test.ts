@@ -6,6 +6,7 @@ import { formatCapabilities } from '../../../proto/model/cluster/format-version.
 import { occupiesNode } from '../../../proto/model/index.ts';
 import { formatRules } from '../../../proto/model/network/policy-labels.ts';
 import { policyCapability, policyNameOf } from '../../../proto/model/network/policy.ts';
+import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import { attachCli } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
 
@@ -187,7 +188,9 @@ describe('the old version', { concurrency: 4 }, () => {
         .published.list('published')
         .flatMap(({ name, ports, retained }) =>
           [{ ports }, ...(retained?.groups ?? [])].flatMap((group, at) =>
-            group.ports.map((port) => `${at === 0 ? name : 'old'} ${port.publishedPort}:${port.targetPort}`),
+            expandPorts(group.ports).map(
+              (port) => `${at === 0 ? name : 'old'} ${port.publishedPort}:${port.targetPort}`,
+            ),
           ),
         );
     };

@@ -7,6 +7,7 @@ import { isWithin } from '../../../../proto/model/images/content.ts';
 import { isEqual, isJob } from '../../../../proto/model/index.ts';
 import { label } from '../../../../proto/model/labels/table.ts';
 import type { StackSpecs } from '../../../../proto/model/stacks/stack-plan.ts';
+import { formatPorts, publishes } from '../../../../proto/model/network/port-range.ts';
 import type { Project } from '../../../compose/project.ts';
 import { withoutDigest, withTag } from '../../image/names.ts';
 import { hostPortsOf, nameOf, type DockerContainer, type DockerProject } from './docker-types.ts';
@@ -37,7 +38,7 @@ export function describeServices(
     const { image } = spec.task.container;
     const running = images.get(spec.name)?.name ?? image;
     const variables = changedVariables(docker, spec, first);
-    const ports = hostPortsOf(first).filter((port) => !spec.ports.some(({ publishedPort }) => publishedPort === port));
+    const ports = hostPortsOf(first).filter((port) => !spec.ports.some((one) => publishes(one, port)));
     const repeats = !isJob(spec.mode) && spec.task.restart.condition === 'RESTART_ANY' && first.State.ExitCode === 0;
     return [
       withTag(running) !== withTag(withoutDigest(image)) &&
@@ -114,7 +115,9 @@ export function describePorts(specs: readonly ServiceSpec[], nodeCount: number):
   const ports = specs
     .flatMap((spec) => spec.ports)
     .filter(({ mode, publishedPort }) => mode === 'INGRESS' && publishedPort);
-  const names = [...new Set(ports.map(({ hostIp, publishedPort }) => `${hostIp && `${hostIp}:`}${publishedPort}`))];
+  const names = [
+    ...new Set(ports.map((port) => `${port.hostIp && `${port.hostIp}:`}${formatPorts(port, 'publishedPort')}`)),
+  ];
   return names.length === 0 || nodeCount === 1
     ? []
     : [`published ports open on every node: ${listSome(names, 2 * namesMax)}`];

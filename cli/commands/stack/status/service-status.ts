@@ -21,6 +21,7 @@ import { hungCheckCommand, wrongPortCommand } from '../../../../proto/model/heal
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { isPaused } from '../../../../proto/model/services/update-state.ts';
+import { expandPorts } from '../../../../proto/model/network/port-range.ts';
 import { isDomainDown } from '../../../client/route-problems.ts';
 import { ago } from '../../../output/units.ts';
 import { urlOf } from '../../shared/urls.ts';
@@ -357,8 +358,10 @@ function addressesOf({ ports }: Service, up: readonly Task[], { nodes }: StackVi
   const addressOf = (nodeId: string | undefined): string | undefined => nodes.get(nodeId ?? '')?.status.address;
   const any = addressOf(up[0]?.nodeId) ?? nodes.values().find(({ status }) => status.state === 'READY')?.status.address;
   const published = [
-    ...ports.filter(({ mode }) => mode === 'INGRESS').map((port) => ({ port, address: any })),
-    ...up.flatMap(({ status, nodeId }) => status.ports.map((port) => ({ port, address: addressOf(nodeId) }))),
+    ...expandPorts(ports.filter(({ mode }) => mode === 'INGRESS')).map((port) => ({ port, address: any })),
+    ...up.flatMap(({ status, nodeId }) =>
+      expandPorts(status.ports).map((port) => ({ port, address: addressOf(nodeId) })),
+    ),
   ];
   return distinct(
     published.map(({ port: { hostIp, publishedPort, protocol }, address = '' }) => {

@@ -17,6 +17,11 @@ export interface PublishedPortInput {
    * The node address to listen on, such as 127.0.0.1; all addresses when empty.
    */
   'hostIp'?: (string);
+  /**
+   * The number of consecutive ports, on the nodes and in the container; absent for one. Only the store writes this field. Every other
+   * message lists single ports, which the codec joins into ranges.
+   */
+  'count'?: (number);
 }
 
 export interface PublishedPort {
@@ -32,4 +37,9 @@ export interface PublishedPort {
    * The node address to listen on, such as 127.0.0.1; all addresses when empty.
    */
   'hostIp': (string);
+  /**
+   * The number of consecutive ports, on the nodes and in the container; absent for one. Only the store writes this field. Every other
+   * message lists single ports, which the codec joins into ranges.
+   */
+  'count'?: (number);
 }
