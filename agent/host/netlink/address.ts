@@ -44,6 +44,14 @@ function header(family: number, length: number, index: number): Buffer {
   return buffer;
 }
 
+/** The broadcast address of an IPv4 subnet, which programs read from the interface. A subnet of one or two addresses has none. */
+function broadcastOf(address: Uint8Array, prefixLength: number): Attribute[] {
+  if (address.length !== 4 || prefixLength > 30) return [];
+  const value = Buffer.from(address);
+  value.writeInt32BE(value.readInt32BE() | (-1 >>> prefixLength));
+  return [{ type: attribute.broadcast, value }];
+}
+
 function addressRequest(type: number, flags: number, verb: string, { index, address }: LinkAddress): KernelRequest {
   const prefix = splitPrefix(address);
   const bytes = addressBytes(prefix.address);
@@ -51,7 +59,8 @@ function addressRequest(type: number, flags: number, verb: string, { index, addr
     { type: attribute.local, value: bytes },
     { type: attribute.address, value: bytes },
   ];
-  if (type === addressMessage.create) attributes.push({ type: attribute.flags, value: u32(noDuplicateDetection) });
+  if (type === addressMessage.create)
+    attributes.push({ type: attribute.flags, value: u32(noDuplicateDetection) }, ...broadcastOf(bytes, prefix.length));
   return {
     action: `${verb} address ${address}`,
     type,

@@ -6,6 +6,7 @@ export {
   changeLink,
   changePort,
   createLink,
+  disableSnooping,
   getLink,
   isLinkUp,
   linkDump,
@@ -17,7 +18,8 @@ export {
 } from './link.ts';
 export type { Link, LinkChange, LinkKind, NewLink, PortChange, VethPeer, VxlanKind } from './link.ts';
 export { limitEgressRate } from './queue.ts';
-export { addFilterHooks, addRedirect, filterDump, removeFilterHooks, removeFilters } from './redirect.ts';
+export { addFilterHooks, addRedirect, dropFrames, filterDump, removeFilterHooks, removeFilters } from './redirect.ts';
+export type { FramePattern } from './redirect.ts';
 export {
   addAddress,
   addressDump,
@@ -41,6 +43,7 @@ export {
 } from './route.ts';
 export type { Route, RoutingRule } from './route.ts';
 export {
+  floodMac,
   forwardingDump,
   neighbourDump,
   neighbourNotice,

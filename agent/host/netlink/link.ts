@@ -190,17 +190,21 @@ export interface PortChange {
   readonly isolated?: boolean;
   /** Hairpin mode, in which the bridge may send a frame back out of the port on which it arrived. */
   readonly hairpin?: boolean;
+  /** Whether the bridge learns the source addresses of the frames that arrive on the port. */
+  readonly learning?: boolean;
+  /** Whether the port gets unicast frames whose destination the bridge does not know. */
+  readonly unicastFlood?: boolean;
 }
 
 export function changePort(name: string, change: PortChange): KernelRequest {
-  const portAttribute = { hairpin: 4, isolated: 33 };
-  const flag = (type: number, value: boolean | undefined): Attribute[] =>
-    value === undefined ? [] : [{ type, value: u8(value ? 1 : 0) }];
+  const portAttribute = { hairpin: 4, learning: 8, unicastFlood: 9, isolated: 33 };
+  const flag = (key: keyof PortChange): Attribute[] =>
+    change[key] === undefined ? [] : [{ type: portAttribute[key], value: u8(change[key] ? 1 : 0) }];
   const info: Attribute[] = [
     { type: infoAttribute.slaveKind, value: text('bridge') },
     {
       type: infoAttribute.slaveData,
-      value: [...flag(portAttribute.hairpin, change.hairpin), ...flag(portAttribute.isolated, change.isolated)],
+      value: (['hairpin', 'learning', 'unicastFlood', 'isolated'] as const).flatMap(flag),
     },
   ];
   return {
@@ -211,6 +215,22 @@ export function changePort(name: string, change: PortChange): KernelRequest {
       header({}),
       encodeAttributes([...commonAttributes({ name }), { type: attribute.info, value: info }]),
     ]),
+  };
+}
+
+/** Makes a bridge send multicast to all of its ports, whatever IGMP and MLD messages it sees. */
+export function disableSnooping(name: string): KernelRequest {
+  const multicastSnooping = 23;
+  const info: Attribute[] = [
+    { type: infoAttribute.kind, value: text('bridge') },
+    { type: infoAttribute.data, value: [{ type: multicastSnooping, value: u8(0) }] },
+  ];
+  const attributes = [...commonAttributes({ name }), { type: attribute.info, value: info }];
+  return {
+    action: `change bridge ${name}`,
+    type: linkMessage.create,
+    flags: 0,
+    body: Buffer.concat([header({}), encodeAttributes(attributes)]),
   };
 }
 

@@ -27,6 +27,9 @@ export interface ForwardingEntry {
   readonly vtep: string;
 }
 
+/** The MAC address of a VXLAN device's default FDB entries. Each of their VTEPs gets a copy of every frame that has no entry of its own. */
+export const floodMac = '00:00:00:00:00:00';
+
 const neighbourMessage = { create: 28, remove: 29, get: 30 };
 const attribute = { destination: 1, mac: 2, link: 8 };
 /** NUD_PERMANENT, the state of an entry that the kernel neither expires nor probes. */
@@ -65,16 +68,18 @@ export function removeNeighbour({ index, address }: Omit<Neighbour, 'mac'>): Ker
 }
 
 /**
- * Sets the FDB entry of a MAC address. The request replaces and never appends, because an entry with two VTEPs would also send every frame
- * to the stale VTEP.
+ * Sets the FDB entry of a MAC address. The request replaces the entry, because one with two VTEPs would also send every frame to the stale
+ * VTEP. Only `floodMac` has an entry for each VTEP.
  */
 export function replaceForwarding({ index, mac, vtep }: ForwardingEntry): KernelRequest {
   const fixed = header(familyNumber.bridge, index, { state: permanentState, flags: ownDevice });
-  return request('set', `FDB entry ${mac} to ${vtep}`, fixed, [macOf(mac), destinationOf(vtep)]);
+  const set = request('set', `FDB entry ${mac} to ${vtep}`, fixed, [macOf(mac), destinationOf(vtep)]);
+  return mac === floodMac ? { ...set, flags: requestFlag.create | requestFlag.append } : set;
 }
 
-export function removeForwarding({ index, mac }: Omit<ForwardingEntry, 'vtep'>): KernelRequest {
-  return request('remove', `FDB entry ${mac}`, header(familyNumber.bridge, index, { flags: ownDevice }), [macOf(mac)]);
+export function removeForwarding({ index, mac, vtep }: ForwardingEntry): KernelRequest {
+  const attributes = [macOf(mac), ...(mac === floodMac ? [destinationOf(vtep)] : [])];
+  return request('remove', `FDB entry ${mac}`, header(familyNumber.bridge, index, { flags: ownDevice }), attributes);
 }
 
 /** The dump request for the IPv4 and IPv6 neighbour entries of one link. */

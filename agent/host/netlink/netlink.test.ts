@@ -128,7 +128,7 @@ test('tunnel entries in the inner namespace are replaced, not duplicated', async
     await known(),
     neighbours.map((each) => ({ ...each, permanent: true })),
   );
-  await inside.applyAll([removeForwarding({ index, mac }), ...neighbours.map(removeNeighbour)]);
+  await inside.applyAll([removeForwarding({ index, mac, vtep: '192.0.2.3' }), ...neighbours.map(removeNeighbour)]);
   assert.deepEqual([...(await forwarding()), ...(await known())], []);
 });
 

@@ -12,12 +12,18 @@ const bucketSeconds = 0.01;
 /** The longest time that a packet waits in the queue. Packets beyond that are dropped, so that senders slow down. */
 const waitSecondsMax = 0.1;
 
+export interface BucketOptions {
+  readonly bucketBytesMin?: number;
+  /** The bytes that each packet costs in addition to its length. */
+  readonly overheadBytes?: number;
+}
+
 /** Limits a device's egress rate with a token bucket filter (tc-tbf(8)). A frame that is larger than the bucket is dropped. */
 export function limitEgressRate(
   index: number,
   bytesPerSecond: number,
   label = String(index),
-  bucketBytesMin = 32 * 1024,
+  { bucketBytesMin = 32 * 1024, overheadBytes = 0 }: BucketOptions = {},
 ): KernelRequest {
   const burst = Math.max(bucketBytesMin, Math.round(bytesPerSecond * bucketSeconds));
   // struct tcmsg
@@ -27,6 +33,7 @@ export function limitEgressRate(
   // struct tc_tbf_qopt: two rates of 12 bytes, then limit, buffer and mtu
   const parameters = Buffer.alloc(36);
   parameters.writeUInt8(ethernet, 1);
+  parameters.writeUInt16LE(overheadBytes, 2);
   parameters.writeUInt32LE(Math.min(bytesPerSecond, 0xffff_ffff), 8);
   parameters.writeUInt32LE(burst + Math.round(bytesPerSecond * waitSecondsMax), 24);
   const rate = Buffer.alloc(8);

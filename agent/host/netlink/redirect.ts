@@ -1,7 +1,7 @@
 import { requestFlag, type KernelRequest } from './socket.ts';
-import { encodeAttributes, text, type Attribute } from './wire.ts';
+import { encodeAttributes, text, u32, type Attribute } from './wire.ts';
 
-/** Sends all packets of one device to another, with a clsact qdisc, tc-u32(8) and tc-mirred(8). */
+/** The filters of a clsact qdisc. They redirect a device's packets with tc-u32(8) and tc-mirred(8), or drop some with tc-bpf(8). */
 
 const message = { newDiscipline: 36, removeDiscipline: 37, newFilter: 44, removeFilter: 45, getFilter: 46 };
 const attribute = { kind: 1, options: 2 };
@@ -70,6 +70,51 @@ export function addRedirect({ index, hook }: FilterHook, targetIndex: number): K
       header(index, { parent: hooks[hook], info: (priorities[hook] << 16) | allProtocols }),
       encodeAttributes([
         { type: attribute.kind, value: text('u32') },
+        { type: attribute.options, value: options },
+      ]),
+    ]),
+  };
+}
+
+/** Matches a frame that has each of these byte strings at its offset from the start of the Ethernet header. */
+export type FramePattern = readonly (readonly [offset: number, bytes: Uint8Array])[];
+
+/** struct sock_filter, an instruction of classic BPF. A comparison that fails skips `skipped` instructions. */
+function instruction(code: number, operand: number, skipped = 0): Buffer {
+  return Buffer.from(Uint32Array.of(code | (skipped << 24), operand).buffer);
+}
+
+function compilePatterns(patterns: readonly FramePattern[]): Buffer[] {
+  const [loadByte, jumpIfEqual, exit] = [0x30, 0x15, 0x06];
+  const [pass, drop] = [0, 2];
+  const blocks = patterns.flatMap((pattern) => {
+    const tests = pattern.flatMap(([start, bytes]) => Array.from(bytes, (byte, at) => ({ offset: start + at, byte })));
+    const comparisons = tests.flatMap(({ offset, byte }, at) => [
+      instruction(loadByte, offset),
+      instruction(jumpIfEqual, byte, 2 * (tests.length - at) - 1),
+    ]);
+    return [...comparisons, instruction(exit, drop)];
+  });
+  return [...blocks, instruction(exit, pass)];
+}
+
+/** Adds or replaces a filter that drops the frames which match any of the patterns. */
+export function dropFrames({ index, hook }: FilterHook, patterns: readonly FramePattern[]): KernelRequest {
+  const [bpfAttribute, directAction] = [{ length: 4, program: 5, flags: 8 }, 1];
+  const program = compilePatterns(patterns);
+  const options: Attribute[] = [
+    { type: bpfAttribute.length, value: Buffer.from(Uint16Array.of(program.length).buffer) },
+    { type: bpfAttribute.program, value: Buffer.concat(program) },
+    { type: bpfAttribute.flags, value: u32(directAction) },
+  ];
+  return {
+    action: 'add a bpf filter',
+    type: message.newFilter,
+    flags: requestFlag.create | requestFlag.replace,
+    body: Buffer.concat([
+      header(index, { handle: 1, parent: hooks[hook], info: (priorities[hook] << 16) | allProtocols }),
+      encodeAttributes([
+        { type: attribute.kind, value: text('bpf') },
         { type: attribute.options, value: options },
       ]),
     ]),

@@ -89,12 +89,12 @@ export async function applyLimits({ path, endpoints }: SandboxRecord, bandwidth:
 async function setRates(shaper: Netlink, namespace: string, bandwidth: Bandwidth): Promise<void> {
   using inside = Netlink.open(namespace);
   const veths = (await readLinks(inside)).filter(({ kind }) => kind === 'veth');
-  const bucketBytes = Math.max(bucketBytesMin, ...veths.map(({ mtu }) => 2 * mtu));
+  const bucket = { bucketBytesMin: Math.max(bucketBytesMin, ...veths.map(({ mtu }) => 2 * mtu)) };
   for (const { queue, limit } of directions) {
     const bytesPerSecond = Math.round((bandwidth[limit] ?? 0) / 8);
     if (bytesPerSecond === 0) continue;
     const { index } = await readLink(shaper, queue);
-    await applyOrExplain(shaper, limitEgressRate(index, bytesPerSecond, `${queue} traffic`, bucketBytes), 'sch_tbf');
+    await applyOrExplain(shaper, limitEgressRate(index, bytesPerSecond, `${queue} traffic`, bucket), 'sch_tbf');
   }
 }
 

@@ -6,6 +6,8 @@ export function describeStep(step: Step): string {
   switch (step.do) {
     case 'create link':
       return `${step.link.kind} ${step.link.name} is missing`;
+    case 'start flooding':
+      return `interface ${step.link.name} is not set up for multicast`;
     case 'restore port':
       return `${step.name === uplinkDevice || isUplinkPort(step.name) ? "the gateway's uplink" : 'container bridge port'} ${step.name} is missing`;
     case 'remove link':

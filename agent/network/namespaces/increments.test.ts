@@ -23,6 +23,7 @@ const network: NetworkRecord = {
   device: '',
   mtu: 0,
   encrypted: true,
+  singleInterface: true,
 };
 const small = fc.integer({ min: 1, max: 4 });
 const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 3 });

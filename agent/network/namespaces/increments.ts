@@ -30,9 +30,10 @@ export function planHostPeers({ before, after, nodeIds }: PeerChange): Step[] {
 export function planOverlayPeers(network: NetworkRecord, { before, after, nodeIds }: PeerChange): Step[] {
   const index = after.states.get(network.id);
   const endpoints = nodeIds.flatMap((id) => index?.byNode.get(id) ?? []);
+  const selection = { endpoints, nodes: [before, after].flatMap((cluster) => selectPeers(cluster, nodeIds)) };
   return planNamespace(
-    remoteEntries(network, index, after, endpoints),
-    remoteEntries(network, index, before, endpoints),
+    remoteEntries(network, index, after, selection),
+    remoteEntries(network, index, before, selection),
   );
 }
 
@@ -44,7 +45,10 @@ export function applyIncrement(
   change: NetworkState,
 ): Step[] {
   const ids = index.affectedBy(change);
-  const before = remoteEntries(network, index, cluster, index.select(ids));
+  const nodeIds = new Set([...index.select(ids), ...change.endpoints].map(({ nodeId }) => nodeId));
+  const nodes = selectPeers(cluster, [...nodeIds]);
+  const entries = (): NamespaceState => remoteEntries(network, index, cluster, { endpoints: index.select(ids), nodes });
+  const before = entries();
   index.apply(change);
-  return planNamespace(remoteEntries(network, index, cluster, index.select(ids)), before);
+  return planNamespace(entries(), before);
 }

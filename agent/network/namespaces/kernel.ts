@@ -35,6 +35,7 @@ import {
   ruleDump,
 } from '../../host/index.ts';
 import type { KernelError, KernelRequest, Link, LinkAddress } from '../../host/index.ts';
+import { startFlooding } from '../multicast/start-flooding.ts';
 import type { LinkFix, LinkState, NamespaceState, Step } from './plan.ts';
 import { isTunnelAddress } from '../wireguard/addressing.ts';
 
@@ -191,12 +192,14 @@ export async function applySteps(sockets: NetlinkSockets, steps: readonly Step[]
     errors.push(...results.flatMap((error) => (error === undefined || tolerated.includes(error.errno) ? [] : [error])));
   };
   for (const step of steps) {
-    if (step.do !== 'create link') {
+    if (!('link' in step)) {
       batch.push(...requestsOf(step, indexes));
       continue;
     }
     await flush();
-    errors.push(...(await createNow(sockets, step.link, indexes)));
+    const failed = step.do === 'create link' ? await createDevice(sockets, step.link) : [];
+    const rejected = failed.flatMap((error) => error ?? []);
+    errors.push(...(rejected.length > 0 ? rejected : await activate(sockets.netlink, step.link, indexes)));
     indexes = indexesOf(await readLinks(sockets.netlink));
   }
   if (batch.length > 0) await flush();
@@ -204,41 +207,30 @@ export async function applySteps(sockets: NetlinkSockets, steps: readonly Step[]
 }
 
 /**
- * Reads the links that the steps refer to. Usually all steps are neighbour or FDB entries of one interface, so only that link is read
- * instead of every container's port.
+ * Reads the links that the steps refer to. Usually all steps are neighbour or FDB entries of VXLAN interfaces, so only those links are
+ * read instead of every container's port.
  */
 async function linksFor(netlink: Netlink, steps: readonly Step[]): Promise<Link[]> {
-  const [device, ...others] = new Set(
-    steps.map((step) =>
-      'neighbour' in step ? step.neighbour.device : 'tunnel' in step ? step.tunnel.device : undefined,
-    ),
+  const devices = new Set(
+    steps.map((step) => ('neighbour' in step ? step.neighbour.device : 'tunnel' in step ? step.tunnel.device : '')),
   );
-  if (device === undefined || others.length > 0) return readLinks(netlink);
-  return readLink(netlink, device).then(
-    (link) => [link],
-    () => readLinks(netlink),
-  );
+  if (devices.has('')) return readLinks(netlink);
+  return Promise.all([...devices].map((device) => readLink(netlink, device))).catch(() => readLinks(netlink));
 }
 
 const indexesOf = (links: readonly Link[]): Map<string, number> =>
   new Map(links.map((link) => [link.name, link.index]));
 
-/**
- * Creates a link, and then brings it up and attaches it to its bridge. That takes two requests, because the request that creates a link in
- * another namespace cannot also do the rest.
- */
-async function createNow(
-  sockets: NetlinkSockets,
+/** Brings a link up and attaches it to its bridge. The request that creates a link in another namespace cannot also do that. */
+async function activate(
+  netlink: Netlink,
   link: LinkState,
   indexes: ReadonlyMap<string, number>,
 ): Promise<KernelError[]> {
-  const errors = (await createDevice(sockets, link)).flatMap((error) => error ?? []);
-  if (errors.length > 0) return errors;
-  const index = await readLinkIndex(sockets.netlink, link.name);
+  const index = await readLinkIndex(netlink, link.name);
+  if (link.floods) return startFlooding(netlink, link, { index, masterIndex: indexes.get(link.master) ?? 0 });
   const change = { up: link.up, ...(link.master === '' ? {} : { master: link.master }) };
-  return (await sockets.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(
-    (error) => error ?? [],
-  );
+  return (await netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap((error) => error ?? []);
 }
 
 async function createDevice(sockets: NetlinkSockets, link: LinkState): Promise<(KernelError | undefined)[]> {
@@ -265,7 +257,7 @@ function changeRequests(
 }
 
 /** Converts a step to netlink requests. There are none if the step's interface is gone, and the next plan then finds what is left to do. */
-function requestsOf(step: Exclude<Step, { do: 'create link' }>, indexes: ReadonlyMap<string, number>): KernelRequest[] {
+function requestsOf(step: Exclude<Step, { link: LinkState }>, indexes: ReadonlyMap<string, number>): KernelRequest[] {
   const on = <T extends { readonly device: string }>(
     state: T,
     make: (state: T & { index: number }) => KernelRequest,

@@ -1,9 +1,11 @@
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
 import { innerSubnets } from '../gateway/addresses.ts';
 import { ipv6MtuMin, uplinkOf } from '../gateway/gateway-plan.ts';
 import { familyOf } from '../ip.ts';
 import { gatewayAddresses, isEncrypted, overlayMtu, peersById, transportOf, vxlanPortOf } from './host-plan.ts';
 import type { Cluster, HostModel } from './host-plan.ts';
+import { carriesMulticast, floodEntries, floodLinkOf } from '../multicast/flood-plan.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { emptyNamespace, type NamespaceState } from './plan.ts';
 import { endpointsOf, isRouted, type NetworkRecord } from '../records.ts';
@@ -30,25 +32,32 @@ export function overlayState(network: NetworkRecord, model: HostModel): Namespac
   const tunnel = { ...common, name: tunnelDevice, kind: 'vxlan', master: overlayBridge, vxlan } as const;
   const isUsable = (cidr: string): boolean => familyOf(cidr) === 'ipv4' || (hasIpv6 && common.mtu >= ipv6MtuMin);
   const gateways = isRouted(network) ? innerSubnets(network).filter(({ cidr }) => isUsable(cidr)) : [];
+  const tunnels = carriesMulticast(network) ? [tunnel, floodLinkOf(tunnel)] : [tunnel];
+  const everything = { endpoints: [...(state?.endpoints.values() ?? [])], nodes: cluster.peers };
   return {
-    ...remoteEntries(network, state, cluster, [...(state?.endpoints.values() ?? [])]),
+    ...remoteEntries(network, state, cluster, everything),
     addresses: gatewayAddresses(overlayBridge, gateways),
     routes: uplink.routes,
     links: [
       { ...common, name: overlayBridge, kind: 'bridge', master: '', mac: overlayBridgeMac },
-      ...(local === '' ? [] : [tunnel]),
+      ...(local === '' ? [] : tunnels),
       ...uplink.links,
       ...ports,
     ],
   };
 }
 
-/** The FDB and neighbour entries for those of the given endpoints that are on other nodes. */
+interface Selection {
+  readonly endpoints: readonly NetworkEndpoint[];
+  readonly nodes: readonly NodeAddress[];
+}
+
+/** The FDB and neighbour entries for those of the selected endpoints that are on other nodes, and for multicast to the selected nodes. */
 export function remoteEntries(
   network: NetworkRecord,
   state: NetworkIndex | undefined,
   cluster: Cluster,
-  endpoints: readonly NetworkEndpoint[],
+  { endpoints, nodes }: Selection,
 ): NamespaceState {
   if (state === undefined || cluster.self === undefined) return emptyNamespace;
   const { vtepOf } = transportOf(cluster, isEncrypted(network, cluster));
@@ -60,7 +69,10 @@ export function remoteEntries(
   });
   return {
     ...emptyNamespace,
-    tunnels: remote.map(({ endpoint: { mac }, vtep }) => ({ device, mac, vtep })),
+    tunnels: [
+      ...remote.map(({ endpoint: { mac }, vtep }) => ({ device, mac, vtep })),
+      ...floodEntries(network, state, cluster, nodes),
+    ],
     neighbours: remote.flatMap(({ endpoint: { id, mac, ipv4, ipv6 } }) =>
       [ipv4, ipv6]
         .filter((address) => state.endpointAt(address)?.id === id)

@@ -1,6 +1,6 @@
 import { neighbourNotice, parseForwarding, parseNeighbour, parseRoute, parseRule } from '../../host/index.ts';
 import type { Message } from '../../host/index.ts';
-import { ruleKey, type RouteState, type Step } from './plan.ts';
+import { ruleKey, tunnelKey, type RouteState, type Step } from './plan.ts';
 
 type Entry = readonly [key: string, value: string];
 
@@ -33,7 +33,7 @@ export class OwnChanges {
 }
 
 const neighbourEntry = ({ address, mac }: Record<'address' | 'mac', string>): Entry => [address, mac];
-const tunnelEntry = ({ mac, vtep }: Record<'mac' | 'vtep', string>): Entry => [mac, vtep];
+const tunnelEntry = (tunnel: Record<'mac' | 'vtep', string>): Entry => [tunnelKey(tunnel), tunnel.vtep];
 const routeEntry = ({ table, destination, gateway }: Omit<RouteState, 'device'>): Entry => [
   `${table} ${destination}`,
   gateway,

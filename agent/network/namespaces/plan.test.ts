@@ -10,6 +10,8 @@ function take(state: NamespaceState, step: Step): NamespaceState {
   switch (step.do) {
     case 'create link':
       return { ...state, links: [...state.links, step.link] };
+    case 'start flooding':
+      return { ...state, links: state.links.map((link) => (link.name === step.link.name ? step.link : link)) };
     case 'restore port':
       return state;
     case 'change link':

@@ -1,4 +1,5 @@
 import { isEqual } from '../../../proto/model/index.ts';
+import { floodMac } from '../../host/index.ts';
 
 /**
  * PURE. The state of a network namespace, and the steps from one state to another. Interfaces are identified by name, so that a plan
@@ -27,6 +28,11 @@ export interface LinkState {
   /** The link's MAC address. In a desired state, empty means that any address is acceptable. */
   readonly mac: string;
   readonly vxlan?: VxlanState;
+  /**
+   * Set in a desired state for the VXLAN interface that carries multicast and broadcast. Its filter and its rate limit are not read back,
+   * because it is only brought up once it has them.
+   */
+  readonly floods?: true;
 }
 
 export interface AddressState {
@@ -84,7 +90,7 @@ export const emptyNamespace: NamespaceState = {
 export type LinkFix = Partial<Pick<LinkState, 'mtu' | 'up' | 'master' | 'mac'>>;
 
 export type Step =
-  | { readonly do: 'create link'; readonly link: LinkState }
+  | { readonly do: 'create link' | 'start flooding'; readonly link: LinkState }
   | { readonly do: 'change link'; readonly name: string; readonly change: LinkFix }
   | { readonly do: 'remove link'; readonly name: string }
   /** Reports that a container's bridge port is missing. Only the container's reconciler can re-create it. */
@@ -103,7 +109,7 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
   const links = planLinks(desired.links, observed.links);
   const addresses = compare(desired.addresses, observed.addresses, addressKey);
   const neighbours = compare(desired.neighbours, observed.neighbours, addressKey, ['mac']);
-  const tunnels = compare(desired.tunnels, observed.tunnels, ({ device, mac }) => `${device} ${mac}`, ['vtep']);
+  const tunnels = compare(desired.tunnels, observed.tunnels, (one) => `${one.device} ${tunnelKey(one)}`, ['vtep']);
   const routes = compare(desired.routes, observed.routes, routeKey, ['gateway', 'device']);
   const rules = compare(desired.rules, observed.rules, ruleKey);
   return [
@@ -122,6 +128,8 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
 }
 
 const addressKey = ({ device, address }: AddressState): string => `${device} ${address}`;
+export const tunnelKey = ({ mac, vtep }: Omit<TunnelState, 'device'>): string =>
+  mac === floodMac ? `${mac} ${vtep}` : mac;
 const routeKey = ({ table, destination }: RouteState): string => `${table} ${destination}`;
 export const ruleKey = (rule: RuleState): string =>
   `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
@@ -177,5 +185,6 @@ function planLink(desired: LinkState, observed: LinkState | undefined): Step[] {
     ...(desired.mac === '' || desired.mac === observed.mac ? {} : { mac: desired.mac }),
     ...(desired.up === observed.up ? {} : { up: desired.up }),
   };
-  return Object.keys(change).length === 0 ? [] : [{ do: 'change link', name: desired.name, change }];
+  if (Object.keys(change).length === 0) return [];
+  return [desired.floods ? { do: 'start flooding', link: desired } : { do: 'change link', name: desired.name, change }];
 }

@@ -33,6 +33,8 @@ export function rulesOf({ policy, sandbox }: Guard, direction: PolicyDirection):
 
 /** Matches neighbour solicitations and advertisements, and the multicast listener reports that they depend on. */
 export const neighbourDiscovery = 'icmpv6 type { 131, 135, 136, 143 }';
+/** Match the fragments after the first. Only the first fragment has the ports, and the others are useless without it. */
+export const laterFragments = ['ip frag-off & 0x1fff != 0', 'frag frag-off != 0'];
 /** Matches the target address of a neighbour advertisement by its raw offset, because `nft` before 1.0.9 has no name for that field. */
 export const advertisedAddress = 'icmpv6 type nd-neighbor-advert @th,64,128';
 export const asNumber = (address: string): string => `0x${parseAddress(address)?.value.toString(16)}`;

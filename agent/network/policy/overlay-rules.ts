@@ -3,9 +3,10 @@ import { isProxyEndpoint } from '../../../proto/model/routes/ingress-nodes.ts';
 import { policyNameOf, type PolicyDirection, type PolicyRule } from '../../../proto/model/network/policy.ts';
 import { overlayBridge, overlayBridgeMac, tunnelDevice } from '../namespaces/overlay-plan.ts';
 import type { EndpointRecord } from '../records.ts';
+import { addCopyRules, isForGroup, isForOne } from './copy-rules.ts';
 import { addCounting } from './counters.ts';
-import { bindingRules, macOf, neighbourDiscovery, rulesOf, type Guard } from './guard.ts';
-import { addAddressRules, addPortChain, fieldsOf, nameFor } from './rule-list.ts';
+import { bindingRules, laterFragments, macOf, neighbourDiscovery, rulesOf, type Guard } from './guard.ts';
+import { addAddressRules, addServiceRule, fieldsOf, nameFor, type EndpointsByService } from './rule-list.ts';
 import { addMap, emptyTable, flowSetOf, setOf, type NamedSet, type Table } from './ruleset.ts';
 
 /** PURE. The policy tables of an overlay's namespace. README.md explains why they use MAC addresses, and no conntrack. */
@@ -24,10 +25,10 @@ export interface OverlayPolicies {
    * forging them.
    */
   readonly isEnforced: boolean;
+  readonly carriesMulticast: boolean;
   readonly rejectFamily: RejectFamily;
 }
 
-const groupBit = '01:00:00:00:00:00';
 const hasPorts = 'meta l4proto { udp, sctp }';
 const ownKey = 'ether saddr . ether daddr . meta l4proto . th sport . th dport';
 const replyKey = 'ether daddr . ether saddr . meta l4proto . th dport . th sport';
@@ -55,17 +56,18 @@ const denyRules: Record<RejectFamily, readonly string[]> = {
  * the destination's `allow-from` list.
  */
 export function overlayTables(policies: OverlayPolicies): Table[] {
-  const { guards, ports, isEnforced, rejectFamily } = policies;
+  const { guards, ports, isEnforced, carriesMulticast, rejectFamily } = policies;
   if (guards.length === 0 && !isEnforced) return [];
   const table = emptyTable('bridge');
   const outbound = guards.length === 0 ? undefined : addJudging(table, policies);
   const inbound = guards.length === 0 ? 'accept' : 'goto arrive';
   const entries = ports.map((record) => {
     const pass = outbound?.get(record.port) ?? inbound;
-    if (isEnforced) table.chains.set(record.port, { rules: portRules(record, pass) });
+    if (isEnforced) table.chains.set(record.port, { rules: portRules(record, pass, carriesMulticast) });
     return [`"${record.port}"`, isEnforced ? `goto ${record.port}` : pass] as const;
   });
-  const map = addMap(table, 'ports', 'ifname', [[`"${tunnelDevice}"`, inbound], ...entries]);
+  const floods = carriesMulticast ? [addCopyRules(table, policies)] : [];
+  const map = addMap(table, 'ports', 'ifname', [[`"${tunnelDevice}"`, inbound], ...floods, ...entries]);
   // While policies are enforced, frames from a new bridge port are dropped until the port has its own chain.
   table.chains.set('prerouting', {
     hook: 'prerouting priority 0',
@@ -74,19 +76,17 @@ export function overlayTables(policies: OverlayPolicies): Table[] {
   return guards.length > 0 && rejectFamily === 'netdev' ? [table, refusalTable()] : [table];
 }
 
-/**
- * Builds a bridge port's chain, which passes only unicast frames. Broadcast and multicast would reach every port, and filtering their
- * copies would need another hook that slows down all frames.
- */
-function portRules(record: EndpointRecord, pass: string): string[] {
-  return bindingRules(record, `ether daddr & ${groupBit} == 00:00:00:00:00:00 ${pass}`, { hasLinkLocal: true });
+/** Builds a bridge port's chain. On a network that carries no multicast, it passes only unicast frames, because nothing judges copies. */
+function portRules(record: EndpointRecord, pass: string, carriesMulticast: boolean): string[] {
+  return bindingRules(record, carriesMulticast ? pass : `${isForOne} ${pass}`, { hasLinkLocal: true });
 }
 
 /**
  * Adds the chains and sets that evaluate the policies. Returns, by bridge port name, the verdict that goes to that container's `allow-to`
  * chain.
  */
-function addJudging(table: Table, { endpoints, guards, rejectFamily }: OverlayPolicies): ReadonlyMap<string, string> {
+function addJudging(table: Table, policies: OverlayPolicies): ReadonlyMap<string, string> {
+  const { endpoints, guards, carriesMulticast, rejectFamily } = policies;
   const { chains, sets } = table;
   const byService = Map.groupBy(endpoints, policyNameOf);
   const macsOf = (list: readonly { readonly mac: string }[]): NamedSet => setOf('ether_addr', list.map(macOf));
@@ -108,7 +108,8 @@ function addJudging(table: Table, { endpoints, guards, rejectFamily }: OverlayPo
   );
   const inbound = [`ether daddr vmap ${targets}`, passOf['allow-from']];
   const remember = (end: string): string => `${hasPorts} ether ${end} @guarded update @replies { ${replyKey} } accept`;
-  chains.set('exempt', { rules: exemptRules });
+  // A multicast or broadcast frame is judged later, once for each copy.
+  chains.set('exempt', { rules: carriesMulticast ? [...exemptRules, `${isForGroup} accept`] : exemptRules });
   chains.set('deny', { rules: denyRules[rejectFamily] });
   chains.set('arrive', { rules: [...entryRules, ...inbound] });
   chains.set('allow-from', { rules: inbound });
@@ -120,9 +121,7 @@ const exemptRules = [
   `${hasPorts} ${ownKey} @replies update @replies { ${ownKey} } accept`,
   `${hasPorts} ${ownKey} @ended update @ended { ${ownKey} } goto deny`,
   'meta protocol arp accept',
-  // Accept all fragments after the first. Only the first fragment has the ports, and the others are useless without it.
-  'ip frag-off & 0x1fff != 0 accept',
-  'frag frag-off != 0 accept',
+  ...laterFragments.map((match) => `${match} accept`),
   'icmp type { echo-reply, destination-unreachable, time-exceeded, parameter-problem } accept',
   'icmpv6 type { echo-reply, destination-unreachable, packet-too-big, time-exceeded, parameter-problem } accept',
   `${neighbourDiscovery} accept`,
@@ -135,24 +134,16 @@ interface List {
 }
 
 /** Adds the chain for one `allow-to` or `allow-from` list to the table, and returns the chain's name. */
-function addList(table: Table, list: List, byService: ReadonlyMap<string | undefined, NetworkEndpoint[]>): string {
+function addList(table: Table, list: List, byService: EndpointsByService): string {
   const { direction, rules, audit } = list;
   const name = nameFor(direction, list);
   if (table.chains.has(name)) return name;
   const [pass, peer] = [passOf[direction], `ether ${fieldsOf[direction].peer}`];
-  const named = Map.groupBy(
-    rules.filter(({ kind }) => kind === 'PEER_SERVICE'),
-    (rule) => rule.peer,
-  );
-  const peers = [...named].flatMap(([service, own]) => {
-    const jump = addPortChain(table, own, pass);
-    return (byService.get(service) ?? []).map((endpoint) => [macOf(endpoint), jump] as const);
-  });
   const count = addCounting(table, direction, audit);
   table.chains.set(name, {
     rules: [
       ...(direction === 'allow-to' ? entryRules : []),
-      `${peer} vmap ${addMap(table, name, 'ether_addr', peers)}`,
+      addServiceRule(table, rules, { name, direction, pass, byService }),
       ...(direction === 'allow-from' ? [`${peer} @proxies ${pass}`] : []),
       ...addAddressRules(table, rules, { direction, isOverlay: true, pass }),
       // Check the exemptions before denying, because ARP and the later fragments of a TCP segment can get this far.

@@ -195,7 +195,7 @@ for high in (${probeEchoMark}, 0): s.sendto(bytes([8, 0, 0, 0, 0, 0, high, 1]), 
   assert.match((await denials(1)).join(), /1\/0 x1,/);
 });
 
-test('UDP replies pass, also in fragments, but other datagrams and broadcasts do not', async (t) => {
+test('UDP replies pass, also in fragments, but other datagrams do not, nor broadcasts with the layout swarm', async (t) => {
   await spread({ db: testPolicy({ from: ['near udp 5000'], to: [] }), near: testPolicy({ from: [], to: ['any'] }) });
   const [server, client] = [await datagrams(t, box(db), 5000), await datagrams(t, box(near), 5001)];
   const other = await datagrams(t, box(near), 5002);
@@ -204,7 +204,7 @@ test('UDP replies pass, also in fragments, but other datagrams and broadcasts do
   client.socket.setBroadcast(true);
   await send(client.socket, 'broadcast', 5000, '10.1.0.255');
   await send(client.socket, large, 5000, db.ipv4);
-  await receives(server.received, [large]);
+  await receives(server.received, testLayout.singleInterface ? ['broadcast', large] : [large]);
   await send(server.socket, 'to another port', 5002, near.ipv4);
   await send(server.socket, large, 5001, near.ipv4);
   await receives(client.received, [large]);

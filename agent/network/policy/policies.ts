@@ -5,6 +5,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { Netlink, deleteConntrackEntries } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { canonical } from '../ip.ts';
+import { carriesMulticast } from '../multicast/flood-plan.ts';
 import { overlayNamespaceOf, type Overlays } from '../namespaces/overlays.ts';
 import { attempted } from '../start-reconciler.ts';
 import { RecordStore } from '../record-store.ts';
@@ -216,7 +217,15 @@ export class Policies {
     const endpoints = [...(model.states.get(id)?.endpoints.values() ?? [])];
     const tasks = guards.map(({ task }) => task);
     const isEnforced = [...endpoints, ...tasks].some(({ policy }) => policy?.audit === false);
-    const tables = overlayTables({ endpoints, guards, isEnforced, rejectFamily, ports: endpointsOf(id, sandboxes) });
+    const network = model.networks.get(id);
+    const tables = overlayTables({
+      endpoints,
+      guards,
+      isEnforced,
+      rejectFamily,
+      ports: endpointsOf(id, sandboxes),
+      carriesMulticast: network !== undefined && carriesMulticast(network),
+    });
     const describe = overlayDenial(id, [...tasks, ...endpoints]);
     if (model.networks.has(id)) await this.#save(id, tasks);
     return {

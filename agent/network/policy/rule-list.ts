@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto';
+import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { formatAddress, parseCidr, sizeOf, type Cidr } from '../../../proto/model/network/cidr.ts';
 import type { PolicyDirection, PolicyRule } from '../../../proto/model/network/policy.ts';
 import { families, type Family } from '../ip.ts';
-import type { Table } from './ruleset.ts';
+import { macOf } from './guard.ts';
+import { addMap, type Table } from './ruleset.ts';
 
 /**
  * PURE. One `allow-from` or `allow-to` list as nftables rules: a map leads from the peer to a chain with its ports, so a packet takes the
@@ -54,6 +56,30 @@ function mergedRanges(rules: readonly PolicyRule[]): string[] {
     else merged.push({ first: firstPort, last: lastPort });
   }
   return merged.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`));
+}
+
+export type EndpointsByService = ReadonlyMap<string | undefined, readonly NetworkEndpoint[]>;
+
+export interface ServiceRuleOptions {
+  /** The name of the list's chain, after which its map is named. */
+  readonly name: string;
+  readonly direction: PolicyDirection;
+  readonly pass: string;
+  readonly byService: EndpointsByService;
+}
+
+/** Builds the rule for peers that are services on an overlay, and adds its map and port chains to the table. */
+export function addServiceRule(table: Table, rules: readonly PolicyRule[], options: ServiceRuleOptions): string {
+  const { name, direction, pass, byService } = options;
+  const named = Map.groupBy(
+    rules.filter(({ kind }) => kind === 'PEER_SERVICE'),
+    (rule) => rule.peer,
+  );
+  const peers = [...named].flatMap(([service, own]) => {
+    const jump = addPortChain(table, own, pass);
+    return (byService.get(service) ?? []).map((endpoint) => [macOf(endpoint), jump] as const);
+  });
+  return `ether ${fieldsOf[direction].peer} vmap ${addMap(table, name, 'ether_addr', peers)}`;
 }
 
 export interface AddressRuleOptions {

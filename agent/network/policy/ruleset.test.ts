@@ -15,7 +15,14 @@ function tablesOf(local: readonly NetworkEndpoint[], remote: readonly NetworkEnd
   const guards = local.map(testGuard);
   const ports = guards.map(({ record }) => record);
   return [
-    ...overlayTables({ endpoints: [...local, ...remote], guards, ports, isEnforced: true, rejectFamily: 'netdev' }),
+    ...overlayTables({
+      endpoints: [...local, ...remote],
+      guards,
+      ports,
+      isEnforced: true,
+      carriesMulticast: true,
+      rejectFamily: 'netdev',
+    }),
     ...gatewayTables(guards),
   ];
 }

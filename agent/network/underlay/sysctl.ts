@@ -91,6 +91,8 @@ export function tuneRouter(namespace: string): void {
     'ipv6/conf/all/forwarding': 1,
     'ipv6/conf/default/accept_dad': 0,
     'ipv6/conf/default/disable_ipv6': 0,
+    // A multicast ping reaches the gateways of all hosts, whose replies would take the tunnel.
+    'ipv6/icmp/echo_ignore_multicast': 1,
   };
   inNamespace(namespace, () => {
     for (const [name, value] of Object.entries(settings))

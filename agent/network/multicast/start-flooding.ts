@@ -1,0 +1,57 @@
+import {
+  addFilterHooks,
+  changeLink,
+  changePort,
+  disableSnooping,
+  dropFrames,
+  limitEgressRate,
+  macBytes,
+} from '../../host/index.ts';
+import type { FramePattern, KernelError, Netlink } from '../../host/index.ts';
+import { overlayBridgeMac } from '../namespaces/overlay-plan.ts';
+import type { LinkState } from '../namespaces/plan.ts';
+
+/** What one host may send to the other hosts of one network, before it is copied. The overhead limits small frames to 5,000 a second. */
+export const floodLimit = { bytesPerSecond: 1_250_000, bucketBytesMin: 256 * 1024, overheadBytes: 208 };
+
+const byteAt = (offset: number, value: number): FramePattern[number] => [offset, Uint8Array.of(value)];
+const etherType = (type: number): FramePattern[number] => [12, Uint8Array.of(type >> 8, type)];
+const [arp, ipv4, ipv6] = [etherType(0x0806), etherType(0x0800), etherType(0x86dd)];
+const protocols = { hopByHop: 0, igmp: 2, icmpv6: 58 };
+const icmpv6Types = { neighbourDiscovery: [133, 134, 135, 136, 137], multicastListener: [130, 131, 132, 143] };
+
+/** The frames that stay on their host: the gateway's, ARP, IGMP, neighbour discovery, and MLD, which follows an 8-byte extension header. */
+const localFrames: readonly FramePattern[] = [
+  [[6, macBytes(overlayBridgeMac)]],
+  [arp],
+  [ipv4, byteAt(23, protocols.igmp)],
+  ...icmpv6Types.neighbourDiscovery.map((type) => [ipv6, byteAt(20, protocols.icmpv6), byteAt(54, type)]),
+  ...icmpv6Types.multicastListener.map((type) => [
+    ipv6,
+    byteAt(20, protocols.hopByHop),
+    byteAt(54, protocols.icmpv6),
+    byteAt(62, type),
+  ]),
+];
+
+/**
+ * Attaches the VXLAN interface for multicast and broadcast to its bridge, and returns the kernel's errors. After an error the interface
+ * stays down, so that it never sends without its filter and its rate limit.
+ */
+export async function startFlooding(
+  netlink: Netlink,
+  { name, mtu, master }: LinkState,
+  { index, masterIndex }: Readonly<Record<'index' | 'masterIndex', number>>,
+): Promise<KernelError[]> {
+  const results = await netlink.apply([
+    changeLink(index, { up: false, mtu, masterIndex }, name),
+    changePort(name, { learning: false, unicastFlood: false }),
+    disableSnooping(master),
+    addFilterHooks(index),
+    dropFrames({ index, hook: 'egress' }, localFrames),
+    limitEgressRate(index, floodLimit.bytesPerSecond, name, floodLimit),
+  ]);
+  const errors = results.flatMap((error) => (error === undefined || error.errno === 'EEXIST' ? [] : [error]));
+  if (errors.length > 0) return errors;
+  return (await netlink.apply([changeLink(index, { up: true }, name)])).flatMap((error) => error ?? []);
+}
