@@ -241,6 +241,19 @@ test('a container that takes the addresses of an allowed one gains nothing', asy
   for (const { received } of servers) await receives(received, ['real']);
 });
 
+test("a frame for the MAC address of a bridge port is not routed around the receiver's rules", async (t) => {
+  await spread({ db: testPolicy({ from: ['web'] }) });
+  const server = await datagrams(t, box(db), 5015);
+  const client = await datagrams(t, box(near));
+  for (const mac of (await sh(overlayOf(1), 'ip -br link show master br0')).match(/(\w\w:){5}\w\w/g) ?? assert.fail()) {
+    await sh(box(near), `ip neighbour replace ${db.ipv4} lladdr ${mac} dev eth0`);
+    await send(client.socket, 'routed', 5015, db.ipv4);
+  }
+  await sh(box(near), `ip neighbour del ${db.ipv4} dev eth0`);
+  await send((await datagrams(t, box(web))).socket, 'real', 5015, db.ipv4);
+  await receives(server.received, ['real']);
+});
+
 test("a container cannot answer for another's address", async () => {
   await spread({ db: testPolicy({ from: ['any'] }) });
   await sh(box(near), 'ip address add 10.1.0.99/32 dev eth0; ip address add fd01::99/128 dev eth0 nodad');
