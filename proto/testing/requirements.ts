@@ -18,7 +18,7 @@ export function skipUnless(requirement: unknown, reason: string): string | false
 
 /** Installs a program that no test of the gate needs, if it is missing. Returns the value for a test's `skip` option. */
 export function installOnDemand(
-  name: 'postgis' | 'haproxy-forky' | 'nats-server' | 'docker-compose',
+  name: 'postgis' | 'haproxy-forky' | 'nats-server' | 'docker-compose' | 'discovery',
 ): string | false {
   const { status, stderr } = spawnSync('bash', [join(import.meta.dirname, '../../test/install-programs'), name]);
   return skipUnless(status === 0, `\`test/install-programs ${name}\` has failed: ${String(stderr)}`);
