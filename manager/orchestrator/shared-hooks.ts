@@ -15,7 +15,7 @@ import {
 import { hasFailed } from '../../proto/model/services/task-status.ts';
 import { hasSameRuntime, isUpToDate } from '../../proto/model/services/up-to-date.ts';
 import type { Plan } from './action.ts';
-import type { Slot } from './slot.ts';
+import { isAssigned, type Slot } from './slot.ts';
 
 /** The label that leaves a new task's shared hooks undecided. `model` is the task whose spec the new task reuses. */
 export function pendingHooksLabel({ spec, declaredReplicas }: Service, model: Task | undefined): Task['labels'] {
@@ -41,7 +41,9 @@ export function planSharedHooks(slots: readonly Slot[], surplus: readonly Slot[]
     const { passed = [], failed = [] } = Object.groupBy(slots, (slot) => outcomeOf(slot, isSameVersion));
     const skipping = own.filter((task) => passed.some(({ runners }) => !runners.includes(task)));
     for (const { id } of skipping) plan.add({ type: 'decideHooks', taskId: id, runs: false });
-    if (skipping.length === 0) chosen ??= slots.length === 1 ? first : choose(own, failed, service);
+    if (skipping.length > 0) continue;
+    chosen ??=
+      slots.length === 1 ? own.find(isAssigned) : choose(own, needsVerdicts(service, plan) ? [] : failed, service);
   }
   if (chosen === undefined) return;
   // The hooks of two versions never run at once. Those of a superseded version are stopped, because they may hang.
@@ -61,11 +63,19 @@ function versionCheck({ spec, specVersion }: Task, service: Service): (task: Tas
   };
 }
 
+/**
+ * Whether each task tries the hooks although they have failed in another slot. A job's run must end, and so must an update, which counts
+ * failed slots against its limit. A plan that changes the update's status may be ending that update.
+ */
+function needsVerdicts({ spec, update }: Service, { actions }: Plan): boolean {
+  const isUpdating = update.state === 'UPDATING' || update.state === 'ROLLING_BACK';
+  return isJob(spec.mode) || (isUpdating && !actions.some(({ type }) => type === 'progress' || type === 'rollBack'));
+}
+
 /** Chooses the replica that runs the hooks. It must be prepared, so that one without a node or an image does not hold up the others. */
 function choose(due: readonly Task[], failed: readonly Slot[], service: Service): Task | undefined {
-  // After a failure, only the restart policy of the failed slot retries the hooks. A job's other tasks try too, because a run must end.
-  const mayTry = (task: Task): boolean =>
-    failed.length === 0 || isJob(service.spec.mode) || failed.some(({ runners }) => runners.includes(task));
+  // After a failure, only the restart policy of the failed slot retries the hooks.
+  const mayTry = (task: Task): boolean => failed.length === 0 || failed.some(({ runners }) => runners.includes(task));
   return due.find((task) => task.status.state === 'TASK_READY' && mayTry(task) && !isSuperseded(task, service));
 }
 
@@ -80,7 +90,7 @@ function isPast(task: Task): boolean {
 }
 
 function runsHooks(task: Task): boolean {
-  return !awaitsHooks(task) && !isPast(task);
+  return isAssigned(task) && !awaitsHooks(task) && !isPast(task);
 }
 
 /** What has become of a version's shared hooks in a slot. A task that has ended counts until the slot is stopped or gets another version. */
