@@ -62,6 +62,13 @@ test("a plan uses the file's keys, units and syntax", () => {
     [{ volumes: ['/a:/b'] }, { volumes: ['/a:/b:ro'] }, 'volumes: - /a:/b', 'volumes: + /a:/b:ro'],
     [{ tmpfs: '/t:size=1m' }, { tmpfs: '/t:size=2m' }, 'volumes[/t (type: tmpfs)].tmpfs.size: 1m -> 2m'],
     [{ dns: ['192.0.2.1', '192.0.2.2'] }, { dns: ['192.0.2.2', '192.0.2.1'] }, 'dns: reordered'],
+    [{}, { pre_start: [{ command: 'a' }] }, 'pre_start[0].command: (none) -> ["a"]'],
+    [{ pre_start: [{ command: 'a' }] }, { pre_start: [{ command: 'a' }], scale: 2 }, 'deploy.replicas: 1 -> 2'],
+    [
+      { pre_start: [{ command: 'a' }] },
+      { pre_start: [{ command: 'a', per_replica: true }] },
+      'pre_start[0].per_replica: false -> true',
+    ],
   ];
   for (const [before, after, ...lines] of cases)
     assert.deepEqual(linesOf(planOf(before, after), true).toSorted(), lines.toSorted());

@@ -1,6 +1,5 @@
 import { keepsScale, withReplicas } from '../../proto/model/stacks/kept-scale.ts';
 import { optionsOf, type Service } from '../../proto/model/index.ts';
-import { labelsWithHookScopes } from '../../proto/model/services/pre-start.ts';
 import type { Transaction } from '../store/index.ts';
 import { hasWorked, rollbackTarget } from './working-spec.ts';
 
@@ -11,7 +10,7 @@ import { hasWorked, rollbackTarget } from './working-spec.ts';
  */
 export function scaleService(tx: Transaction, service: Service, replicas: number): void {
   const { id, version, previousSpec, update, declaredReplicas = service.spec.replicas } = service;
-  const spec = { ...service.spec, labels: labelsWithHookScopes(service.spec, declaredReplicas), replicas };
+  const spec = { ...service.spec, replicas };
   // Record now that this spec works, because scaling may remove the tasks that prove it, or add tasks that have yet to start.
   const isProven =
     previousSpec !== undefined &&

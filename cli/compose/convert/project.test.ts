@@ -176,6 +176,15 @@ test('a top-level jobs key is refused with the way to write a job', () => {
   assert.match(result.ok ? '' : (result.problems[0]?.message ?? ''), /replicated-job.*tallship\.schedule/);
 });
 
+test('a job that an earlier release deployed is updated when its hook becomes shared', () => {
+  const { specs, first } = load(fileOf('deploy: {mode: replicated-job, replicas: 2}, pre_start: [{command: a}]'));
+  const { 'tallship.pre-start': _, ...labels } = first.labels;
+  assert.equal(
+    planStack(specs, storedOf({ ...specs, services: [{ ...first, labels }] })).services[0]?.action,
+    'update',
+  );
+});
+
 test('a file with hooks that an earlier release deployed is unchanged', () => {
   for (const keys of [
     'pre_start: [{command: a}]',

@@ -3,6 +3,7 @@
  * changes, and a cluster that has not finished an upgrade must be able to store it.
  */
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
+import { isEqual } from '../equal.ts';
 import { label } from '../labels/table.ts';
 import type { Labels } from '../labels/types.ts';
 import type { Task } from '../objects.ts';
@@ -37,6 +38,22 @@ export function labelsWithHookScopes(spec: ServiceSpec, declaredReplicas = spec.
   if (preStart.length === 0 || preStartLabel in labels) return labels;
   const scope: HookScope = declaresManyTasks({ mode, replicas: declaredReplicas }) ? 'per-replica' : 'single';
   return { ...labels, [preStartLabel]: preStart.map(() => scope).join() };
+}
+
+/** Carries the scopes over to a spec that has lost them, if its hooks are the same. */
+export function keepHookScopes(spec: ServiceSpec, before: ServiceSpec): ServiceSpec {
+  const scopes = before.labels[preStartLabel];
+  if (scopes === undefined || !isEqual(spec.task.container.preStart, before.task.container.preStart)) return spec;
+  return { ...spec, labels: { [preStartLabel]: scopes, ...spec.labels } };
+}
+
+/** A spec for a plan to compare, in which each hook has its `per_replica` key instead of the label. */
+export function withScopesInHooks(spec: ServiceSpec): ServiceSpec {
+  const scopes = rolesOf(labelsWithHookScopes(spec));
+  const { [preStartLabel]: _, ...labels } = spec.labels;
+  const { container } = spec.task;
+  const preStart = container.preStart.map((hook, index) => ({ ...hook, perReplica: scopes[index] === 'per-replica' }));
+  return { ...spec, labels, task: { ...spec.task, container: { ...container, preStart } } };
 }
 
 /** Gives the shared hooks in a task's labels a role. */

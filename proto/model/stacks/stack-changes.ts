@@ -8,6 +8,7 @@ import type { Service } from '../objects.ts';
 import { withoutSettings, withoutVolumeSettings } from '../data/replication-options.ts';
 import { describeWeakened, withInheritedProtection, type Inheriting } from '../routes/route-protections.ts';
 import { describeRoute, portOfSpec } from '../routes/routes.ts';
+import { withScopesInHooks } from '../services/pre-start.ts';
 import { optionsOf } from '../services/service-options.ts';
 import type { StackPlan, Step } from './stack-plan.ts';
 import { buildInputsLabel, imageLabel, stackOf } from './stack.ts';
@@ -68,7 +69,7 @@ export function describeUpdate(
   showsValues = false,
 ): string[] {
   const plain = (spec: object | ServiceSpec): object =>
-    'task' in spec ? { ...spec, task: withoutVolumeSettings(spec.task) } : spec;
+    'task' in spec ? withScopesInHooks({ ...spec, task: withoutVolumeSettings(spec.task) }) : spec;
   const lines = [
     ...composeDifferences(plain(before), plain(after), showsValues),
     // Add the differences that do not come from any key of the Compose file.

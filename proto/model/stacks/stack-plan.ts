@@ -9,7 +9,7 @@ import { passwordSecretsOf } from '../routes/domain-labels.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { isServiceLabel, pickLabels } from '../labels/check.ts';
 import { label } from '../labels/table.ts';
-import { labelsWithHookScopes, preStartLabel } from '../services/pre-start.ts';
+import { declaresManyTasks, labelsWithHookScopes, preStartLabel } from '../services/pre-start.ts';
 import { isJob } from '../services/service-mode.ts';
 import { behaviorLabel, scheduleLabel } from '../services/service-options.ts';
 import { buildInputsLabel, imageLabel } from './stack.ts';
@@ -127,7 +127,8 @@ function preserveDeployedFields(wanted: ServiceSpec, stored: ServiceSpec): Servi
   // change.
   if (!(behaviorLabel in stored.labels)) delete labels[behaviorLabel];
   // Nor is it a change to record what the hooks of such a service already mean.
-  const isImplied = wouldRerun || labels[preStartLabel] === labelsWithHookScopes(stored)[preStartLabel];
+  const isImplied =
+    (wouldRerun && !declaresManyTasks(stored)) || labels[preStartLabel] === labelsWithHookScopes(stored)[preStartLabel];
   if (!(preStartLabel in stored.labels) && isImplied) delete labels[preStartLabel];
   return isEqual({ ...spec, labels }, stored) ? stored : spec;
 }

@@ -128,6 +128,31 @@ test('the old version runs again after the hook of an update has failed', async 
   }
 });
 
+test('an update that tolerates the first failure of its hook still reaches its limit', async (t) => {
+  const { cluster, deploy, replicas } = await start(t);
+  const settings = { parallelism: 1, max_failure_ratio: 0.4, failure_action: 'rollback' };
+  const web = { restart: 'no', deploy: { replicas: 3, update_config: settings } };
+  await deploy({ ...web, pre_start: [hook('a')] });
+  await deploy({ ...web, image: 'v2', pre_start: [hook('fails')] }, 0, '--detach ');
+  await cluster.clock.advance(60_000);
+  assert.deepEqual(
+    replicas().map(({ config }) => config.image),
+    ['v1', 'v1', 'v1'],
+  );
+});
+
+test('an update of the service keeps its hooks shared', async (t) => {
+  const { cluster, run, hooks } = await start(t);
+  const container = { image: 'v1', preStart: [{ command: ['pre_start', 'a'] }] };
+  await cluster.create({ name: 'old', replicas: 1, task: { container } });
+  await cluster.clock.advance(3000);
+  hooks();
+  for (const flags of ['--replicas 3', '--label-rm tallship.pre-start']) {
+    await run(`service update --force ${flags} old`);
+    assert.equal(hooks(), 'a', flags);
+  }
+});
+
 test('a deploy replaces a hook that hangs', async (t) => {
   const { cluster, deploy, hooks, replicas } = await start(t);
   await deploy({ scale: 3, pre_start: [hook('slow')] }, 0, '--detach ');
