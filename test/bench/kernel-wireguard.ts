@@ -69,7 +69,7 @@ async function encryptedOverlay({ hosts }: TestLab): Promise<Side> {
     await host.call('applyNetwork', testNetwork(1), testState('net1', tasks));
     const { namespacePath } = await host.call('setUp', testRequest(task));
     using flows = new FlowTable(namespacePath, 'ipv4');
-    await flows.install([task.ipv4]);
+    await flows.install([{ address: `${task.ipv4}/24`, gateway: '10.1.0.1' }]);
     paths.push(namespacePath);
     assert.equal((await host.call('observe')).encryption?.implementation, 'kernel');
   }

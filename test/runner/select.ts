@@ -20,7 +20,7 @@ const labsOfGate = [
 /** The slowest integration tests and simulations whose subject is not data, rights, restores or bad releases. */
 const beyondGate = [
   /^agent\/ingress\/(ingress-node|proxy\/(posts|proxy|reload|failures|route-options|known-requests))\./,
-  /^agent\/(network\/(cloud|hosts|.*-swarm-layout)|engine-api\/broken-clients|build\/build)\./,
+  /^agent\/(network\/(cloud|hosts|multicast\/multicast|.*-swarm-layout)|engine-api\/broken-clients|build\/build)\./,
   /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
   /^manager\/bus\/server-versions\./,
   /^test\/clouds\/(?!guards\.)/,

@@ -17,7 +17,7 @@ export interface PacketField {
   readonly isInPseudoHeader?: boolean;
 }
 
-const bases = { link: 0, network: 1, transport: 2 };
+const bases = { network: 1, transport: 2 };
 const ipHeaders = {
   ipv4: { source: 12, destination: 16, bytes: 4 },
   ipv6: { source: 8, destination: 24, bytes: 16 },
@@ -25,7 +25,6 @@ const ipHeaders = {
 const ipv4ChecksumOffset = 10;
 const icmpHeader = { checksumOffset: 2, bytes: 8 };
 
-export const destinationMac: PacketField = { base: bases.link, offset: 0, bytes: 6 };
 export const icmpType: PacketField = { base: bases.transport, offset: 0, bytes: 1 };
 
 export function addressField(family: Family, end: End): PacketField {

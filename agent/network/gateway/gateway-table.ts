@@ -1,8 +1,7 @@
-import { formatAddress, sizeOf } from '../../../proto/model/network/cidr.ts';
 import * as nft from '../../host/index.ts';
 import type { KernelRequest, NftExpression, NftSet, PacketField } from '../../host/index.ts';
-import { families, familyOf, parseSubnets, type Family } from '../ip.ts';
-import { overlayBridge, overlayBridgeMac } from '../namespaces/overlay-plan.ts';
+import { families, familyOf, type Family } from '../ip.ts';
+import { overlayBridge } from '../namespaces/overlay-plan.ts';
 import type { NetworkRecord } from '../records.ts';
 import { innerSubnets, uplinkDevice, type Translation } from './addresses.ts';
 
@@ -46,39 +45,28 @@ const translate = (field: PacketField, side: Side): NftExpression[] => [
 
 function chainsOf(family: Family, network: NetworkRecord): Record<string, NftExpression[][]> {
   const [source, destination] = [nft.addressField(family, 'source'), nft.addressField(family, 'destination')];
-  const subnets = innerSubnets(network).filter(({ cidr }) => familyOf(cidr) === family);
-  const fromHost = nft.passesInterface('input', uplinkDevice);
+  const gateways = innerSubnets(network).flatMap(({ gateway }) => (familyOf(gateway) === family ? gateway : []));
+  const from = (side: Side): NftExpression[] => nft.passesInterface('input', deviceOf[side]);
   const towards = (side: Side): NftExpression[] => nft.passesInterface('output', deviceOf[side]);
-  const isFor = (first: string, last = first): NftExpression[] => [
-    nft.loadField(destination),
-    nft.isBetween(nft.addressBytes(first), nft.addressBytes(last)),
-  ];
   const swap = family === 'ipv4' ? [[...nft.swapChecksums]] : [];
-  const { gateway } = subnets[0] ?? {};
+  // Neighbour discovery is the gateway's own. What it sends has its bridge as the input interface, like a container's packet.
+  const discovery = family === 'ipv6' ? [[...isIcmp(family), ...hasType(neighbourDiscovery), nft.acceptPacket]] : [];
   return {
     prerouting: [
-      [...fromHost, ...translate(destination, 'inner'), nft.acceptPacket],
-      [...fromHost, nft.dropPacket],
-      // Frames between containers get here if br_netfilter was loaded since the namespace was last read.
-      [nft.loadField(nft.destinationMac), nft.differsFrom(nft.macBytes(overlayBridgeMac)), nft.acceptPacket],
-      ...parseSubnets(subnets.map(({ cidr }) => cidr)).map((subnet) => {
-        const at = (offset: bigint): string => formatAddress({ family: subnet.family, value: subnet.base + offset });
-        return [...isFor(at(0n), at(sizeOf(subnet) - 1n)), nft.jumpTo('subnet')];
-      }),
+      [...from('outer'), ...translate(destination, 'inner'), nft.acceptPacket],
+      [...from('outer'), nft.dropPacket],
+      ...gateways.map((one) => [nft.loadField(destination), nft.matches(nft.addressBytes(one)), nft.jumpTo('host')]),
     ],
-    subnet: [
-      ...(family === 'ipv6' ? [[...isIcmp(family), ...hasType(neighbourDiscovery), nft.acceptPacket]] : []),
-      ...(gateway === undefined ? [] : [[...isFor(gateway), ...translate(destination, 'outer'), nft.acceptPacket]]),
-      // Never route from one container to another, because network policies judge only the frames that go there directly.
-      [nft.dropPacket],
-    ],
+    host: [...discovery, translate(destination, 'outer')],
     postrouting: [
       [...isIcmp(family), nft.jumpTo('icmp')],
       [...towards('outer'), ...translate(source, 'outer'), nft.acceptPacket],
       [...towards('outer'), nft.dropPacket],
+      // Never route from one container to another, because network policies judge only the frames that go there directly.
+      [...from('inner'), nft.dropPacket],
       translate(source, 'inner'),
     ],
-    icmp: icmp[family].errors.map((types) => [...hasType(types), nft.jumpTo('error')]),
+    icmp: [...discovery, ...icmp[family].errors.map((types) => [...hasType(types), nft.jumpTo('error')])],
     error: [...swap, [nft.jumpTo('quoted')], ...swap],
     quoted: sides.flatMap((side) =>
       (['source', 'destination'] as const).map((end) => [

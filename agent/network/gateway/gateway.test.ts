@@ -118,11 +118,15 @@ test('the gateway connects no two containers, and an internal network has none',
   assert.ok(await pings(host().namespace, outer));
   assert.ok(await pings(neighbour, '10.1.0.11'));
   await sh(neighbour, 'ip route add 10.1.0.11 via 10.1.0.1');
+  // The bridge also hands the gateway the frames for its ports' own MAC addresses.
+  const devious = await start(26, [1]);
+  const ports = await sh(`${lab.directory}/host1/run/namespaces/overlay-net1`, 'ip -br link show type veth master br0');
+  await sh(devious, `ip neighbour replace 10.1.0.11 dev eth0 lladdr ${/\S\S(:\S\S){5}/.exec(ports)?.[0]}`);
   await sh(internal, 'ip route add default via 10.3.0.1');
-  const attempts = [neighbour, plain, internal, swarm].flatMap((from) =>
+  const attempts = [neighbour, devious, plain, internal, swarm].flatMap((from) =>
     ['10.1.0.11', outer].map((to) => pings(from, to)),
   );
-  assert.deepEqual(await Promise.all([...attempts, pings(internal, '10.77.9.2')]), Array(9).fill(false));
+  assert.deepEqual(await Promise.all([...attempts, pings(internal, '10.77.9.2')]), Array(11).fill(false));
 });
 
 test('published ports follow the default route of a container on several networks', async () => {

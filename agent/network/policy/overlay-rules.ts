@@ -42,8 +42,6 @@ const entryRules = [
   'meta pkttype host accept',
   'meta l4proto != tcp jump exempt',
 ];
-/** Matches a frame for its bridge port's own MAC address. The gateway would route it to any container, and no list would judge it. */
-const isForPort = `meta pkttype host ether daddr != ${overlayBridgeMac}`;
 /** The mark of a denied frame on its way to the netdev table. A container cannot set it, because a veth clears marks. */
 const deniedMark = 1;
 export const rejectRules = ['meta l4proto tcp reject with tcp reset', 'reject with icmpx type admin-prohibited'];
@@ -80,8 +78,7 @@ export function overlayTables(policies: OverlayPolicies): Table[] {
 
 /** Builds a bridge port's chain. On a network that carries no multicast, it passes only unicast frames, because nothing judges copies. */
 function portRules(record: EndpointRecord, pass: string, carriesMulticast: boolean): string[] {
-  const bound = carriesMulticast ? pass : `${isForOne} ${pass}`;
-  return [`${isForPort} drop`, ...bindingRules(record, bound, { hasLinkLocal: true })];
+  return bindingRules(record, carriesMulticast ? pass : `${isForOne} ${pass}`, { hasLinkLocal: true });
 }
 
 /**
