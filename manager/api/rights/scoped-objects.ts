@@ -106,7 +106,10 @@ function withoutContent({ network, secret, config }: ObjectInput): ObjectInput {
 function withConcealedMessages(view: View, scope: CredentialScope, object: ObjectInput): ObjectInput {
   const { node, service, task, network } = object;
   if (node) return { node: { ...node, status: conceal(view, scope, node.status ?? {}) } };
-  if (service) return { service: { ...service, update: conceal(view, scope, service.update ?? {}) } };
+  if (service) {
+    const { update = {}, autoscale } = service;
+    return { service: { ...service, ...conceal(view, scope, { update, ...(autoscale && { autoscale }) }) } };
+  }
   if (task) return { task: { ...task, status: conceal(view, scope, task.status ?? {}) } };
   return network ? { network: { ...network, error: conceal(view, scope, network.error ?? '') } } : object;
 }
