@@ -139,7 +139,7 @@ export function capacityProblems(before: View, after: View, services: readonly S
     if (network === undefined) return [];
     const capacity = capacityOf(network);
     const neededIn = (view: View): number =>
-      addressesNeeded(view, network, view.servicesUsing(networkId)) + proxiesOn(view, networkId, capacity);
+      addressesNeeded(view, network, view.servicesUsing(networkId)) + proxiesOn(view, network);
     const needed = neededIn(after);
     if (needed <= capacity) return [];
     // Leave out global services, because their number of tasks changes with the nodes.
@@ -149,8 +149,7 @@ export function capacityProblems(before: View, after: View, services: readonly S
     const canEverFit =
       addressesNeeded(after, network, own) <= Math.max(capacity, addressesNeeded(before, network, ownIn(before)));
     if (canEverFit && needed <= neededIn(before)) return [];
-    const users =
-      proxiesOn(after, networkId, capacity) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
+    const users = proxiesOn(after, network) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
     const subnets = network.subnets.map(describeBounds).join(', ');
     const isNew = before.get('NETWORK', networkId) === undefined;
     const advice = isNew
@@ -183,14 +182,14 @@ function capacityOf({ subnets }: Network): number {
   return pools.length === 0 ? Infinity : pools.reduce((sum, pool) => sum + pool.size - pool.usedCount, 0);
 }
 
-function proxiesOn(view: View, networkId: string, capacity: number): number {
+function proxiesOn(view: View, { id: networkId, spec, subnets }: Network): number {
   const isRouted = (service: Service): boolean =>
     domainOf(service) !== undefined && ingressNetworkOf(service.spec.task, view) === networkId;
   if (!view.servicesUsing(networkId).some(isRouted)) return 0;
   const settings = ingressSettingsOf(view);
   return Math.min(
     view.list('NODE').filter((node) => runsProxy(node, settings)).length,
-    Math.floor(capacity * proxyShareMax),
+    Math.floor(new NetworkAddresses(spec.name, subnets, () => []).size * proxyShareMax),
   );
 }
 
@@ -207,7 +206,9 @@ function addressesNeeded(view: View, network: Network, services: readonly Servic
     const isOutside = hasRange && spec.task.networks.some((one) => one.network === network.id && one.ipv4 !== '');
     if (isJob(spec.mode) || isOutside) return virtual;
     if (!isGlobal(spec.mode)) return virtual + spec.replicas;
-    const nodes = view.list('NODE').filter(({ status }) => status.state === 'READY');
+    const nodes = view
+      .list('NODE')
+      .filter((node) => node.status.state === 'READY' && node.spec.availability !== 'DRAIN');
     return virtual + nodes.filter((node) => lackingPlacement(node, spec.task) === undefined).length;
   });
   return counts.reduce((sum, count) => sum + count, 0);

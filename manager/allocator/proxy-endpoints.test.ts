@@ -140,6 +140,18 @@ it('counts the ingress nodes when it predicts that a network is too small', asyn
   );
 });
 
+it('predicts as many ingress nodes in an ip_range as get an address', async () => {
+  const subnets = [{ cidr: '10.88.0.0/24', range: '10.88.0.8/30' }];
+  await change((tx) => tx.create('NETWORK', { id: 'narrow', spec: { name: 'narrow', driver: 'overlay', subnets } }));
+  const before = store.view();
+  await change((tx) =>
+    tx.create('SERVICE', { spec: { name: 'web', labels, replicas: 9, task: { networks: [{ network: 'narrow' }] } } }),
+  );
+  const [problem] = capacityProblems(before, store.view(), store.view().list('SERVICE'));
+  assert.notEqual(places().length, 0);
+  assert.match(problem?.message ?? '', new RegExp(`needs ${10 + places().length} addresses`));
+});
+
 it('gives up an address that a service asks for', async () => {
   await putService('web', [{ network: 'front' }]);
   const attachment = { network: 'front', ipv4: endpoints()[0]?.ipv4 ?? '' };

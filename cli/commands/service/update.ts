@@ -168,25 +168,18 @@ export function scaleCommand(context: Context): Command {
   return withWaitFlags(command).action(async (requests: string[], flags: WaitFlags) => {
     const counts = requests.map(parseChange);
     const control = await context.control();
-    const targets: { service: Service; count: number }[] = [];
+    const edits: Edit[] = [];
     for (const { reference, count } of counts)
-      targets.push({ service: await control.get('SERVICE', reference), count });
-    // If a service is named twice, the last count applies.
-    const edits = new Map(
-      targets.map(({ service, count }): [string, Edit] => [
-        service.id,
-        { service, edit: (spec) => setReplicas(spec, count) },
-      ]),
-    );
-    const written = await editServices(control, [...edits.values()]);
+      edits.push({ service: await control.get('SERVICE', reference), edit: (spec) => setReplicas(spec, count) });
+    const written = await editInOrder(control, edits);
     const services = written.map(({ service }) => service);
     // Whether any service scales up from zero replicas. Only then does the command also wait to see that the new tasks stay up; further
     // replicas of a running service do not need that.
     const isNew = written.some(({ replaced }) => replaced.replicas === 0);
     const grown = written.filter(({ service, replaced }) => replaced.replicas < service.spec.replicas);
-    for (const { service, count } of targets) {
-      print(context.io, `${service.spec.name} scaled to ${count}`);
-      const remark = manualScaleNote(service.spec, count);
+    for (const { spec } of services) {
+      print(context.io, `${spec.name} scaled to ${spec.replicas}`);
+      const remark = manualScaleNote(spec, spec.replicas);
       if (remark !== undefined) note(context.io, remark);
     }
     // Do not wait for services whose update is paused. Their tasks do not converge on the current spec until the update is resumed or
@@ -223,6 +216,17 @@ async function editService(control: Control, reference: string, edit: Edit['edit
   const [written] = await editServices(control, [{ service: await control.get('SERVICE', reference), edit }]);
   if (written === undefined) throw new AppError('internal', `the manager returned no result for ${reference}`);
   return written;
+}
+
+/** Stores the edits in one transaction, except that a second edit of a service starts another, so that `web=0 web=3` passes through 0. */
+async function editInOrder(control: Control, edits: readonly Edit[]): Promise<Written[]> {
+  const ids = edits.map(({ service }) => service.id);
+  const repeated = ids.findIndex((id, at) => ids.indexOf(id) < at);
+  if (repeated === -1) return editServices(control, edits);
+  const written = await editServices(control, edits.slice(0, repeated));
+  const latest = new Map(written.map(({ service }) => [service.id, service]));
+  const rest = edits.slice(repeated).map(({ service, edit }) => ({ service: latest.get(service.id) ?? service, edit }));
+  return [...written, ...(await editInOrder(control, rest))];
 }
 
 /**

@@ -252,6 +252,33 @@ test('a command that names several services changes all or none', async (t) => {
   assert.deepEqual(site.counts(), [2, 0]);
 });
 
+test('a service that is named twice has each count in turn', async (t) => {
+  const site = await Site.start(t, {});
+  const { store } = site.cli.cluster;
+  const update = store.update.bind(store);
+  const counts = new Set<number>();
+  t.mock.method(store, 'update', (...args: Parameters<typeof update>) =>
+    update(...args).finally(() => counts.add(site.service().spec.replicas)),
+  );
+  assert.match(await site.accept(site.run('service scale s_app=0 s_app=2')), /s_app scaled to 0\ns_app scaled to 2\n/);
+  assert.deepEqual([...counts].slice(-2), [0, 2]);
+  assert.equal(site.cli.cluster.tasks(site.service().id).filter(isServing).length, 2);
+});
+
+test('a global service needs no address for a drained node', async (t) => {
+  const site = await Site.start(t, { ipam: wide });
+  const [drained, ...active] = site.cli.cluster.store.view().list('NODE');
+  assert.equal(active.length, 1);
+  const deploy = (): Promise<Result> =>
+    site.run('stack deploy --no-resolve-image -c - g', {
+      services: { agent: { image: 'agent', deploy: { mode: 'global', endpoint_mode: 'dnsrr' } } },
+      networks: { default: { ipam: { config: [{ subnet: '10.78.0.0/24', ip_range: '10.78.0.8/32' }] } } },
+    });
+  assert.match((await deploy()).text, /network g_default needs 2 addresses/);
+  await site.accept(site.run(`node update --availability drain ${drained?.id}`));
+  await site.accept(deploy());
+});
+
 test('the services of one command are judged together', async (t) => {
   const site = await Site.start(t, {});
   assert.equal((await site.run('service scale --detach s_app=2 s_other=2')).isAccepted, false);
