@@ -119,3 +119,11 @@ test('a rehearsal has its own networks and secrets, and no ports, devices or pro
   const { pidMode, ipcMode, volumesFrom } = task.container;
   assert.deepEqual([pidMode, ipcMode, volumesFrom], ['', 'service:trial_web', ['trial_web:ro']]);
 });
+
+test("a copy keeps an overlay network's encryption and layout", () => {
+  const kept = { encrypted: '', layout: 'compose' };
+  const networks = [{ name: 'shop_default', labels, driver: 'overlay', driverOptions: { ...kept, other: 'x' } }];
+  const stack = decode('DesiredStack', encode('DesiredStack', { networks }));
+  const copy = new StackCopy({ stack: 'shop', name: 'trial', projectsDirectories: [] }, []);
+  assert.deepEqual(copy.objectsOf({ ...stack, stoppedServices: [] }).networks[0]?.driverOptions, kept);
+});

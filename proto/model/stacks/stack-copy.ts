@@ -10,6 +10,7 @@ import type { ServiceDependency } from '../../gen/tallship/v1/ServiceDependency.
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import type { BackupSource } from '../backups/backups.ts';
 import { interfaceNameOf, interfaceNameOption } from '../network/interface-name.ts';
+import { layoutOption } from '../network/layout.ts';
 import { isWithin, managedPathOf } from '../images/content.ts';
 import { isDockerSocket } from '../containers/docker-socket.ts';
 import { withoutAutoscaleLabel } from '../services/autoscale.ts';
@@ -178,8 +179,10 @@ export class StackCopy {
   }
 
   #network({ name, internal, attachable, ipv6, driver, driverOptions }: NetworkSpec): NetworkSpec {
-    const { encrypted } = driverOptions;
-    const options = driver === 'overlay' && encrypted !== undefined ? { encrypted } : {};
+    const options = pickLabels(
+      driverOptions,
+      (key) => driver === 'overlay' && ['encrypted', layoutOption].includes(key),
+    );
     const spec = { name, labels: {}, driver: 'overlay', driverOptions: options, internal, attachable, ipv6 };
     return this.#own({ ...spec, subnets: [] });
   }
