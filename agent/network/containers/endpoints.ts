@@ -42,9 +42,10 @@ export async function attachEndpoint(context: Context, sandbox: SandboxRecord, r
       const veth = { ...config, port, bridge, portOptions, mtu: endpointMtu(context, network) };
       await (request.bandwidth ? attachShaped(netlink, veth, request.bandwidth) : attachVeth(netlink, veth));
       if (rate !== undefined) await limitDevice(netlink, port, rate);
-      // Flush the host's neighbour entries for these addresses. The host may have cached another container's MAC address, and would send
-      // packets for published ports there for half a minute.
-      if (isBridge(network)) await flushNeighbours(netlink, bridge, addressesOf(endpoint));
+      // Flush the bridge's neighbour entries for these addresses. The host or the gateway may have cached another container's MAC address,
+      // and would send packets for published ports there for half a minute.
+      if (isBridge(network) || record.outer !== undefined)
+        await flushNeighbours(netlink, bridge, addressesOf(innerOf(record)));
     });
   }
   await configureDevice(path, innerOf(record));

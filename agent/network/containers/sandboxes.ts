@@ -26,7 +26,7 @@ import { repairCounts } from '../namespaces/repair-counts.ts';
 import { NameTables } from '../names/name-source.ts';
 import { configureDevice, setRoutes } from './attach.ts';
 import { networksOverlap } from '../networks.ts';
-import { addressesOf, gatewayNetworkName, isGatewayName, isOverlay, isRouted } from '../records.ts';
+import { addressesOf, endpointsOf, gatewayNetworkName, isGatewayName, isOverlay, isRouted } from '../records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from '../records.ts';
 import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from '../names/resolver-files.ts';
 import { setSysctls } from '../underlay/sysctl.ts';
@@ -249,10 +249,14 @@ export class Sandboxes {
    * the old MTU.
    */
   async #updateMtus(): Promise<void> {
-    const { sandboxes } = this.#context.model;
+    const { model } = this.#context;
+    const { sandboxes } = model;
     const update = async (containerId: string): Promise<void> => {
       const record = sandboxes.get(containerId);
-      if (record !== undefined) await updateMtus(this.#context, record);
+      if (record === undefined) return;
+      const endpoints = record.endpoints.map((one) => this.#endpointAllocator.withoutUnusableIpv6(one));
+      if (endpoints.some((one) => !record.endpoints.includes(one))) await model.saveSandbox({ ...record, endpoints });
+      await updateMtus(this.#context, record);
     };
     await Promise.all([...sandboxes.keys()].map((id) => this.#lock.run(id, () => update(id))));
   }
@@ -363,7 +367,8 @@ export class Sandboxes {
 
   /**
    * Allocates the endpoints for the attachments. An overlay network's outside traffic needs an endpoint on a gateway bridge too: an outer
-   * endpoint, or with Swarm's layout an extra interface. The caller must reserve the result before it awaits anything, or two containers could get the same address.
+   * endpoint, or with Swarm's layout an extra interface. The caller must reserve the result before it awaits anything, or two containers
+   * could get the same address.
    */
   #choose(
     request: SandboxRequest,
@@ -384,10 +389,19 @@ export class Sandboxes {
     for (const [attachment, device] of nameInterfaces([...attachments, ...gateways], devices)) {
       const record = this.#endpointAllocator.choose(request, attachment, device, chosen);
       const needsOuter = isOverlay(model.network(attachment.network)) && record.endpoint.gatewayIpv4 !== '';
-      const bridge = needsOuter ? networks.gatewayNameFor([attachment]) : undefined;
+      const bridge = needsOuter ? this.#outerBridgeOf(attachment) : undefined;
       chosen.push(bridge === undefined ? record : this.#endpointAllocator.withOuter(request, record, bridge, chosen));
     }
     return chosen;
+  }
+
+  /** All containers of a network share the gateway bridge of the first, because the gateway knows the host by one address. */
+  #outerBridgeOf(attachment: AttachmentRequest): string {
+    const { model, networks } = this.#context;
+    const [first] = endpointsOf(model.network(attachment.network).id, model.sandboxes.values()).flatMap(
+      ({ outer }) => outer ?? [],
+    );
+    return first?.endpoint.networkName ?? networks.gatewayNameFor([attachment]);
   }
 
   /** The endpoints to remove when a container leaves a network. They include the gateway endpoint if no remaining network needs it. */

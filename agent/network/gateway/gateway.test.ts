@@ -189,6 +189,19 @@ test('what a container forwards reaches virtual IPs and the outside', async () =
   assert.equal(await ask(client, '10.77.9.2', 80), 'outside 10.77.1.2');
 });
 
+test('a container is reached at once at the address of one that had another MAC address', async () => {
+  for (const mac of ['02:00:00:00:00:01', '02:00:00:00:00:02']) {
+    const attachments = testRequest({ ...taskOn(2, 26), mac }, 'net2').attachments;
+    const path = await start(26, [], { attachments });
+    await lab.serve(path, 80, mac);
+    assert.equal(await ask(lab.client, '10.77.1.2', 8026), `${mac} 10.77.9.2`);
+    assert.equal(await ask(lab.client, 'fd77:1::2', 8026), `${mac} fd77:9::2`);
+    // The server keeps the namespace alive, which must not answer for the next container.
+    await sh(path, 'ip link set eth0 down');
+    await host().call('tearDown', 'c26');
+  }
+});
+
 test('the uplink goes with the last container, and returns with the next', async () => {
   const overlay = `${lab.directory}/host1/run/namespaces/overlay-net2`;
   for (const number of [12, 13, 17, 22]) await host().call('tearDown', `c${number}`);
@@ -200,4 +213,36 @@ test('the uplink goes with the last container, and returns with the next', async
     await host().call('tearDown', 'c19');
   }
   assert.deepEqual(await host().call('warnings'), []);
+});
+
+test('the containers of a network keep one gateway bridge when the first bridge gets another subnet', async () => {
+  const bridgeNamed = async (name: string) => (await host().call('listNetworks')).find((one) => one.name === name);
+  for (const { id } of (await bridgeNamed('ts_gwbridge'))?.containers ?? []) await host().call('tearDown', id);
+  const subnets = [{ cidr: '172.18.6.0/24', gateway: '172.18.6.1', range: '' }];
+  await host().call('applyNetwork', { ...testNetwork(6), subnets }, testState('net6', []));
+  const startOverlapping = (number: number): Promise<string> => {
+    const task = { ...taskOn(6, number), ipv4: `172.18.6.${number}`, ipv6: '' };
+    return start(number, [], { attachments: testRequest(task, 'net6').attachments });
+  };
+  await lab.serve(await startOverlapping(31), 80, 'first', ['0.0.0.0']);
+  await sh(host().namespace, 'ip address add 172.18.9.9/24 dev eth0');
+  await eventually(async () => assert.notEqual((await bridgeNamed('ts_gwbridge'))?.subnets[0]?.cidr, '172.18.0.0/16'));
+  await startOverlapping(32);
+  assert.deepEqual(
+    (await bridgeNamed('ts_gwbridge1'))?.containers.map(({ id }) => id),
+    ['c31', 'c32'],
+  );
+  assert.equal(await ask(lab.client, '10.77.1.2', 8031), 'first 10.77.9.2');
+});
+
+test('a running container does without IPv6 once its MTU has become too small for it', async () => {
+  const node = testNode(1);
+  await host().call('tearDown', 'c15');
+  await host().call('applyNodes', [{ ...node, network: { ...node.network, ingressIpv6: '' } }]);
+  await sh(host().namespace, 'ip link set eth0 mtu 1320');
+  await eventually(async () => {
+    assert.match(await sh(`${lab.directory}/host1/run/namespaces/c31`, 'ip link show eth0'), /mtu 1270/);
+    assert.deepEqual((await host().call('observe')).differences, []);
+  });
+  for (const address of ['10.77.1.2', 'fd77:1::2']) assert.match(await ask(lab.client, address, 8031), /^first /);
 });
