@@ -120,6 +120,16 @@ test('a starting or only task resolves its service alias to itself', () => {
   assert.deepEqual(resolve('shop_web', endpoint(10)), ['10.0.0.2']);
 });
 
+test('on macvlan too, a task that is not ready resolves its service alias to itself, and not to a sibling', () => {
+  const resolve = (name: string, ...endpoints: NetworkEndpoint[]): unknown =>
+    resolveName(clusterNames(stateOf([{ ...service, ipv4: '' }], endpoints)), name, { ipv4: '10.0.0.10', ipv6: '' });
+  const only = (...ipv4: string[]): unknown => ({ ipv4, ipv6: [] });
+  assert.deepEqual(resolve('web', endpoint(10, starting), endpoint(11)), only('10.0.0.10'));
+  assert.deepEqual(resolve('web', endpoint(10, { ready: false })), only('10.0.0.10'));
+  assert.deepEqual(resolve('web', endpoint(10), endpoint(11)), only('10.0.0.10', '10.0.0.11'));
+  assert.deepEqual(resolve('tasks.web', endpoint(10, starting), endpoint(11)), only('10.0.0.11'));
+});
+
 test("a slot's name means its ready task, else the one whose process runs, else any", () => {
   const resolved = (...changes: Partial<NetworkEndpoint>[]): unknown => {
     const tasks = changes.map((change, at) => endpoint(10 + at, { names: ['member-1'], ready: false, ...change }));

@@ -42,8 +42,16 @@ export function resolveName(table: NameTable, name: string, own: Readonly<Record
   const answer = table.answers.get(name);
   const service = table.selfServed.get(own.ipv4);
   if (answer === undefined || service === undefined || name === service.name.toLowerCase()) return answer;
+  // On macvlan, the backends stand for the service in place of a virtual IP.
+  const isDirect =
+    service.mode === 'VIP' &&
+    service.ipv4 + service.ipv6 === '' &&
+    service.aliases.some((alias) => alias.toLowerCase() === name);
+  const backends = isDirect ? table.answers.get(`tasks.${service.name.toLowerCase()}`) : undefined;
   const replace = (family: Family): string[] =>
-    answer[family].map((address) => (address === service[family] ? own[family] : address));
+    backends === undefined
+      ? answer[family].map((address) => (address === service[family] ? own[family] : address))
+      : [...new Set([own[family], ...answer[family].filter((one) => !backends[family].includes(one))])].filter(Boolean);
   return { ipv4: replace('ipv4'), ipv6: replace('ipv6') };
 }
 
