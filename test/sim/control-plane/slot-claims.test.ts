@@ -169,6 +169,39 @@ test('updates that do not fit stop only one replica, which a rollback brings bac
   }
 });
 
+test('an update that fits nowhere stops only one replica of a paused node', async (t) => {
+  const scarce = await start(t, 1, 29);
+  await scarce.create('web', { replicas: 4 });
+  await scarce.setAvailability('node1', 'pause');
+  assert.equal((await scarce.tsctl(`${update} web`)).code, 1);
+  await scarce.wait(20);
+  assert.deepEqual(imagesOf(scarce, 'web'), ['app:0', 'app:0', 'app:0']);
+});
+
+const placement = { constraints: ['node.id==node2'] };
+for (const [what, change] of [
+  ['node', { placement }],
+  ['network', { networks: [{ network: 'small' }, { network: 'full' }] }],
+] satisfies [string, ServiceSpecInput['task']][])
+  test(`retrying a move to a full ${what} stops no further replica`, async (t) => {
+    const scarce = await start(t, 2);
+    await scarce.cluster.store.update((tx) => {
+      tx.create('NETWORK', {
+        id: 'full',
+        spec: { name: 'full', driver: 'overlay', subnets: [{ cidr: '10.78.0.0/29' }] },
+      });
+    });
+    await scarce.create('other', { task: { ...memory(4).task, placement } });
+    await scarce.create('web', { ...memory(1), replicas: 3, endpointMode: 'DNSRR' });
+    await scarce.create('filler', { replicas: 4, task: { networks: [{ network: 'full' }] } });
+    for (const forceUpdate of [1, 2, 3]) {
+      const { id } = scarce.service('web');
+      await scarce.cluster.update(id, (spec) => ({ ...spec, task: { ...spec.task, ...change, forceUpdate } }));
+      await scarce.wait(20);
+      assert.equal(scarce.running('web').length, 2);
+    }
+  });
+
 test('the advice for a full network works when it is typed', async (t) => {
   const scarce = await start(t, 1, 29);
   await scarce.create('web');
