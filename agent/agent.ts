@@ -141,7 +141,6 @@ export async function openAgent(
   const settings = { stateDirectory, runDirectory, socket, labels, flows, genericResources, disk };
   const cluster = await openMembership({ ...settings, ...parts });
   const metrics = await openMetrics(config, { ...parts, ...cluster });
-  const resumed = Promise.withResolvers<void>();
   return {
     ...parts,
     ...cluster,
@@ -149,13 +148,8 @@ export async function openAgent(
     ...openGuards({ ...parts, ...cluster, stateDirectory }),
     remapsUsers: containerGid !== undefined,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
-    async findRunner(taskId) {
-      // The API listens before the tasks are loaded, and must not take them for ended.
-      await resumed.promise;
-      return cluster.node()?.worker.runnerOf(taskId);
-    },
     async resume() {
-      await cluster.encryption.resume().finally(resumed.resolve);
+      await cluster.resume();
       attachments.leader.setMembership(
         () => cluster.membership.member !== undefined || cluster.encryption.lockReason !== undefined,
       );
@@ -176,9 +170,11 @@ export async function openAgent(
 /** Runs a `ClusterNode` while the host is a member of a cluster. */
 async function openMembership(
   options: Omit<ClusterNodeOptions, 'membership' | 'keyring' | 'capabilities' | 'inputs'>,
-): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'node' | 'stop'>> {
+): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'node' | 'findRunner' | 'resume' | 'stop'>> {
   const directory = join(options.stateDirectory, 'agent');
   let node: ClusterNode | undefined;
+  /** Pending while the node's tasks are not loaded yet. The API listens meanwhile, and must not take them for ended. */
+  let loaded = Promise.withResolvers<void>();
   const capabilities = await watchCapabilities(probeCapabilities, options.clock);
   const hostFacts = watchHostFacts(options.clock);
   const addresses = new Notifier();
@@ -191,25 +187,11 @@ async function openMembership(
     addresses,
     finishUpgrade: () => options.format.finishUpgrade(),
     async onChange(member) {
-      const before = node;
-      node = undefined;
-      // If the node ID is unchanged, only the address has changed. In that case the old `ClusterNode` stops without leaving the cluster, so
-      // that its containers keep running.
-      await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
-      // List the node's standby copies of replicated volumes as leftover volumes only if the host has really left. A host that the managers
-      // refused may rejoin and use those copies again.
-      if (member === undefined) return membership.refusal === undefined ? showLeftovers(options) : undefined;
-      const inputs = [hostFacts, capabilities, options.format, addresses, membership.renewals];
-      node = new ClusterNode(member, {
-        ...options,
-        membership,
-        keyring,
-        inputs,
-        get capabilities() {
-          return capabilities.current();
-        },
-      });
-      await node.start();
+      if (member === undefined) return replaceNode(member);
+      const earlier = loaded;
+      loaded = Promise.withResolvers();
+      earlier.resolve(loaded.promise);
+      await replaceNode(member).finally(loaded.resolve);
     },
     async onCopyLeaves() {
       await showLeftovers(options);
@@ -218,6 +200,27 @@ async function openMembership(
       return state.save();
     },
   });
+  async function replaceNode(member: Membership['member']): Promise<void> {
+    const before = node;
+    node = undefined;
+    // If the node ID is unchanged, only the address has changed. In that case the old `ClusterNode` stops without leaving the cluster, so
+    // that its containers keep running.
+    await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
+    // List the node's standby copies of replicated volumes as leftover volumes only if the host has really left. A host that the managers
+    // refused may rejoin and use those copies again.
+    if (member === undefined) return membership.refusal === undefined ? showLeftovers(options) : undefined;
+    const inputs = [hostFacts, capabilities, options.format, addresses, membership.renewals];
+    node = new ClusterNode(member, {
+      ...options,
+      membership,
+      keyring,
+      inputs,
+      get capabilities() {
+        return capabilities.current();
+      },
+    });
+    await node.start();
+  }
   await membership.finishDemotion();
   const encryption = await StateEncryption.open({
     ...options,
@@ -234,6 +237,12 @@ async function openMembership(
     keyring,
     encryption,
     node: () => node,
+    async findRunner(taskId) {
+      await loaded.promise;
+      return node?.worker.runnerOf(taskId);
+    },
+    // A node that is locked, or in no cluster, has no tasks to load.
+    resume: () => encryption.resume().finally(loaded.resolve),
     async stop() {
       encryption.stop();
       await Promise.all([hostFacts.stop(), capabilities.stop()]);
