@@ -255,6 +255,16 @@ if (inOwnMounts(import.meta.filename)) {
     assert.equal((await docker.getContainer('shop-db').inspect()).Id, newest.id);
   });
 
+  test('the container of a task that the node does not run cannot start, and can be renamed once it has exited', async () => {
+    const { id } = await engine.runtime.create({ name: 'left', image: 'box', command: ['sleep', '99'], taskId: 't2' });
+    await engine.runtime.start(id);
+    assert.match((await call('POST', `/containers/${id}/rename?name=kept`)).message, /its service decides that/);
+    await engine.runtime.kill(id);
+    assert.match((await call('POST', `/containers/${id}/start`)).message, /node is locked, or no longer has its task/);
+    assert.equal((await call('POST', `/containers/${id}/rename?name=kept`)).status, 204);
+    assert.equal((await call('DELETE', '/containers/kept')).status, 204);
+  });
+
   test('states answer with 304 when nothing is to be done', async () => {
     const { id } = await docker.createContainer({ Image: 'box', Cmd: ['sleep', '1000'], name: 'states' });
     const statuses: number[] = [];

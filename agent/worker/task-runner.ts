@@ -78,7 +78,7 @@ export class TaskRunner {
     if (isOver || goal === 'end') return 'ended';
     // A container with another name belongs to a `pre_start` hook.
     if (name !== this.#name || status === 'created') return 'starting';
-    if (goal !== undefined) return goal === 'hold' ? 'held' : 'restarting';
+    if (goal !== undefined) return goal === 'hold' && !isLive({ status }) ? 'held' : 'restarting';
     if (!isLive({ status })) return 'ended';
     return this.#hasPendingHooks() ? 'starting' : 'running';
   }

@@ -48,6 +48,7 @@ test("a task's container keeps its task, addresses, ports and log through a rest
   await assert.rejects(run('container', 'update', '--restart', 'always', id), /its service decides that/);
   await run('restart', id);
   await expectRuns(2);
+  assert.match(await run('events', '--local', '--since', '10m', '--until', '0s', '-o', 'json'), /"Action":"restart"/);
 
   await run('stop', id);
   await run('container', 'prune', '--force');

@@ -42,12 +42,14 @@ const actions: Record<ContainerCommand | 'stop with hold', Record<ContainerPhase
 const refusals: Record<ContainerPhase, string> = {
   starting: 'its task is still starting; try again when the task runs',
   running: 'it is paused; unpause it instead',
-  restarting: 'it is restarting',
+  restarting: 'it is being stopped or restarted',
   held: 'it is stopped',
   ended:
     'its task has ended, and a task runs only once; `tsctl service update --force SERVICE` starts new tasks, ' +
     `and the service label ${label.onStop.key}=hold keeps a stopped container's task for a later start`,
 };
+
+const noRunner = 'this node is locked, or no longer has its task';
 
 /** Runs a command on any container. `options.volumes` also removes the anonymous volumes of a removed container. */
 export async function runContainerCommand(
@@ -65,7 +67,7 @@ export async function runContainerCommand(
   const container = runtime.get(id);
   const phase = runner?.phaseOf(container) ?? 'ended';
   const holds = runner !== undefined && holdsOnStop(runner.task);
-  const refusal = (reason = refusals[phase]): AppError =>
+  const refusal = (reason = runner === undefined ? noRunner : refusals[phase]): AppError =>
     new AppError('conflict', `cannot ${command} container ${container.name}: ${reason}`);
   switch (actions[command === 'stop' && holds ? 'stop with hold' : command][phase]) {
     case 'end':
@@ -117,11 +119,17 @@ export async function isOwnedByTask({ findRunner }: CommandPorts, container: Con
   return runner !== undefined && runner.phaseOf(container) !== 'ended';
 }
 
-/**
- * Refuses a change that would take a container away from its task. The runner finds the container by its name, and a restart policy would
- * start it after the task has ended.
- */
-export function requireStandalone({ name, config }: Container, property: 'name' | 'restart policy'): void {
-  if (!config.taskId) return;
-  throw new AppError('conflict', `cannot change the ${property} of container ${name}: its service decides that`);
+/** Refuses to rename a task's container until its task has ended and it has exited, because the runner finds it by its name. */
+export async function requireRenamable(ports: CommandPorts, container: Container): Promise<void> {
+  if (!container.config.taskId) return;
+  if (container.pid !== 0 || (await isOwnedByTask(ports, container))) throw decidedByService(container, 'name');
+}
+
+/** Refuses a restart policy for a task's container, because the policy would start it outside its task. */
+export function requireStandalone(container: Container): void {
+  if (container.config.taskId) throw decidedByService(container, 'restart policy');
+}
+
+function decidedByService({ name }: Container, property: string): AppError {
+  return new AppError('conflict', `cannot change the ${property} of container ${name}: its service decides that`);
 }

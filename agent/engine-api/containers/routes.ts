@@ -15,7 +15,7 @@ import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
 import { availableLimits } from './available-limits.ts';
 import { checkClusterVolumes } from './cluster-volumes.ts';
-import { isOwnedByTask, requireStandalone, runContainerCommand } from './commands.ts';
+import { isOwnedByTask, requireRenamable, requireStandalone, runContainerCommand } from './commands.ts';
 import { execRoutes, sizeOf } from './exec.ts';
 import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
@@ -78,9 +78,12 @@ export function containerRoutes(context: ApiContext): Routes {
         runtime.overrideStopTimeout(id, timeoutMs, (exchange.number('valid') ?? 0) * 1000);
       }),
     ],
-    'POST /containers/{id}/restart': act(204, (id, exchange) =>
-      runContainerCommand(context, 'restart', id, stopOptions(exchange)),
-    ),
+    'POST /containers/{id}/restart': act(204, async (id, exchange) => {
+      const container = runtime.get(id);
+      await runContainerCommand(context, 'restart', id, stopOptions(exchange));
+      // The runtime sees the restart of a task's container only as a stop and a start.
+      if (container.config.taskId) events.emitContainer(container, 'restart');
+    }),
     'POST /containers/{id}/kill deployer': [
       ownContainer,
       act(204, (id, exchange) =>
@@ -90,7 +93,7 @@ export function containerRoutes(context: ApiContext): Routes {
     'POST /containers/{id}/pause': act(204, (id) => runContainerCommand(context, 'pause', id)),
     'POST /containers/{id}/unpause': act(204, (id) => runContainerCommand(context, 'unpause', id)),
     'POST /containers/{id}/rename': act(204, async (id, exchange) => {
-      requireStandalone(runtime.get(id), 'name');
+      await requireRenamable(context, runtime.get(id));
       await runtime.rename(id, exchange.text('name'));
     }),
     'POST /containers/{id}/resize deployer': [
@@ -214,7 +217,7 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   const hasPolicy = key('RestartPolicy.Name', word).read(body, {}) !== undefined;
   const restart = hasPolicy ? key('RestartPolicy', restartPolicy).read(body, {}) : undefined;
   if (restart !== undefined) checkRestartPolicy(restart);
-  if (restart !== undefined && restart.name !== 'no') requireStandalone(context.runtime.get(id), 'restart policy');
+  if (restart !== undefined && restart.name !== 'no') requireStandalone(context.runtime.get(id));
   const change = defined({ restart, limits: isEmpty(limits) ? undefined : limits });
   await context.runtime.update(id, change);
   const warnings = [...dropped, ...limitWarnings(context, limits, context.runtime.get(id))];

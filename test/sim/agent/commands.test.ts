@@ -185,6 +185,15 @@ describe('a held container', () => {
     assert.deepEqual([site.task('db').id, site.task('db').status.healthy], [task.id, true]);
   });
 
+  it('keeps its task if `rm` is refused while it is still stopping', async (t) => {
+    const site = await Site.open(t, { db: database });
+    const task = site.task('db');
+    const stopped = site.host.command('stop', task.status.containerId);
+    assert.match(await site.docker('rm', task), /is being stopped/);
+    await site.settle();
+    assert.deepEqual([await stopped, site.task('db').id, site.host.running()], ['', task.id, []]);
+  });
+
   it('waits behind another writer of its data, and its start says so', async (t) => {
     const site = await Site.open(t, { db: database });
     const task = site.task('db');
