@@ -1,3 +1,4 @@
+import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { matchesPeer, policyNameOf, type PolicyRule } from '../../../proto/model/network/policy.ts';
 import { families } from '../ip.ts';
@@ -29,6 +30,12 @@ interface Receiver {
 
 const enforcedRules = (task: NetworkEndpoint | undefined, list: 'allowTo' | 'allowFrom'): PolicyRule[] | undefined =>
   task?.policy?.audit === false ? task.policy[list]?.rules : undefined;
+
+/** Cached, because every change of a network plans the rules for all of its senders again. */
+const chainNamesOf = memoize((rules: readonly PolicyRule[]) => ({
+  allowTo: nameFor('copy-to', rules),
+  sealing: nameFor('copy-seal', rules),
+}));
 
 /**
  * Adds the chains for copies, unless no policy can deny one on this host. Returns the entry of the map of bridge ports for the frames that
@@ -85,7 +92,7 @@ export function addCopyRules(table: Table, { endpoints, ports, guards }: Members
 
 /** Adds a sender's `allow-to` list. The frame names only a group, so the rules are matched against each receiver in advance. */
 function addAllowTo(table: Table, rules: readonly PolicyRule[], receivers: readonly Receiver[]): string {
-  const name = nameFor('copy-to', rules);
+  const name = chainNamesOf(rules).allowTo;
   if (table.chains.has(name)) return name;
   const lookups = families.map((family) => {
     const entries = receivers.flatMap(({ record: { port, endpoint }, service }) => {
@@ -111,7 +118,7 @@ function addAllowFrom(table: Table, rules: readonly PolicyRule[], byService: End
 
 /** Adds the chain that seals a sender's frame for the other hosts, if its `allow-to` list has the frame's port for any peer. */
 function addSealing(table: Table, rules: readonly PolicyRule[]): string {
-  const name = nameFor('copy-seal', rules);
+  const name = chainNamesOf(rules).sealing;
   if (table.chains.has(name)) return name;
   const own = rules.filter(({ kind }) => kind !== 'PEER_EXTERNAL');
   const passing =
