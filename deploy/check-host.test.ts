@@ -65,7 +65,7 @@ describe('the table of requirements', { skip: skipUnless(existsSync(configs), 'r
       /^note: without restic this host cannot back up .*EPEL/,
       /^note: without btrfs, CONFIG_BTRFS_FS this host cannot hold replicated volumes: install .*, and boot a kernel/,
       /^note: without ifb, sch_tbf this host cannot limit bandwidth: install linux-modules-extra/,
-      /^note: without sch_tbf this host cannot send multicast or broadcast to other hosts/,
+      /^note: without sch_tbf this host cannot exchange multicast or broadcast with other hosts/,
       /^exit 0$/,
     ];
     for (const [at, pattern] of expected.entries()) assert.match(lines[at] ?? '', pattern);

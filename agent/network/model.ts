@@ -151,6 +151,8 @@ class Model {
   underlayMtu = 1500;
   localVtep = '';
   uplinks = noUplinks;
+  /** See `Cluster.cannotFlood`. */
+  cannotFlood = false;
   /** MAC addresses that bridges had when the agent started, by interface name. */
   readonly adoptedMacs = new Map<string, string>();
   /** Increases with each change of `sandboxes`. */
@@ -275,10 +277,11 @@ class Model {
     else await this.#stateStore.write(networkId, state);
   }
 
-  setUnderlay(facts: Partial<Pick<Model, 'uplinks' | 'underlayMtu' | 'localVtep'>>): void {
-    const before = [this.uplinks, this.underlayMtu, this.localVtep];
+  setUnderlay(facts: Partial<Pick<Model, 'uplinks' | 'underlayMtu' | 'localVtep' | 'cannotFlood'>>): void {
+    const current = (): unknown[] => [this.uplinks, this.underlayMtu, this.localVtep, this.cannotFlood];
+    const before = current();
     Object.assign(this, facts);
-    if (!isEqual(before, [this.uplinks, this.underlayMtu, this.localVtep])) this.changes.underlay.notify();
+    if (!isEqual(before, current())) this.changes.underlay.notify();
   }
 
   async setNodeId(nodeId: string): Promise<void> {
@@ -356,6 +359,7 @@ class Model {
       peers,
       published: this.published,
       usesMesh: this.usesMesh,
+      cannotFlood: this.cannotFlood,
       states: this.states,
       underlayMtu: this.underlayMtu,
       localVtep: this.localVtep,

@@ -15,6 +15,9 @@ const floodVniOffset = 0x80_0000;
 
 export const carriesMulticast = ({ singleInterface }: NetworkRecord): boolean => singleInterface === true;
 
+export const hasFloodDevice = (network: NetworkRecord, { cannotFlood }: Cluster): boolean =>
+  carriesMulticast(network) && cannotFlood !== true;
+
 /** Derives the interface from the one for unicast, so that both use the same transport. */
 export function floodLinkOf(tunnel: LinkState & { readonly vxlan: VxlanState }): LinkState {
   const vxlan = { ...tunnel.vxlan, vni: tunnel.vxlan.vni + floodVniOffset, proxy: false };
@@ -34,7 +37,7 @@ export function floodEntries(
   cluster: Cluster,
   nodes: readonly NodeAddress[],
 ): TunnelState[] {
-  if (!carriesMulticast(network)) return [];
+  if (!hasFloodDevice(network, cluster)) return [];
   const { vtepOf } = transportOf(cluster, isEncrypted(network, cluster));
   const vteps = [...new Set(nodes.map(advertisedAddressOf))]
     .filter((address) => address !== cluster.self?.network.vtepAddress)

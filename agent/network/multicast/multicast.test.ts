@@ -251,3 +251,21 @@ test('on an encrypted network, copies take the WireGuard tunnel', async () => {
   assert.match(await sh(lab.router, 'nft list table ip clear'), /packets 0 /);
   for (const each of lab.hosts) assert.deepEqual(await each.call('warnings'), []);
 });
+
+test('a host whose kernel lacks a module says so once, settles without the interface, and still carries unicast', async () => {
+  for (const [at, kind] of ['clsact', 'bpf', 'tbf'].entries()) {
+    await host(1).call('hideKind', kind);
+    await sh(overlayOf(1), 'ip link del vx1');
+    await eventually(async () => assert.match((await host(1).call('warnings')).join(), /stay on this host/));
+    const late = testTask('late', { host: 1, number: 30 + at });
+    const { namespacePath } = await host(1).call('setUp', testRequest(late));
+    assert.match(await ask(namespacePath, db.ipv4, 80), /^db /);
+    await eventually(() => ask(box(web), db.ipv4, 80));
+    assert.deepEqual((await host(1).call('observe')).differences, []);
+    assert.deepEqual((await sh(overlayOf(1), 'ip -br link')).match(/^vx\d/gm), ['vx0']);
+    assert.equal((await host(1).call('warnings')).length, 1);
+    await host(1).kill();
+    await host(1).start();
+  }
+  await assertDelivery();
+});

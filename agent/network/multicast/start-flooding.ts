@@ -34,6 +34,13 @@ const localFrames: readonly FramePattern[] = [
   ]),
 ];
 
+interface FloodOptions {
+  readonly index: number;
+  readonly masterIndex: number;
+  /** Called if the kernel lacks a module, which it reports as an unknown kind of qdisc or filter. */
+  readonly onUnsupported: (error: KernelError) => void;
+}
+
 /**
  * Attaches the VXLAN interface for multicast and broadcast to its bridge, and returns the kernel's errors. After an error the interface
  * stays down, so that it never sends without its filter and its rate limit.
@@ -41,7 +48,7 @@ const localFrames: readonly FramePattern[] = [
 export async function startFlooding(
   netlink: Netlink,
   { name, mtu, master }: LinkState,
-  { index, masterIndex }: Readonly<Record<'index' | 'masterIndex', number>>,
+  { index, masterIndex, onUnsupported }: FloodOptions,
 ): Promise<KernelError[]> {
   const results = await netlink.apply([
     changeLink(index, { up: false, mtu, masterIndex }, name),
@@ -52,6 +59,8 @@ export async function startFlooding(
     limitEgressRate(index, floodLimit.bytesPerSecond, name, floodLimit),
   ]);
   const errors = results.flatMap((error) => (error === undefined || error.errno === 'EEXIST' ? [] : [error]));
+  const unsupported = errors.find(({ errno }) => ['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(errno));
+  if (unsupported !== undefined) onUnsupported(unsupported);
   if (errors.length > 0) return errors;
   return (await netlink.apply([changeLink(index, { up: true }, name)])).flatMap((error) => error ?? []);
 }

@@ -40,6 +40,8 @@ export interface Cluster {
   readonly underlayMtu: number;
   /** The source address of VXLAN packets. Behind 1:1 NAT, it differs from the node's advertised address. */
   readonly localVtep: string;
+  /** Whether the kernel has turned out to lack a module that multicast between hosts needs. */
+  readonly cannotFlood?: boolean;
 }
 
 export interface HostModel {

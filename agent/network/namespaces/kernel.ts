@@ -60,6 +60,7 @@ export interface NetlinkSockets {
   readonly path: string;
   /** Returns the path of the WireGuard namespace, from which encrypted VXLAN interfaces are created instead of through `hostNetlink`. */
   readonly wireguardNamespace: () => string;
+  readonly onFloodingUnsupported: (error: KernelError) => void;
 }
 
 /** Creates the network namespace at `path` unless it exists. A plain file that a crash left there is replaced. */
@@ -199,7 +200,7 @@ export async function applySteps(sockets: NetlinkSockets, steps: readonly Step[]
     await flush();
     const failed = step.do === 'create link' ? await createDevice(sockets, step.link) : [];
     const rejected = failed.flatMap((error) => error ?? []);
-    errors.push(...(rejected.length > 0 ? rejected : await activate(sockets.netlink, step.link, indexes)));
+    errors.push(...(rejected.length > 0 ? rejected : await activate(sockets, step.link, indexes)));
     indexes = indexesOf(await readLinks(sockets.netlink));
   }
   if (batch.length > 0) await flush();
@@ -223,12 +224,13 @@ const indexesOf = (links: readonly Link[]): Map<string, number> =>
 
 /** Brings a link up and attaches it to its bridge. The request that creates a link in another namespace cannot also do that. */
 async function activate(
-  netlink: Netlink,
+  { netlink, onFloodingUnsupported: onUnsupported }: NetlinkSockets,
   link: LinkState,
   indexes: ReadonlyMap<string, number>,
 ): Promise<KernelError[]> {
   const index = await readLinkIndex(netlink, link.name);
-  if (link.floods) return startFlooding(netlink, link, { index, masterIndex: indexes.get(link.master) ?? 0 });
+  if (link.floods)
+    return startFlooding(netlink, link, { index, masterIndex: indexes.get(link.master) ?? 0, onUnsupported });
   const change = { up: link.up, ...(link.master === '' ? {} : { master: link.master }) };
   return (await netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap((error) => error ?? []);
 }

@@ -5,6 +5,7 @@ import {
   isFloatingAddress,
   multicastGroup,
   linkName,
+  type KernelError,
   type Message,
 } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
@@ -96,7 +97,13 @@ export class NamespaceReconciler {
     this.path = path;
     this.#context = context;
     this.#options = options;
-    this.#sockets = { path, hostNetlink, wireguardNamespace, netlink: Netlink.open(path || undefined) };
+    this.#sockets = {
+      path,
+      hostNetlink,
+      wireguardNamespace,
+      netlink: Netlink.open(path || undefined),
+      onFloodingUnsupported: (error) => giveUpFlooding(context, error),
+    };
     this.#auditTimer = new Timer(clock);
     const notifications = kernelChanges(clock, {
       namespacePath: path || undefined,
@@ -254,4 +261,17 @@ export class NamespaceReconciler {
     if (errors.length === 0 && !changesLinks) this.#known = desired;
     return errors;
   }
+}
+
+/**
+ * Takes the interface for multicast out of every overlay's desired state. A namespace that cannot reach that state would be compared
+ * without pause.
+ */
+function giveUpFlooding({ model, report }: BaseContext, error: KernelError): void {
+  if (model.cannotFlood) return;
+  model.setUnderlay({ cannotFlood: true });
+  report(
+    'multicast and broadcast stay on this host, because its kernel lacks sch_tbf, sch_ingress or cls_bpf; install the module and restart tsagent',
+    { error },
+  );
 }

@@ -5,7 +5,7 @@ import { ipv6MtuMin, uplinkOf } from '../gateway/gateway-plan.ts';
 import { familyOf } from '../ip.ts';
 import { gatewayAddresses, isEncrypted, overlayMtu, peersById, transportOf, vxlanPortOf } from './host-plan.ts';
 import type { Cluster, HostModel } from './host-plan.ts';
-import { carriesMulticast, floodEntries, floodLinkOf } from '../multicast/flood-plan.ts';
+import { floodEntries, floodLinkOf, hasFloodDevice } from '../multicast/flood-plan.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { emptyNamespace, type NamespaceState } from './plan.ts';
 import { endpointsOf, isRouted, type NetworkRecord } from '../records.ts';
@@ -32,7 +32,7 @@ export function overlayState(network: NetworkRecord, model: HostModel): Namespac
   const tunnel = { ...common, name: tunnelDevice, kind: 'vxlan', master: overlayBridge, vxlan } as const;
   const isUsable = (cidr: string): boolean => familyOf(cidr) === 'ipv4' || (hasIpv6 && common.mtu >= ipv6MtuMin);
   const gateways = isRouted(network) ? innerSubnets(network).filter(({ cidr }) => isUsable(cidr)) : [];
-  const tunnels = carriesMulticast(network) ? [tunnel, floodLinkOf(tunnel)] : [tunnel];
+  const tunnels = hasFloodDevice(network, cluster) ? [tunnel, floodLinkOf(tunnel)] : [tunnel];
   const everything = { endpoints: [...(state?.endpoints.values() ?? [])], nodes: cluster.peers };
   return {
     ...remoteEntries(network, state, cluster, everything),

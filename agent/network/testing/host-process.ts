@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { systemClock } from '../../../proto/base/index.ts';
 import { createNameServers } from '../../dns/index.ts';
+import { Netlink, type KernelRequest } from '../../host/index.ts';
 import { openNetwork } from '../index.ts';
 import { wireguardDeviceOf } from './lab.ts';
 
@@ -27,6 +28,18 @@ const network = await openNetwork({
   },
 });
 
+/** Makes the kernel answer as if it lacked a kind of qdisc or filter, by misspelling that kind in every request. */
+function hideKind(kind: string): void {
+  const apply: Netlink['apply'] = Reflect.get(Netlink.prototype, 'apply');
+  const misspelled = ({ body, ...request }: KernelRequest): KernelRequest => ({
+    ...request,
+    body: Buffer.from(body.toString('latin1').replace(`${kind}\0`, `_${kind.slice(1)}\0`), 'latin1'),
+  });
+  Netlink.prototype.apply = function (this: Netlink, requests: readonly KernelRequest[]): ReturnType<Netlink['apply']> {
+    return apply.call(this, requests.map(misspelled));
+  };
+}
+
 interface Call {
   readonly id: number;
   readonly call: string;
@@ -35,7 +48,7 @@ interface Call {
 
 async function answer(line: string): Promise<void> {
   const { id, call, args }: Call = JSON.parse(line);
-  const target = [network, network.model, { warnings: () => warnings }].find((each) => call in each) ?? {};
+  const target = [network, network.model, { warnings: () => warnings, hideKind }].find((each) => call in each) ?? {};
   const method: unknown = Reflect.get(target, call);
   try {
     const result: unknown = typeof method === 'function' ? await Reflect.apply(method, target, args) : undefined;

@@ -54,10 +54,12 @@ type Methods =
   | 'saveState'
   | 'setNodes'
   | 'setPublished'
-  | 'warnings';
+  | 'warnings'
+  | 'hideKind';
 
 /** The model's methods change the desired state, and wait for no reconciler. */
-type Calls = HostNetwork & Omit<NetworkModel, keyof HostNetwork> & { warnings(): string[] };
+type Calls = HostNetwork &
+  Omit<NetworkModel, keyof HostNetwork> & { warnings(): string[]; hideKind(kind: string): void };
 
 export interface TestHost {
   readonly number: number;
