@@ -323,19 +323,15 @@ function portMatch({ protocol, port, count }: Match): string {
 }
 
 /**
- * The longest range that is shifted to other numbers with a rule for each port. The kernel's own shift is not exact: if a client uses one
- * source port for two connections that end at the same port, as through two nodes, `nf_nat_l4proto_unique_tuple` sends the second to the
- * next port. Neighbouring ports of a short range are usually different servers. Other rules change the source port instead.
- */
-const exactShiftPortsMax = 128;
-
-/**
  * Builds DNAT rules that spread new connections over the targets by weight. Each rule's probability is its target's share of the
  * connections that the earlier rules did not take. `prefix` has further matches, each followed by a space.
  */
 function dnatRules(prefix: string, match: Match, targets: readonly Target[]): string[] {
   const { protocol, port, count } = match;
-  if (count > 1 && count <= exactShiftPortsMax && targets.some((target) => target.port !== port)) {
+  // A shifted range needs a rule for each port, because the kernel's own shift (`FIRST-LAST/BASE`) is not exact. If a client uses one
+  // source port for two connections that end at the same port, as through two nodes, `nf_nat_l4proto_unique_tuple` sends the second to
+  // the next port.
+  if (count > 1 && targets.some((target) => target.port !== port)) {
     return Array.from({ length: count }, (_, offset) => {
       const shifted = targets.map((target) => ({ ...target, port: target.port + offset }));
       return dnatRules(prefix, { protocol, port: port + offset, count: 1 }, shifted);
@@ -346,14 +342,10 @@ function dnatRules(prefix: string, match: Match, targets: readonly Target[]): st
     const { weight } = target;
     const share = left === weight ? '' : ` -m statistic --mode random --probability ${(weight / left).toFixed(8)}`;
     left -= weight;
-    return `${prefix}${portMatch(match)}${share} -j DNAT --to-destination ${destinationOf(target, match)}`;
+    // An address without a port keeps each packet's port.
+    const destination = count === 1 ? withPort(target.address, target.port) : target.address;
+    return `${prefix}${portMatch(match)}${share} -j DNAT --to-destination ${destination}`;
   });
-}
-
-/** An address without a port keeps each packet's port, and `FIRST-LAST/BASE` keeps its distance from the port `BASE`. */
-function destinationOf({ address, port }: Target, { port: base, count }: Match): string {
-  if (count === 1) return withPort(address, port);
-  return port === base ? address : `${withPort(address, port)}-${port + count - 1}/${base}`;
 }
 
 const withPort = (address: string, port: number): string =>
@@ -518,10 +510,9 @@ export function readPorts(saved: string): ObservedPort[] {
     const [first = 0, last = first] = value('--dport').split(':').map(Number);
     const target = value('--to-destination');
     if (target === '') continue;
-    const [, ipv6, ipv4, targetPort = first] = /^(?:\[(.*)\]|([\d.]+)):(\d+)(?:-\d+\/\d+)?$/.exec(target) ?? [];
     for (let port = first; port <= last; port++) {
       const key = `${hostIp} ${port}/${protocol}`;
-      const own = withPort(ipv6 ?? ipv4 ?? target, Number(targetPort) + port - first);
+      const own = first === last ? target : withPort(target, port);
       ports.set(key, { protocol, hostIp, port, targets: [...(ports.get(key)?.targets ?? []), own] });
     }
   }

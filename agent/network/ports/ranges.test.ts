@@ -58,8 +58,11 @@ test('a range is one rule, also if it arrives as single ports in any order', () 
     assert.deepEqual(rulesOf(stateOf({ ports: listed })), [dnat('49152:65535', second.network.ingressIpv4)]);
 });
 
-test('the kernel shifts a long range, and a short one has an exact rule for each port', () => {
-  assert.deepEqual(rulesOf(ofContainer(20_000, 5000, 129), 'ipv6'), [dnat('20000:20128', '[fd00::2]:5000-5128/20000')]);
+test('a shifted range of any length has an exact rule for each port', () => {
+  assert.deepEqual(
+    rulesOf(ofContainer(20_000, 5000, 1000), 'ipv6'),
+    Array.from({ length: 1000 }, (_, at) => dnat(String(20_000 + at), `[fd00::2]:${5000 + at}`)),
+  );
   assert.deepEqual(rulesOf(ofContainer(8080, 80, 2)), [dnat('8080', '172.17.0.2:80'), dnat('8081', '172.17.0.2:81')]);
 });
 
