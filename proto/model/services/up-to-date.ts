@@ -4,11 +4,15 @@ import { isEqual } from '../equal.ts';
 import type { Service, Task } from '../objects.ts';
 import { isFenced } from '../cluster/outage.ts';
 import { withoutVolumeSettings } from '../data/replication-options.ts';
+import { mergePorts } from '../network/port-range.ts';
 import { holdsOnStop } from './service-options.ts';
 
-/** The service's `mode: host` ports. Each task binds them on its own node, and keeps them as long as it runs. */
+/**
+ * The service's `mode: host` ports. Each task binds them on its own node, and keeps them as long as it runs. Neighbours are merged as in a
+ * stored task, even if the spec lists another port between them.
+ */
 export function hostPortsOf(service: Pick<Service, 'spec'>): PublishedPort[] {
-  return service.spec.ports.filter((port) => port.mode === 'HOST');
+  return mergePorts(service.spec.ports.filter((port) => port.mode === 'HOST'));
 }
 
 /**

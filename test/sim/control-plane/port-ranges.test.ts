@@ -79,6 +79,16 @@ test('tasks whose host ranges overlap never share a node', async (t) => {
   assert.match(`${task?.status.error} ${task?.status.message}`, /port 7990-7999\/tcp in use/);
 });
 
+test('a task stays if its neighbouring host ports are listed apart, and only a label changes', async (t) => {
+  const { cluster, run, service } = await start(t);
+  await run(`${create} web -p published=80,target=80,mode=host -p 9000:90 -p published=81,target=81,mode=host app`);
+  const taskIds = (): string[] => cluster.tasks(service('web').id).map(({ id }) => id);
+  const before = taskIds();
+  assert.equal(before.length, 1);
+  await run('service update --detach --label-add tier=front web');
+  assert.deepEqual(taskIds(), before);
+});
+
 test('one deploy moves a part of a range to another service', async (t) => {
   const { cluster, run, rangesOf } = await start(t);
   const withPorts = (range: string): object => ({ image: 'relay', ports: [`${range}:${range}/udp`] });
