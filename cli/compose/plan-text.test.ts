@@ -32,6 +32,20 @@ function linesOf(plan: StackPlan, showsValues = false): string[] {
   return planLines(plan, false, showsValues).flatMap((line) => (line.startsWith('      ') ? line.trim() : []));
 }
 
+test('a plan and its JSON name only the ports that change, whatever their neighbours are', () => {
+  const common = 'protocol=TCP targetPort=81';
+  const cases: [before: string[], after: string[], line: string, inJson: string][] = [
+    [['80:80'], ['80:80', '81:81'], '+ 81:81', `+ ${common} publishedPort=81 mode=INGRESS`],
+    [['80-82:80-82'], ['80:80', '82:82'], '- 81:81', `- ${common} publishedPort=81 mode=INGRESS`],
+    [['80-82:80-82'], ['80-82:80-82', '81'], '+ 81', `+ ${common} mode=INGRESS`],
+  ];
+  for (const [before, after, line, inJson] of cases) {
+    const plan = planOf({ ports: before }, { ports: after });
+    assert.deepEqual(linesOf(plan), [`ports: ${line}`]);
+    assert.deepEqual(listChanges(plan, false)[0]?.differences, [`ports: ${inJson}`]);
+  }
+});
+
 test("a plan uses the file's keys, units and syntax", () => {
   const cases: [object, object, ...string[]][] = [
     [{}, { image: 'web:2' }, 'image: web:1 -> web:2'],

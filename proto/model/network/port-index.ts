@@ -76,3 +76,8 @@ export class PortIndex<T extends PortRange> {
     return this.cut(ranges).filter((part) => !this.overlapping(part).some((other) => matches(other, part)));
   }
 }
+
+/** Cuts `own` so that the ports that it shares with `other` form the same entries as they do in `cutAlike(other, own)`. */
+export function cutAlike<T extends PortRange>(own: readonly T[], other: readonly T[]): T[] {
+  return new PortIndex([...own, ...other]).cut(own);
+}

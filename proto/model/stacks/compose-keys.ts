@@ -5,7 +5,7 @@ import type { NetworkWish } from '../../gen/tallship/v1/NetworkWish.ts';
 import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import type { Ulimit } from '../../gen/tallship/v1/Ulimit.ts';
 import { formatBitRate } from '../network/bandwidth.ts';
-import { PortIndex } from '../network/port-index.ts';
+import { cutAlike } from '../network/port-index.ts';
 import { formatPorts } from '../network/port-range.ts';
 
 export interface ComposeKey {
@@ -64,7 +64,7 @@ const composeKeys: Readonly<Record<string, string | ComposeKey>> = {
     key: 'ports',
     item: portText,
     written: ['protocol', 'targetPort', 'publishedPort', 'count', 'hostIp', 'mode'],
-    split: (own: readonly PublishedPort[], other: readonly PublishedPort[]) => new PortIndex(other).cut(own),
+    split: cutAlike,
   },
   limits: 'deploy.resources.limits',
   reservations: 'deploy.resources.reservations',

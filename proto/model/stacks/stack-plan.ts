@@ -5,6 +5,7 @@ import type { NetworkSpec } from '../../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../../gen/tallship/v1/TaskSpec.ts';
 import { formatBitRate } from '../network/bandwidth.ts';
+import { cutAlike } from '../network/port-index.ts';
 import { passwordSecretsOf } from '../routes/domain-labels.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { isServiceLabel, pickLabels } from '../labels/check.ts';
@@ -197,7 +198,7 @@ function stepsOf<Spec extends { readonly name: string }>(
 }
 
 export function specDifferences(before: ServiceSpec, after: ServiceSpec): string[] {
-  const lines = differencesOf(readable(before), readable(after), '');
+  const lines = differencesOf(readable(before, after), readable(after, before), '');
   return lines.length > 0 ? lines : differencesOf(originsOf(before), originsOf(after), '');
 }
 
@@ -217,8 +218,9 @@ function originsOf({ task }: ServiceSpec): unknown {
 /**
  * Reshapes a spec for a readable diff. Project files are listed apart from their mounts, so that an edit is one short line. Image content
  * and volume settings are left out, because the image label already shows a rebuild, and the plan's lines for volumes show their settings.
+ * Port ranges are cut, so that the ports that `other` has too make no difference.
  */
-function readable(spec: ServiceSpec): unknown {
+function readable(spec: ServiceSpec, other: ServiceSpec): unknown {
   const { imageContent: _imageContent, mounts, ...container } = withoutVolumeSettings(spec.task).container;
   const files = mounts.flatMap(({ target, project }): [string, string][] => {
     if (project === undefined) return [];
@@ -228,7 +230,7 @@ function readable(spec: ServiceSpec): unknown {
   const plain = mounts.map(({ project: _project, ...mount }) => mount);
   const labels = pickLabels(container.labels, (key) => key !== buildInputsLabel);
   const task = { ...spec.task, container: { ...container, labels, mounts: plain } };
-  return { ...spec, task, ...Object.fromEntries(files) };
+  return { ...spec, task, ports: cutAlike(spec.ports, other.ports), ...Object.fromEntries(files) };
 }
 
 /** Lists the differences between two values, one line each, such as `task.container.image: nginx:1 -> nginx:2`. */
