@@ -46,7 +46,7 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
     { name: `${count} ports`, count },
     { name: 'one port', count: 1 },
   ];
-  console.log('CPU time of the whole host, including tsctl. Target for the routing mesh: a ratio of 2.');
+  console.log('CPU time of the whole host, including tsctl. Target for the part mesh: a ratio of 2.');
   await withSystem('Tallship', { name: 'port-range', hostCount: 1, managerCount: 1 }, async (system) => {
     // The first deploy pulls the image and sets up the routing mesh.
     await measure(system, 'mesh', { name: 'warm-up', count: 1 });
