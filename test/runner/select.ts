@@ -30,7 +30,7 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(health|on-call|status-advice|views-agree|stack-commands|stack-selection)\./,
   /^test\/sim\/control-plane\/((compose|deploy|host|table|waiting)-advice|table-problems|doctor-list|notifications)\./,
   /^test\/sim\/control-plane\/(floating-commands|ingress-nodes|stats-since|status-urls|exited-servers|identity)\./,
-  /^test\/sim\/control-plane\/(admission|scarcity|slot-claims)\./,
+  /^test\/sim\/control-plane\/(admission|slot-claims)\./,
   /^test\/sim\/control-plane\/(stacks|previews|stored-env-files|replay|network-policy)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */
