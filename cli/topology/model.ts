@@ -99,7 +99,7 @@ export function attachedNetworks(
 
 /**
  * The addresses from which a host sees a container's outside traffic: its own on the bridges that are not internal, and those that gateways
- * translate it to. They are empty if the container has no way out. Those of a gateway with a default route come first.
+ * translate it to. They are empty if the container has no gateway. Those of a gateway with a default route come first.
  */
 export function outerAddresses({ networks }: Observation, { devices }: ObservedContainer): string[] {
   const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);

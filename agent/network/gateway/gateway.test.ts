@@ -29,7 +29,7 @@ const taskOn = (network: number, number: number) => ({
 });
 const service = { id: 'web', name: 'web', aliases: [], mode: 'VIP' as const, ipv4: '10.1.0.2', ipv6: '' };
 
-/** Starts a container on some networks, and publishes its port 80 as 8000 + `number` if it has a way out. */
+/** Starts a container on some networks, and publishes its port 80 as 8000 + `number` unless its network is internal. */
 async function start(number: number, numbers: readonly number[], change: object = {}): Promise<string> {
   const attachments = numbers.flatMap((one) => testRequest(taskOn(one, number), `net${one}`).attachments);
   const ports = (['tcp', 'udp'] as const).map((protocol) => ({
