@@ -10,6 +10,7 @@ import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts'
 import { openSocket, runOrThrow, spawnProcess } from '../../host/index.ts';
 import { TestLab, ask, eventually, wireguardDeviceOf } from '../testing/lab.ts';
 import type { TestHost } from '../testing/lab.ts';
+import { testLayout } from '../testing/policies.ts';
 
 /*
  * Needs root. Two hosts behind a router, with a container each on the networks `plain` and `secret`. The container on host 2 runs an echo
@@ -73,6 +74,7 @@ async function startContainer(on: TestHost): Promise<string> {
       id,
       vni,
       subnets,
+      ...testLayout,
       encrypted: id === 'secret',
       spec: { name: id, driver: 'overlay' },
     });
@@ -204,7 +206,10 @@ describe('VXLAN over WireGuard', { skip }, () => {
   });
 
   test('turning encryption on keeps connections and lowers the MTU', async () => {
+    const outside = await Promise.all(lab.hosts.map(({ address }) => connect(lab.client, address, 8080)));
+    await Promise.all(outside.map(echo));
     await whileEchoing(() => announce(true));
+    await Promise.all(outside.map(echo));
     await assertHidden(echoAll);
     assert.match(await shell(box(1), 'ip link show eth0'), /mtu 1370/);
     assert.deepEqual((await host(1).call('observe')).differences, []);
