@@ -86,6 +86,8 @@ export function tuneGatewayBridge(device: string): void {
 export function tuneRouter(namespace: string): void {
   const settings = {
     'ipv4/ip_forward': 1,
+    // A router has no sockets, so looking one up for each packet is wasted.
+    'ipv4/ip_early_demux': 0,
     'ipv4/conf/all/rp_filter': 0,
     'ipv4/conf/default/rp_filter': 0,
     'ipv6/conf/all/forwarding': 1,
