@@ -46,6 +46,17 @@ test('a plan and its JSON name only the ports that change, whatever their neighb
   }
 });
 
+test('a plan shows a changed range as one line, and its JSON lists each port', () => {
+  const plan = planOf({ ports: ['5000-5999:6000-6999/udp'] }, { ports: ['5002-6002:6002-7002/udp'] });
+  assert.deepEqual(linesOf(plan), ['ports: - 5000-5001:6000-6001/udp', 'ports: + 6000-6002:7000-7002/udp']);
+  const lineOf = (sign: string, port: number): string =>
+    `ports: ${sign} protocol=UDP targetPort=${port + 1000} publishedPort=${port} mode=INGRESS`;
+  assert.deepEqual(listChanges(plan, false)[0]?.differences, [
+    ...[5000, 5001].map((port) => lineOf('-', port)),
+    ...[6000, 6001, 6002].map((port) => lineOf('+', port)),
+  ]);
+});
+
 test("a plan uses the file's keys, units and syntax", () => {
   const cases: [object, object, ...string[]][] = [
     [{}, { image: 'web:2' }, 'image: web:1 -> web:2'],

@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../../gen/tallship/v1/TaskSpec.ts';
 import { formatBitRate } from '../network/bandwidth.ts';
 import { cutAlike } from '../network/port-index.ts';
+import { expandPorts, type PortRange } from '../network/port-range.ts';
 import { passwordSecretsOf } from '../routes/domain-labels.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { isServiceLabel, pickLabels } from '../labels/check.ts';
@@ -244,7 +245,10 @@ function differencesOf(before: unknown, after: unknown, path: string): string[] 
     const gone = before.filter((item) => !after.some((other) => isEqual(item, other)));
     const added = after.filter((item) => !before.some((other) => isEqual(item, other)));
     if (gone.length + added.length === 0) return [`${path}: reordered`];
-    return [...gone.map((item) => `${path}: - ${textOf(item)}`), ...added.map((item) => `${path}: + ${textOf(item)}`)];
+    // Scripts read these lines in JSON, which lists single ports.
+    const linesOf = (sign: string, items: readonly unknown[]): string[] =>
+      (path === 'ports' ? expandPorts(items as PortRange[]) : items).map((item) => `${path}: ${sign} ${textOf(item)}`);
+    return [...linesOf('-', gone), ...linesOf('+', added)];
   }
   const [from, to] = [before, after].map((value) => {
     if (typeof value === 'number' && path.endsWith('BitsPerSecond')) return formatBitRate(value);
