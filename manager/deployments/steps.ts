@@ -22,7 +22,7 @@ import { canShare, releaseNetwork } from '../../proto/model/network/shared-netwo
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stacks/stack-changes.ts';
 import { planStack, type StackPlan, type Step } from '../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import { withDefaults } from '../../proto/rpc/index.ts';
 import { awaitedJobsAmong, clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { noDataPlan, planDeployData, planRollbackData, type DataPlan } from './data/plan.ts';
@@ -466,9 +466,9 @@ function isWritten({ action }: Step<unknown>): boolean {
 }
 
 export function completeStep(step: DeploymentStepInput): DeploymentStep {
-  return decode('DeploymentStep', encode('DeploymentStep', step));
+  return withDefaults('DeploymentStep', step);
 }
 
 export function completeChange(change: ChangeInput): Change {
-  return decode('Change', encode('Change', change));
+  return withDefaults('Change', change);
 }

@@ -2,7 +2,7 @@ export { connect, type CallOptions, type Client, type ClientDuplex, type Connect
 export { AppError, errorCodes, toAppError, UntrustedError, type ErrorCode } from './error.ts';
 export { identityOf, serverName, type Credentials, type Identity } from './tls/identity.ts';
 export { TlsListener } from './listener.ts';
-export { decode, encode, type ServiceName } from './protocol.ts';
+export { decode, encode, withDefaults, type ServiceName } from './protocol.ts';
 export {
   serve,
   type CallContext,

@@ -6,6 +6,7 @@ import { Decoders } from './codec/decoder.ts';
 import { encoderOf } from './codec/encoder.ts';
 import { hotPaths } from './codec/hot-paths.ts';
 import { containsPorts, loaderCodecOf, type Codec } from './codec/loader-codec.ts';
+import { acceptRanges } from './codec/port-lists.ts';
 import { packageName } from './parse-protos.ts';
 import { loadDefinition } from './schema.ts';
 import { Writer } from './codec/wire-writer.ts';
@@ -50,7 +51,7 @@ export function encode<Name extends MessageName>(name: Name, value: Encodable<Na
   return write(name, value as object);
 }
 
-/** Like `encode`, but writes a range of published ports as one entry, which only `decodeFrozen` of format version 6 reads. */
+/** Like `encode`, but writes a range of published ports as one entry, which `decode` and earlier releases cannot read. */
 export function encodeWithRanges<Name extends MessageName>(name: Name, value: Encodable<Name>): Buffer {
   return write(name, value as object, new Writer({ keepsRanges: true }));
 }
@@ -58,6 +59,12 @@ export function encodeWithRanges<Name extends MessageName>(name: Name, value: En
 /** Decodes a message, and drops unknown fields. Throws if the bytes are not a valid message of this type. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
   return read(plain, name, bytes) as Decoded<Name>;
+}
+
+/** Fills in a message's absent fields with their defaults, which gives the message as a peer would receive it. */
+export function withDefaults<Name extends MessageName>(name: Name, value: Encodable<Name>): Decoded<Name> {
+  const bytes = encodeWithRanges(name, value);
+  return plain.of(typeOf(name))(acceptRanges(protobuf.Reader.create(bytes)), bytes.length) as Decoded<Name>;
 }
 
 /** Decodes a message that will be kept in memory. The result is deeply frozen, and shares equal parts with other such messages. */

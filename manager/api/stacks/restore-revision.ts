@@ -6,7 +6,7 @@ import { isEqual, type Service } from '../../../proto/model/index.ts';
 import { withNames } from '../../../proto/model/stacks/stack.ts';
 import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
 import { registryOf } from '../../../proto/model/images/registry.ts';
-import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { AppError, withDefaults } from '../../../proto/rpc/index.ts';
 import { stoppedWarnings } from '../../../proto/model/stacks/stack-changes.ts';
 import { namesIn, stopped, updateStack, type RestoreOptions } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
@@ -53,7 +53,7 @@ export function restoreRevision(
   ];
   const changed = planChanges(
     tx,
-    changes.map((change) => ({ ...parseDeployedChange(decode('Change', encode('Change', change))), isRestored: true })),
+    changes.map((change) => ({ ...parseDeployedChange(withDefaults('Change', change)), isRestored: true })),
     raft,
   );
   for (const { id, spec, update } of live) {

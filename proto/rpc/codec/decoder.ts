@@ -1,5 +1,6 @@
 import protobuf from 'protobufjs';
 import { compile, fieldsOf, isLong, isPackable, isPortList, scalarOf } from './codegen.ts';
+import { readRange } from './port-lists.ts';
 import { sharedType, withSharing } from './shared-specs.ts';
 import { mergePorts, type PortRange } from '../../model/network/port-range.ts';
 
@@ -16,12 +17,8 @@ const helpers = {
   detach: (bytes: Buffer): Buffer =>
     2 * bytes.length >= bytes.buffer.byteLength ? bytes : Buffer.from(new Uint8Array(bytes).buffer),
   storedPorts: (ports: readonly PortRange[]) => Object.freeze(mergePorts(ports).map((port) => Object.freeze(port))),
-  /** Refuses a range from a peer, because nothing has checked its length, and a few bytes could stand for millions of ports. */
-  sentPorts(ports: readonly PortRange[]): PortRange[] {
-    if (ports.some(({ count }) => count !== undefined))
-      throw new RangeError('PublishedPort.count is only stored; list each port of a range');
-    return mergePorts(ports);
-  },
+  mergePorts,
+  readRange,
   expectEnd(reader: protobuf.Reader, end: number): void {
     if (reader.pos !== end) throw new RangeError('index out of range');
   },
@@ -74,7 +71,7 @@ export class Decoders {
     const value = `field${field.id}`;
     if (!field.repeated && !field.map) return `${value} ?? ${defaultOf(field)}`;
     if (isPortList(field))
-      return this.#isFrozen ? `${value} ? storedPorts(${value}) : noItems` : `${value} ? sentPorts(${value}) : []`;
+      return this.#isFrozen ? `${value} ? storedPorts(${value}) : noItems` : `${value} ? mergePorts(${value}) : []`;
     if (!this.#isFrozen) return `${value} ?? ${field.map ? '{}' : '[]'}`;
     // Copy the list before freezing it, because a list that grew by `push` has spare capacity.
     if (field.repeated) return `${value} ? Object.freeze(${value}.slice()) : noItems`;
@@ -106,6 +103,8 @@ function readField(field: protobuf.Field, isFrozen: boolean): string {
       setEntry(${target} ??= {}, key, value ?? ${defaultOf(field)})`;
   }
   if (!field.repeated) return `${target} = ${value}`;
+  if (isPortList(field))
+    return `readRange(${target} ??= [], { reader, tag, end, decode: message${field.id}, isStored: ${isFrozen} })`;
   const push = `(${target} ??= []).push(${value})`;
   if (!isPackable(field)) return push;
   return `if ((tag & 7) === 2) {

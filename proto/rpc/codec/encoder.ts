@@ -1,8 +1,8 @@
 import protobuf from 'protobufjs';
 import { compile, fieldsOf, isPackable, isPortList, scalarOf, wireTypeOf } from './codegen.ts';
+import { writeRange } from './port-lists.ts';
 import { sharedBytesOf, sharedType } from './shared-specs.ts';
 import { Writer } from './wire-writer.ts';
-import { expandPorts } from '../../model/network/port-range.ts';
 
 type Encoder = (message: object, writer: Writer) => Writer;
 
@@ -11,7 +11,7 @@ const compiled = new Map<protobuf.Type, Encoder>();
 
 const helpers = {
   sharedBytesOf,
-  expandPorts,
+  writeRange,
   expect(isValid: boolean, problem: string): void {
     if (!isValid) throw new TypeError(problem);
   },
@@ -52,8 +52,9 @@ function writeField(field: protobuf.Field): string {
   }
   const check = `expect(Array.isArray(value), '${field.fullName}: array expected');`;
   const item = coerce(field, 'item');
-  const items = isPortList(field) ? 'writer.keepsRanges ? value : expandPorts(value)' : 'value';
-  if (!isPackable(field)) return `${check} for (const item of ${items}) { ${writeValue(field, field.id, item)} }`;
+  if (isPortList(field))
+    return `${check} for (const item of value) writeRange(writer, ${tagOf(field.id, lengthDelimited)}, item, message${field.id});`;
+  if (!isPackable(field)) return `${check} for (const item of value) { ${writeValue(field, field.id, item)} }`;
   return `${check} if (value.length > 0) {
     ${open};
     for (const item of value) writer.${scalarOf(field)}(${item} ?? 0);
@@ -69,8 +70,10 @@ function writeValue(field: protobuf.Field, id: number, value: string): string {
   return `const bytes = sharedBytesOf(${value}, message${field.id}); if (bytes) ${tagged}.bytes(bytes); else ${nested}`;
 }
 
+const tagOf = (id: number, wireType: number): number => id * 8 + wireType;
+
 function writeTag(id: number, wireType: number): string {
-  return `writer.uint32(${id * 8 + wireType})`;
+  return `writer.uint32(${tagOf(id, wireType)})`;
 }
 
 function coerce(field: protobuf.Field, value: string): string {

@@ -17,7 +17,7 @@ export class Writer {
   /** The large byte strings that are referenced instead of copied, in order, each with its position in the buffer. */
   readonly #references: { at: number; readonly bytes: Uint8Array }[] = [];
 
-  /** Whether a range of published ports is written as one entry. Only the store can read that form. */
+  /** Whether a range of published ports is written as one entry. No peer accepts that form. */
   readonly keepsRanges: boolean;
 
   constructor({ keepsRanges = false }: { readonly keepsRanges?: boolean } = {}) {
@@ -64,8 +64,13 @@ export class Writer {
       this.#references.push({ at: this.#end, bytes });
       return;
     }
-    this.#reserve(length).set(bytes, this.#end);
-    this.#end += length;
+    this.raw(bytes);
+  }
+
+  /** Copies bytes that are already encoded. */
+  raw(bytes: Uint8Array): void {
+    this.#reserve(bytes.length).set(bytes, this.#end);
+    this.#end += bytes.length;
   }
 
   string(value: string): void {
