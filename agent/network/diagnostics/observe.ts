@@ -24,10 +24,11 @@ const settleMsMax = 5000;
 /** The kernel's state, its drift from the desired state, and freshly measured paths. `settled` awaits the agent's pending changes. */
 export async function observeHost(context: Context, settled: () => Promise<unknown>): Promise<Observation> {
   const paths = await context.paths.refresh();
-  return { ...(await observeKernel(context, settled)), paths, poorPaths: context.paths.degraded() };
+  const kernel = await observeKernel(context, settled);
+  return { ...kernel, publishedPorts: await context.firewall.observe(), paths, poorPaths: context.paths.degraded() };
 }
 
-/** Like `observeHost`, but sends no probes, and leaves out the paths. */
+/** Like `observeHost`, but sends no probes, and leaves out the paths and the published ports, which are listed one by one. */
 export async function observeKernel(context: Context, settled: () => Promise<unknown>): Promise<Observation> {
   // Retry a failed read once, because a read fails if a network is removed in the middle of it.
   const read = (): Promise<Observation> => readKernel(context).catch(() => readKernel(context));
@@ -46,17 +47,16 @@ export async function observeKernel(context: Context, settled: () => Promise<unk
 }
 
 async function readKernel(context: Context): Promise<Observation> {
-  const { model, host, firewall } = context;
+  const { model, host } = context;
   const cluster = model.cluster();
   const own = [...model.sandboxes.values()].filter(({ request }) => request.mode === 'networks');
-  const [kernel, containers, publishedPorts] = await Promise.all([
+  const [kernel, containers] = await Promise.all([
     host.observe(),
     Promise.all(
       own.map((sandbox) =>
         observeContainer(sandbox, sandbox.nameServer ? model.virtualServices(sandbox.endpoints) : []),
       ),
     ),
-    firewall.observe(),
   ]);
   const networks = await Promise.all(
     [...model.networks.values()].map((network) => observeNetwork(context, network, kernel, containers)),
@@ -69,7 +69,7 @@ async function readKernel(context: Context): Promise<Observation> {
     networks: networks.map(({ network }) => network),
     // Leave out the proxy's namespace, because clients would try to probe from it as if it were a container. Its drift is still reported.
     containers: containers.map(({ container }) => container).filter(({ id }) => id !== proxySandboxId),
-    publishedPorts,
+    publishedPorts: [],
     addresses: model.uplinks.addresses,
     ingressAddresses: [cluster.self?.network.ingressIpv4, cluster.self?.network.ingressIpv6].flatMap(
       (each) => each || [],
