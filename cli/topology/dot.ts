@@ -2,6 +2,7 @@ import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import { failureCount, type Flow, type FlowPeer } from '../../proto/model/health/telemetry.ts';
 import { decimalSize } from '../output/units.ts';
 import { networksOf, observationOf, type Topology } from './model.ts';
+import { labelsOfPorts } from './port-labels.ts';
 import { listedProblemsOf, problemsOf, type Problem } from './problems.ts';
 import { describeRequests, proxyName, type Traffic } from './traffic.ts';
 
@@ -23,9 +24,8 @@ export function dotOf(
       ...(seen?.containers ?? []).map(
         ({ name }) => `    ${quote(`${host.name}/${name}`)} [shape=box,label=${quote(name)}];`,
       ),
-      ...(seen?.publishedPorts ?? []).map(
-        ({ port, protocol }) =>
-          `    ${quote(`${host.name}:${port}/${protocol}`)} [shape=cds,label=${quote(`${port}/${protocol}`)}];`,
+      ...labelsOfPorts((seen?.publishedPorts ?? []).map((port) => ({ ...port, hostIp: '' }))).map(
+        (label) => `    ${quote(`${host.name}:${label}`)} [shape=cds,label=${quote(label)}];`,
       ),
       '  }',
     ];

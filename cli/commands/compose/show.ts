@@ -5,7 +5,7 @@ import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort
 import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { stackLabel, stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { expandPorts } from '../../../proto/model/network/port-range.ts';
+import { expandPorts, formatPorts, portsTo } from '../../../proto/model/network/port-range.ts';
 import { print } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { printList, type ListFlags, type Listing } from '../../output/list.ts';
@@ -51,7 +51,7 @@ async function loadRows(context: Context, flags: StackFlags, names: readonly str
 
 function portsOf(task: Task, services: readonly Service[]): PublishedPort[] {
   const own = services.find(({ id }) => id === task.serviceId)?.ports ?? [];
-  return [...expandPorts([...own.filter(({ mode }) => mode === 'INGRESS'), ...task.status.ports])];
+  return [...own.filter(({ mode }) => mode === 'INGRESS'), ...task.status.ports];
 }
 
 function nameOf({ serviceName, slot, nodeId }: Task): string {
@@ -62,9 +62,15 @@ function stateOf({ container, task }: Row): string {
   return container?.State ?? (isFinal(task.status.state) ? 'exited' : 'unknown');
 }
 
-function addressOf({ hostIp, publishedPort }: PublishedPort, anyAddress = '0.0.0.0'): string {
-  const host = hostIp || anyAddress;
-  return `${host.includes(':') ? `[${host}]` : host}:${publishedPort}`;
+function addressOf(port: PublishedPort, anyAddress = '0.0.0.0'): string {
+  const host = port.hostIp || anyAddress;
+  return `${host.includes(':') ? `[${host}]` : host}:${formatPorts(port, 'publishedPort')}`;
+}
+
+function describePorts(ports: readonly PublishedPort[]): string {
+  return ports
+    .map((port) => `${addressOf(port)}->${formatPorts(port, 'targetPort')}/${port.protocol.toLowerCase()}`)
+    .join(', ');
 }
 
 function containerListing(clock: Clock): Listing<Row> {
@@ -76,6 +82,7 @@ function containerListing(clock: Clock): Listing<Row> {
       Names: ({ task }) => nameOf(task),
       Project: ({ stack }) => stack,
       State: stateOf,
+      Ports: ({ ports }) => describePorts(expandPorts(ports)),
       Health: ({ container }) =>
         /\((?:health: )?(starting|healthy|unhealthy)\)/.exec(container?.Status ?? '')?.[1] ?? '',
       ExitCode: ({ task }) => String(task.status.exitCode ?? 0),
@@ -91,11 +98,7 @@ function containerListing(clock: Clock): Listing<Row> {
       { title: 'SERVICE', spare: 4, value: ({ stack, task }) => shortName(stack, task.serviceName) },
       { title: 'CREATED', spare: 2, value: ({ task }) => ago(task.createdAtMs, clock.now()) },
       { title: 'STATUS', value: (row) => row.container?.Status ?? stateOf(row) },
-      {
-        title: 'PORTS',
-        value: ({ ports }) =>
-          ports.map((port) => `${addressOf(port)}->${port.targetPort}/${port.protocol.toLowerCase()}`).join(', '),
-      },
+      { title: 'PORTS', value: ({ ports }) => describePorts(ports) },
       { title: 'NODE', value: ({ hostname }) => hostname },
     ],
   };
@@ -135,7 +138,7 @@ export function psCommand(context: Context): Command {
 }
 
 function jsonOf(clock: Clock, row: Row, full: boolean): object {
-  const publishers = row.ports.map(({ hostIp, targetPort, publishedPort, protocol }) => ({
+  const publishers = expandPorts(row.ports).map(({ hostIp, targetPort, publishedPort, protocol }) => ({
     URL: hostIp || '0.0.0.0',
     TargetPort: targetPort,
     PublishedPort: publishedPort,
@@ -222,7 +225,8 @@ export function portCommand(context: Context): Command {
     const flags = command.optsWithGlobals<StackFlags & IndexFlags & { protocol: string }>();
     const [task] = await findReplicas(context, name, flags, hasProcess);
     const control = await context.control();
-    const port = portsOf(task, [await control.get('SERVICE', task.serviceId)]).find(
+    const ranges = portsOf(task, [await control.get('SERVICE', task.serviceId)]);
+    const port = portsTo(ranges, Number(target)).find(
       ({ targetPort, protocol }) => String(targetPort) === target && protocol.toLowerCase() === flags.protocol,
     );
     if (port === undefined)

@@ -192,3 +192,20 @@ describe('tsctl on one host', () => {
     assert.deepEqual(JSON.parse(readFileSync(join(engine.directory, 'config.json'), 'utf8')), { auths: {} });
   });
 });
+
+it('`ps` shows neighbouring ports as a range, and a template lists each', async (t) => {
+  const published = [80, 81].flatMap((port) =>
+    ['0.0.0.0', '::'].map((IP) => ({ IP, PrivatePort: port, PublicPort: 8000 + port, Type: 'udp' })),
+  );
+  const exposed = [82, 83].map((port) => ({ PrivatePort: port, Type: 'udp' }));
+  const engine = await FakeEngine.start({
+    'GET /containers/json': [{ ...containers[0], Ports: [...published, ...exposed] }],
+  });
+  t.after(() => engine.stop());
+  const ps = async (line: string): Promise<string> => (await runTsctl(line, { env: engine.env })).out;
+  assert.match(await ps('ps'), / 0\.0\.0\.0:8080-8081->80-81\/udp, \[::\]:8080-8081->80-81\/udp, 82-83\/udp /);
+  assert.equal(
+    await ps('ps --format {{.Ports}}'),
+    '0.0.0.0:8080->80/udp, [::]:8080->80/udp, 0.0.0.0:8081->81/udp, [::]:8081->81/udp, 82/udp, 83/udp\n',
+  );
+});

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import type { ContainerInfo } from 'dockerode';
 import type { Clock } from '../../../proto/base/clock.ts';
+import { formatPorts, mergePorts, type PortRange } from '../../../proto/model/network/port-range.ts';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
 import { ago, decimalSize, labelText, shortId, shorten, timestamp } from '../../output/units.ts';
@@ -23,10 +24,22 @@ interface PortRow {
   readonly Type: string;
 }
 
-function portText({ IP: ip, PrivatePort: target, PublicPort: published, Type: protocol }: PortRow): string {
-  if (published === undefined) return `${target}/${protocol}`;
-  const address = ip?.includes(':') ? `[${ip}]` : (ip ?? '0.0.0.0');
-  return `${address}:${published}->${target}/${protocol}`;
+/** A port that is exposed, but not published, has no `hostIp`. */
+function rangeOf({ IP: hostIp = '0.0.0.0', PrivatePort: targetPort, PublicPort, Type: protocol }: PortRow): PortRange {
+  return { protocol, targetPort, publishedPort: PublicPort ?? targetPort, ...(PublicPort !== undefined && { hostIp }) };
+}
+
+function portText(range: PortRange): string {
+  const { hostIp, protocol } = range;
+  const target = `${formatPorts(range, 'targetPort')}/${protocol}`;
+  if (hostIp === undefined) return target;
+  return `${hostIp.includes(':') ? `[${hostIp}]` : hostIp}:${formatPorts(range, 'publishedPort')}->${target}`;
+}
+
+function rangesText(ports: readonly PortRow[]): string {
+  // Merge the ports of each address and protocol apart, because the engine lists each port for IPv4 and then for IPv6.
+  const groups = Map.groupBy(ports.map(rangeOf), ({ hostIp, protocol }) => `${hostIp} ${protocol}`);
+  return [...groups.values()].flatMap(mergePorts).map(portText).join(', ');
 }
 
 function listing(clock: Clock, withSize: boolean): Listing<ContainerRow> {
@@ -37,6 +50,7 @@ function listing(clock: Clock, withSize: boolean): Listing<ContainerRow> {
     fields: {
       ID: (row, full) => shortId(row.Id, full),
       CreatedAt: (row) => timestamp(row.Created * 1000),
+      Ports: ({ Ports: ports }) => ports.map(rangeOf).map(portText).join(', '),
       RunningFor: (row) => ago(row.Created * 1000, clock.now()),
       LocalVolumes: ({ Mounts: mounts = [] }) => String(mounts.filter((mount) => mount.Driver === 'local').length),
     },
@@ -46,7 +60,7 @@ function listing(clock: Clock, withSize: boolean): Listing<ContainerRow> {
       { title: 'COMMAND', spare: 1, value: ({ Command: text }, full) => JSON.stringify(shorten(text, 20, full)) },
       { title: 'CREATED', spare: 2, value: ({ Created: created }) => ago(created * 1000, clock.now()) },
       { title: 'STATUS', value: ({ Status: status }) => status },
-      { title: 'PORTS', value: ({ Ports: ports }) => ports.map(portText).join(', ') },
+      { title: 'PORTS', value: ({ Ports: ports }) => rangesText(ports) },
       { title: 'NAMES', value: ({ Names: names }) => names.map((name) => name.replace(/^\//, '')).join(',') },
       {
         title: 'SIZE',

@@ -219,6 +219,13 @@ test('an overlay network has its layout, and its gateway if it has one', () => {
   );
 });
 
+test('a range of published ports is one entry', () => {
+  const ports = [{ protocol: 'UDP' as const, publishedPort: 49_152, targetPort: 49_152, count: 16_384 }];
+  const services = [decode('Service', encode('Service', { ports }))];
+  const [service] = describeObjects({ ...objectsWith(), services }, 0).services;
+  assert.equal(service?.ports, '49152-65535 → 49152-65535/udp');
+});
+
 test('a service has its domains', () => {
   const objects = objectsWith(running);
   for (const { spec } of objects.services) spec.labels['tallship.domain'] = 'A.test,b.test/api';

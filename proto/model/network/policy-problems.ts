@@ -7,7 +7,8 @@ import { allowFromLabel, allowToLabel, formatRule, isPolicyLabel, networkPolicyO
 import { coversPort, policyCapability, policyMissingPrefix, type NetworkPolicy, type PolicyRule } from './policy.ts';
 import { optionsOf, stackOfLabels } from '../services/service-options.ts';
 import { isOnNode } from '../services/task-status.ts';
-import { countOf, expandPorts, formatPorts, mergePorts, type PortRange } from './port-range.ts';
+import { PortIndex } from './port-index.ts';
+import { countOf, formatPorts, mergePorts, type PortRange } from './port-range.ts';
 
 /** Validates a service's network policy labels. `drivers` lists the drivers of the service's networks. */
 export function problemsOfNetworkPolicy({ labels, task }: ServiceSpec, drivers: readonly string[]): string[] {
@@ -61,14 +62,27 @@ export function warningsOfPolicy(spec: ServiceSpec, known: KnownServices): strin
   const outside = allowFrom?.rules.filter(({ kind }) => kind !== 'PEER_SERVICE');
   const isClosed = ({ protocol, targetPort: port }: PortRange): boolean =>
     outside?.some((rule) => coversPort(rule, { protocol: protocol.toLowerCase(), port })) === false;
-  const closed = (outside === undefined ? [] : mergePorts(expandPorts(spec.ports).filter(isClosed))).map((range) => {
-    const [protocol, firstPort] = [range.protocol.toLowerCase(), range.targetPort];
-    const lastPort = firstPort + countOf(range) - 1;
-    const rule = formatRule({ kind: 'PEER_EXTERNAL', peer: '', protocol, firstPort, lastPort });
-    return `${allowFromLabel} admits no client to the published container port ${formatPorts(range, 'targetPort')}/${protocol}; add "${rule}" or a subnet`;
-  });
+  const closed = (outside === undefined ? [] : mergePorts(cutAtRules(spec.ports, outside).filter(isClosed))).map(
+    (range) => {
+      const [protocol, firstPort] = [range.protocol.toLowerCase(), range.targetPort];
+      const lastPort = firstPort + countOf(range) - 1;
+      const rule = formatRule({ kind: 'PEER_EXTERNAL', peer: '', protocol, firstPort, lastPort });
+      return `${allowFromLabel} admits no client to the published container port ${formatPorts(range, 'targetPort')}/${protocol}; add "${rule}" or a subnet`;
+    },
+  );
   const all = [...ofRules(allowFromLabel, allowFrom?.rules), ...ofRules(allowToLabel, allowTo?.rules), ...closed];
   return [...new Set(all)].map((warning) => `service ${spec.name}: ${warning}`);
+}
+
+/** Cuts ranges into parts whose container ports each rule covers either all or not at all. */
+function cutAtRules(ranges: readonly PortRange[], rules: readonly PolicyRule[]): PortRange[] {
+  const covered = rules.map(({ protocol, firstPort, lastPort }): PortRange => ({
+    protocol: protocol.toUpperCase(),
+    publishedPort: 0,
+    targetPort: firstPort,
+    count: lastPort - firstPort + 1,
+  }));
+  return new PortIndex(covered).cut(ranges);
 }
 
 function warningsOfRule({ kind, peer }: PolicyRule, { name, labels }: ServiceSpec, known: KnownServices): string[] {

@@ -57,6 +57,49 @@ test('JSON and templates list single ports, and the table shows the range', asyn
   }
 });
 
+test("a stack's tables show a media relay's ports as one range, and its JSON and templates list each", async (t) => {
+  const { run } = await start(t);
+  const file = { services: { relay: { image: 'relay', ports: ['49152-65535:49152-65535/udp'] } } };
+  await run(deploy, file);
+  for (const line of ['stack status media', 'stack status -o wide --no-trunc media'])
+    assert.match(await run(line), /[\d.]+:49152-65535\/udp\b(?!,)/);
+  const [{ addresses }] = JSON.parse(await run('stack status -o json media')) as [{ addresses: string[] }];
+  assert.deepEqual([addresses.length, addresses.at(-1)?.split(':')[1]], [16_384, '65535/udp']);
+  assert.match(await run('stack status --format {{.Address}} media'), /:49152\/udp, [\d.]+:49153\/udp/);
+  assert.match(await run('compose -p media ps --all'), / 0\.0\.0\.0:49152-65535->49152-65535\/udp /);
+  const row = JSON.parse(await run('compose -p media ps --all --format json')) as {
+    Ports: string;
+    Publishers: object[];
+  };
+  assert.deepEqual([row.Ports.split(', ').length, row.Publishers.length], [16_384, 16_384]);
+  assert.equal(await run('compose -p media port --protocol udp relay 50000'), '0.0.0.0:50000\n');
+});
+
+test("the JSON of a rollback, which has the leader's plan, lists single ports", async (t) => {
+  const { run } = await start(t);
+  for (const range of ['5000-5003', '5000-5001'])
+    await run(deploy.replace(' --detach', ''), {
+      services: { relay: { image: 'relay', ports: [`${range}:${range}`] } },
+    });
+  const { changes } = JSON.parse(await run('stack rollback -o json media')) as { changes: { differences: string[] }[] };
+  assert.deepEqual(
+    changes.flatMap(({ differences }) => differences),
+    [5002, 5003].map((port) => `ports: + protocol=TCP targetPort=${port} publishedPort=${port} mode=INGRESS`),
+  );
+});
+
+test('a policy that admits a part of a range is warned of the rest, as ranges', async (t) => {
+  const { tsctl } = await start(t);
+  const labels = { 'tallship.allow-from': 'external:6100-6199/udp, external:6500/udp, external:6000-6999/tcp' };
+  const relay = { image: 'relay', ports: ['5000-5999:6000-6999/udp'], deploy: { labels } };
+  const { out, err } = await tsctl(deploy.replace('--detach', '--dry-run'), { services: { relay } });
+  assert.deepEqual(`${out}${err}`.match(/(?<=admits no client to the published container port )[^;]+/g), [
+    '6000-6099/udp',
+    '6200-6499/udp',
+    '6501-6999/udp',
+  ]);
+});
+
 test('overlapping ranges conflict, and dynamic ports avoid a range and keep their numbers', async (t) => {
   const { tsctl, run, rangesOf } = await start(t);
   await run(`${create} first -p 29000-30999:29000-30999 app`);

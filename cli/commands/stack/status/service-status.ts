@@ -21,7 +21,7 @@ import { hungCheckCommand, wrongPortCommand } from '../../../../proto/model/heal
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { isPaused } from '../../../../proto/model/services/update-state.ts';
-import { expandPorts } from '../../../../proto/model/network/port-range.ts';
+import { expandPorts, formatPorts } from '../../../../proto/model/network/port-range.ts';
 import { isDomainDown } from '../../../client/route-problems.ts';
 import { ago } from '../../../output/units.ts';
 import { urlOf } from '../../shared/urls.ts';
@@ -78,6 +78,8 @@ export interface StackView {
   readonly services?: readonly Service[];
   /** The cluster's routes, which say whether a domain has a certificate. Without them, a URL has the configured scheme, which scripts expect. */
   readonly routes?: readonly RouteStatus[];
+  /** Whether a range of ports is one address, as in the table. JSON and templates list single ports. */
+  readonly keepsRanges?: boolean;
   /** Whether `stack rollback` must not be suggested, because it could make things worse. */
   readonly avoidsRollback?: boolean;
   /** The deployment that is running. It is only needed if a service is stopped. */
@@ -354,19 +356,19 @@ function urlsOf(service: Service, view: StackView): string[] {
  * The addresses of a service's published ports. Every node serves an ingress port, so only one node is shown for it, preferably one that
  * runs a task.
  */
-function addressesOf({ ports }: Service, up: readonly Task[], { nodes }: StackView): string[] {
+function addressesOf({ ports }: Service, up: readonly Task[], { nodes, keepsRanges }: StackView): string[] {
+  const shown = (ranges: Service['ports']): Readonly<Service['ports']> => (keepsRanges ? ranges : expandPorts(ranges));
   const addressOf = (nodeId: string | undefined): string | undefined => nodes.get(nodeId ?? '')?.status.address;
   const any = addressOf(up[0]?.nodeId) ?? nodes.values().find(({ status }) => status.state === 'READY')?.status.address;
   const published = [
-    ...expandPorts(ports.filter(({ mode }) => mode === 'INGRESS')).map((port) => ({ port, address: any })),
-    ...up.flatMap(({ status, nodeId }) =>
-      expandPorts(status.ports).map((port) => ({ port, address: addressOf(nodeId) })),
-    ),
+    ...shown(ports.filter(({ mode }) => mode === 'INGRESS')).map((port) => ({ port, address: any })),
+    ...up.flatMap(({ status, nodeId }) => shown(status.ports).map((port) => ({ port, address: addressOf(nodeId) }))),
   ];
   return distinct(
-    published.map(({ port: { hostIp, publishedPort, protocol }, address = '' }) => {
+    published.map(({ port, address = '' }) => {
+      const { hostIp, protocol } = port;
       const host = ['', '0.0.0.0', '::'].includes(hostIp) ? address : hostIp;
-      return `${host.includes(':') ? `[${host}]` : host}:${publishedPort}${protocol === 'TCP' ? '' : `/${protocol.toLowerCase()}`}`;
+      return `${host.includes(':') ? `[${host}]` : host}:${formatPorts(port, 'publishedPort')}${protocol === 'TCP' ? '' : `/${protocol.toLowerCase()}`}`;
     }),
   );
 }

@@ -98,6 +98,7 @@ export function statusCommand(context: Context): Command {
         nowMs: io.clock.now(),
         services,
         routes,
+        keepsRanges: isTable(flags),
         avoidsRollback: isRollbackRisky(revisions ?? [], services, tasks) || Boolean(latest?.checkpointRevision),
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
@@ -148,6 +149,10 @@ export function statusCommand(context: Context): Command {
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);
     },
   );
+}
+
+function isTable({ output = 'table', format = 'table' }: ListFlags): boolean {
+  return format === 'table' && ['table', 'wide'].includes(output);
 }
 
 async function printStatus(io: Io, rows: readonly ServiceStatus[], flags: ListFlags): Promise<void> {
