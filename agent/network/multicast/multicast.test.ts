@@ -4,10 +4,10 @@ import { after, before, test } from 'node:test';
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { judgeConnection, policyNameOf, type NetworkPolicy } from '../../../proto/model/network/policy.ts';
 import { proxyEndpointId } from '../../../proto/model/routes/ingress-nodes.ts';
-import { inNamespace, run, runOrThrow } from '../../host/index.ts';
+import { Netlink, inNamespace, run, runOrThrow } from '../../host/index.ts';
 import { TestLab, ask, eventually, type TestHost } from '../testing/lab.ts';
 import { testNetwork, testNode, testPolicy, testRequest, testState, testTask } from '../testing/policies.ts';
-import { floodLimit } from './start-flooding.ts';
+import { floodLimit, startFlooding } from './start-flooding.ts';
 
 /* Needs root. Two hosts with two containers each, which listen on two ports. Node 3 does not exist, and has only the proxy's endpoint. */
 
@@ -187,6 +187,24 @@ test('each copy obeys the policies of its sender and its receiver', async () => 
   assert.deepEqual((await host(1).call('takeDenials')).denials, []);
 });
 
+test('an answer to a multicast datagram needs a rule of its own', async () => {
+  await spread({ web: testPolicy({ from: ['near udp 5000'] }) });
+  received = [];
+  await send(web, '239.1.2.3');
+  await eventually(async () => assert.equal(received.length, 3));
+  received = [];
+  for (const task of [db, near]) await send(task, web.ipv4);
+  await eventually(async () => assert.deepEqual(received, [`near ${web.ipv4} 5000 > web`]));
+});
+
+test('a link-local address is reached only on its own host', async () => {
+  await spread({});
+  const address = /fe80::[\da-f:]+/.exec(await sh(box(db), 'ip address show eth0'))?.[0];
+  const ping = `busybox ping -c1 -W1 ${address}%eth0`;
+  await eventually(() => sh(box(near), ping));
+  await assert.rejects(sh(box(web), ping));
+});
+
 test("a host that lacks the sender's policy delivers nothing of it", async () => {
   await spread({});
   await spread({ web: testPolicy({ to: ['db udp 5000'] }) }, [host(2)]);
@@ -210,16 +228,32 @@ s.sendto(bytes([0x11, 1, 0xee, 0xfe, 0, 0, 0, 0]), ('224.0.0.1', 0)); time.sleep
   await spread({});
 });
 
-test('a flood is cut to the limit, and delivery continues after it', async () => {
-  const [earlier, startMs] = [await floodedPackets(2), performance.now()];
-  const flood = `import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-for _ in range(30000): s.sendto(b'', ('239.9.9.9', 9))`;
-  await runOrThrow('python3', ['-c', flood], { networkNamespace: box(web) });
-  await eventually(async () => assert.match(await sh(overlayOf(2), 'tc -s qdisc show dev vx1 root'), /backlog 0b/));
-  const bytes = ((await floodedPackets(2)) - earlier) * (42 + floodLimit.overheadBytes);
-  const allowed = floodLimit.bucketBytesMin + (floodLimit.bytesPerSecond * (performance.now() - startMs)) / 1000;
-  assert.ok(bytes >= floodLimit.bucketBytesMin && bytes <= allowed, `${bytes} of ${allowed} bytes`);
-  await assertDelivery();
+for (const [size, payloadBytes, packetsPerSecond] of [
+  ['small', 0, 5000],
+  ['full', 1400, 8.7e6 / 8 / 1400],
+] as const)
+  test(`a flood of ${size} packets is cut to the limit, and delivery continues after it`, async () => {
+    const [earlier, startMs] = [await floodedPackets(2), performance.now()];
+    const flood = `import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.setblocking(False)
+for _ in range(30000):
+  try: s.sendto(bytes(${payloadBytes}), ('239.9.9.9', 9))
+  except BlockingIOError: pass`;
+    await runOrThrow('python3', ['-c', flood], { networkNamespace: box(web) });
+    await eventually(async () => assert.match(await sh(overlayOf(2), 'tc -s qdisc show dev vx1 root'), /backlog 0b/));
+    const packets = (await floodedPackets(2)) - earlier;
+    const burst = floodLimit.bucketBytesMin / (payloadBytes + 42 + floodLimit.overheadBytes);
+    const allowed = burst + (packetsPerSecond * (performance.now() - startMs)) / 1000;
+    assert.ok(packets >= burst / 2 && packets <= allowed, `${packets} of ${allowed} packets`);
+    await assertDelivery();
+  });
+
+test('a missing bridge is not taken for a missing module', async () => {
+  const namespace = lab.namespace('no-bridge');
+  await sh(namespace, 'ip link add vx1 index 7 type vxlan id 7 dstport 4789');
+  using netlink = Netlink.open(namespace);
+  const link = { name: 'vx1', kind: 'vxlan', mtu: 1450, master: 'br0', up: true, mac: '' } as const;
+  const errors = await startFlooding(netlink, link, { index: 7, masterIndex: 0, onUnsupported: assert.fail });
+  assert.ok(errors.some(({ errno }) => /NOTSUP/.test(errno)));
 });
 
 test('the interface is repaired with its settings', async () => {

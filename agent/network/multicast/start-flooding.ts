@@ -50,16 +50,22 @@ export async function startFlooding(
   { name, mtu, master }: LinkState,
   { index, masterIndex, onUnsupported }: FloodOptions,
 ): Promise<KernelError[]> {
-  const results = await netlink.apply([
+  const attachment = [
     changeLink(index, { up: false, mtu, masterIndex }, name),
     changePort(name, { learning: false, unicastFlood: false }),
     disableSnooping(master),
+  ];
+  const results = await netlink.apply([
+    ...attachment,
     addFilterHooks(index),
     dropFrames({ index, hook: 'egress' }, localFrames),
     limitEgressRate(index, floodLimit.bytesPerSecond, name, floodLimit),
   ]);
   const errors = results.flatMap((error) => (error === undefined || error.errno === 'EEXIST' ? [] : [error]));
-  const unsupported = errors.find(({ errno }) => ['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(errno));
+  // The attachment needs no module, but fails with the same codes if the bridge has just been removed.
+  const unsupported = results
+    .slice(attachment.length)
+    .find((error) => ['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(error?.errno ?? ''));
   if (unsupported !== undefined) onUnsupported(unsupported);
   if (errors.length > 0) return errors;
   return (await netlink.apply([changeLink(index, { up: true }, name)])).flatMap((error) => error ?? []);
