@@ -398,9 +398,9 @@ export class Sandboxes {
   /** All containers of a network share the gateway bridge of the first, because the gateway knows the host by one address. */
   #outerBridgeOf(attachment: AttachmentRequest): string {
     const { model, networks } = this.#context;
-    const [first] = endpointsOf(model.network(attachment.network).id, model.sandboxes.values()).flatMap(
-      ({ outer }) => outer ?? [],
-    );
+    const { id } = model.network(attachment.network);
+    const endpoints = model.sandboxes.values().flatMap((sandbox) => endpointsOf(id, [sandbox]));
+    const first = endpoints.find(({ outer }) => outer !== undefined)?.outer;
     return first?.endpoint.networkName ?? networks.gatewayNameFor([attachment]);
   }
 

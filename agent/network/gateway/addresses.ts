@@ -1,3 +1,4 @@
+import { memoize } from '../../../proto/base/memoize.ts';
 import { formatAddress, parseAddress } from '../../../proto/model/network/cidr.ts';
 import { canonical, families, familyOf, parseSubnet, type Family } from '../ip.ts';
 import { withoutPrefixLength, type EndpointRecord, type NetworkRecord, type SubnetRecord } from '../records.ts';
@@ -53,23 +54,24 @@ export interface Translation {
 
 const gatewayKeys = { ipv4: 'gatewayIpv4', ipv6: 'gatewayIpv6' } as const;
 
+const translationsFor = memoize((record: EndpointRecord): readonly Translation[] => {
+  const [inner, outer] = [innerOf(record), record.outer?.endpoint];
+  if (outer === undefined) return [];
+  return families
+    .filter((family) => inner[family] !== '' && outer[family] !== '')
+    .flatMap((family) =>
+      [family, gatewayKeys[family]].map((key) => ({
+        family,
+        inner: canonical(withoutPrefixLength(inner[key])),
+        outer: canonical(withoutPrefixLength(outer[key])),
+        isHost: key !== family,
+      })),
+    );
+});
+
 /** The translations that some endpoints of one network need, by inner address. */
 export function translationsOf(endpoints: readonly EndpointRecord[]): Map<string, Translation> {
-  const all = endpoints.flatMap((record) => {
-    const [inner, outer] = [innerOf(record), record.outer?.endpoint];
-    if (outer === undefined) return [];
-    return families
-      .filter((family) => inner[family] !== '' && outer[family] !== '')
-      .flatMap((family) =>
-        [family, gatewayKeys[family]].map((key) => ({
-          family,
-          inner: canonical(withoutPrefixLength(inner[key])),
-          outer: canonical(withoutPrefixLength(outer[key])),
-          isHost: key !== family,
-        })),
-      );
-  });
-  return new Map(all.map((translation) => [translation.inner, translation]));
+  return new Map(endpoints.flatMap((record) => translationsFor(record)).map((one) => [one.inner, one]));
 }
 
 /** The address that a container sees in place of one that the host sees. */
