@@ -60,6 +60,7 @@ describe("a container's network", { skip: withoutDocker || installOnDemand('dock
 
   const docker: Engine = {
     host: dockerHost,
+    virtualIps: () => Promise.resolve([]),
     onHost: shell,
     async inService(service, script) {
       const client = peerFile('usr/bin/docker');
@@ -69,6 +70,10 @@ describe("a container's network", { skip: withoutDocker || installOnDemand('dock
   };
   const tallship: Engine = {
     host: 'h1',
+    async virtualIps() {
+      const services = await shell('h1', 'tsctl service inspect $(tsctl service ls -q)');
+      return services.match(/(10\.9\d\.0\.|fd92::)[\da-f]+/g) ?? [];
+    },
     onHost: shell,
     async inService(service, script) {
       const replicas = await replicasOf(cluster, `parity_${service}`);
@@ -102,6 +107,8 @@ describe("a container's network", { skip: withoutDocker || installOnDemand('dock
         const [underDocker, underTallship] = await Promise.all([observe(docker, probe), observe(tallship, probe)]);
         const unanswered = Object.keys(underDocker).filter((key) => underDocker[key]?.length === 0);
         assert.deepEqual(unanswered, ['client: IPv6 routes', 'client: AAAA without IPv6', 'hidden: IPv6 routes']);
+        const unreachable = Object.keys(underDocker).filter((key) => underDocker[key]?.includes('unreachable'));
+        assert.deepEqual(unreachable, ['client: another network', 'hidden: outside']);
         assert.deepEqual(underTallship, withDifferences(underDocker));
         return true;
       },

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { run, runOrThrow } from '../../host/index.ts';
 import { TestLab, ask, eventually } from '../testing/lab.ts';
-import { testNetwork, testNode, testRequest, testState, testTask } from '../testing/policies.ts';
+import { testNetwork, testNode, testPolicy, testRequest, testState, testTask } from '../testing/policies.ts';
 
 /*
  * Needs root. One host, and a machine outside. Network 1 has IPv6, network 2 has none, network 3 is internal, and network 4 has Swarm's
@@ -177,7 +177,24 @@ for (const [address, target, any] of [
     });
   });
 
-test('what a container forwards reaches virtual IPs and the outside', async () => {
+test("a network's subnet may be that of the host's own interface", async () => {
+  const network = { ...testNetwork(7), subnets: [{ cidr: '10.77.1.0/24', gateway: '10.77.1.1', range: '' }] };
+  // The container has the host's address, and the gateway has that of the host's router.
+  const task = { ...taskOn(7, 2), ipv4: host().address, ipv6: '' };
+  await host().call('applyNetwork', network, testState('net7', [task]));
+  const box = await start(27, [], { attachments: testRequest(task, 'net7').attachments });
+  await lab.serve(box, 80, 'twin', [task.ipv4]);
+  assert.equal(await ask(lab.client, host().address, 8027), 'twin 10.77.9.2');
+  assert.equal(await ask(box, '10.77.9.2', 80), 'outside 10.77.1.2');
+  assert.match(await ask(box, '10.77.1.1', 81), /^host /);
+});
+
+test("with Swarm's layout, a published port does not lead to the container's address on its network", async () => {
+  await lab.serve(await start(28, [4]), 80, 'own', ['10.4.0.28']);
+  await assert.rejects(ask(lab.client, host().address, 8028), /ECONNREFUSED/);
+});
+
+test('what a container forwards reaches virtual IPs and the outside, also beside a policy', async (t) => {
   const [vpn, client] = [await start(18, [1], { sysctls: { 'net.ipv4.ip_forward': '1' } }), lab.namespace('roaming')];
   await sh(
     vpn,
@@ -185,8 +202,14 @@ test('what a container forwards reaches virtual IPs and the outside', async () =
     iptables -t nat -A POSTROUTING -s 10.8.0.0/24 -o eth0 -j MASQUERADE`,
   );
   await sh(client, 'ip link set tunnel up; ip address add 10.8.0.2/24 dev tunnel; ip route add default via 10.8.0.1');
-  assert.equal(await ask(client, '10.1.0.2', 80), 'dual 10.1.0.18');
-  assert.equal(await ask(client, '10.77.9.2', 80), 'outside 10.77.1.2');
+  const apply = (endpoints: Parameters<typeof testState>[1]): Promise<unknown> =>
+    host().call('applyNetwork', testNetwork(1), { ...testState('net1', endpoints), services: [service] });
+  t.after(() => apply([taskOn(1, 11)]));
+  for (const guard of [{}, { policy: testPolicy({ from: ['vpn'] }) }]) {
+    await apply([{ ...taskOn(1, 11), ...guard }, testTask('vpn', { host: 1, number: 18 })]);
+    assert.equal(await ask(client, '10.1.0.2', 80), 'dual 10.1.0.18');
+    assert.equal(await ask(client, '10.77.9.2', 80), 'outside 10.77.1.2');
+  }
 });
 
 test('a container is reached at once at the address of one that had another MAC address', async () => {

@@ -8,6 +8,7 @@ export interface Engine {
   /** Runs a shell script in each container of a service, and returns the outputs. */
   inService(service: string, script: string): Promise<string[]>;
   onHost(host: string, script: string): Promise<string>;
+  virtualIps(): Promise<string[]>;
 }
 
 /** The sorted, distinct lines of each answer, by `place: question`. */
@@ -73,7 +74,7 @@ function scriptOf(asked: Questions, variables: string): string {
   return [variables, ...Object.entries(asked).map(([name, line]) => `echo "${marker}${name}"; ${line}`)].join('\n');
 }
 
-/** Maps each address that a container has on one of the project's networks to the container's service. */
+/** Maps each address that a container has on one of the project's networks to the container's service, and each virtual IP to `virtual`. */
 async function ownersOf(engine: Engine): Promise<Map<string, string>> {
   const listed = services.map(async (service) => {
     const output = (await engine.inService(service, 'ip -o address')).join('\n');
@@ -81,14 +82,15 @@ async function ownersOf(engine: Engine): Promise<Map<string, string>> {
       ([, address = '']) => [address, service] as const,
     );
   });
-  return new Map((await Promise.all(listed)).flat());
+  const virtual = (await engine.virtualIps()).map((address) => [address, 'virtual'] as const);
+  return new Map([...virtual, ...(await Promise.all(listed)).flat()]);
 }
 
-/** Replaces the part of each address that an engine chooses. An address of the project's networks that no container has is `{virtual}`. */
+/** Replaces the part of each address that an engine chooses. */
 function anonymize(line: string, owners: ReadonlyMap<string, string>, host: string): string {
   return line
     .replaceAll(/(10\.9\d\.0\.|fd92::)([\da-f]+)/g, (address: string, network: string, number: string) =>
-      ['0', '1'].includes(number) ? address : `${network}{${owners.get(address) ?? 'virtual'}}`,
+      ['0', '1'].includes(number) ? address : `${network}{${owners.get(address) ?? 'unknown'}}`,
     )
     .replaceAll(/fe80::[\da-f:]+/g, '{link-local}')
     .replaceAll(/fd74:7300::[\da-f:]+/g, '{substitute}')
