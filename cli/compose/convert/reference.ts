@@ -75,7 +75,7 @@ const notes: Readonly<Record<string, string>> = {
   'networks.*.driver':
     'The driver `bridge` creates an overlay network, which spans all nodes. Drivers other than `bridge`, `overlay` and `macvlan` are refused.',
   'networks.*.driver_opts':
-    'The option `encrypted` encrypts the network with WireGuard. Options for bridges and unknown options are ignored with a warning.',
+    'The option `encrypted` encrypts the network with WireGuard, and `layout` chooses its [interfaces](networking.md#interfaces). Options for bridges and unknown options are ignored with a warning.',
   'networks.*.ipam.config.aux_addresses':
     'Containers get their addresses from the largest block of the subnet that contains none of the auxiliary addresses.',
   'services.*.build.platforms': 'Only one platform is built, so a list of several causes a warning.',
@@ -84,7 +84,7 @@ const notes: Readonly<Record<string, string>> = {
   'services.*.container_name':
     'Other services can connect to the service by its `container_name`, but its containers are named after their tasks.',
   'services.*.depends_on':
-    'Dependencies set the order of a deploy and of `tsctl stack start`, but not of restarts after a failure, except those of a [sidecar](stack-services.md#sidecars).',
+    'Dependencies set the order of a deploy and of `tsctl stack start`, but not of restarts after a failure, except those of a [sidecar](stack-services.md#sidecars) that shares a namespace.',
   'services.*.deploy.resources.reservations.devices': gpus,
   'services.*.entrypoint': "An empty list or an empty string removes the image's entrypoint.",
   'services.*.gpus': gpus,
