@@ -56,6 +56,7 @@ export interface Agent {
   readonly remoteVolumes: RemoteVolumes;
   readonly node: () => ClusterNode | undefined;
   readonly findRunner: (taskId: string) => Promise<TaskRunner | undefined>;
+  readonly isLocked: () => boolean;
   readonly stateDirectory: string;
   readonly format: StateFormat;
   readonly clock: Clock;
@@ -146,6 +147,7 @@ export async function openAgent(
     ...cluster,
     stateDirectory,
     ...openGuards({ ...parts, ...cluster, stateDirectory }),
+    isLocked: () => cluster.encryption.lockReason !== undefined,
     remapsUsers: containerGid !== undefined,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
     async resume() {

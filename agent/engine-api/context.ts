@@ -50,7 +50,7 @@ export function runtimeNames({ runtime }: HostDescription): string[] {
 }
 
 /** The agent components that the API's handlers use. */
-export interface ApiContext extends Pick<CommandPorts, 'findRunner'> {
+export interface ApiContext extends Pick<CommandPorts, 'findRunner' | 'isLocked'> {
   readonly runtime: Runtime;
   readonly images: ImageStore;
   readonly volumes: VolumeStore;

@@ -260,9 +260,31 @@ if (inOwnMounts(import.meta.filename)) {
     await engine.runtime.start(id);
     assert.match((await call('POST', `/containers/${id}/rename?name=kept`)).message, /its service decides that/);
     await engine.runtime.kill(id);
-    assert.match((await call('POST', `/containers/${id}/start`)).message, /node is locked, or no longer has its task/);
+    assert.match((await call('POST', `/containers/${id}/start`)).message, /node no longer has its task/);
     assert.equal((await call('POST', `/containers/${id}/rename?name=kept`)).status, 204);
     assert.equal((await call('DELETE', '/containers/kept')).status, 204);
+  });
+
+  test("a locked node starts and restarts a task's container that has run, and does not prune it", async (t) => {
+    const config = { name: 'held', image: 'box', command: ['sleep', '99'], taskId: 't3', labels: { locked: '' } };
+    const { id } = await engine.runtime.create(config);
+    const prune = () => docker.pruneContainers({ filters: { label: ['locked'] } });
+    engine.node.isLocked = true;
+    t.after(() => void (engine.node.isLocked = false));
+    assert.match((await call('POST', `/containers/${id}/start`)).message, /has never run, and this node is locked/);
+    await engine.runtime.start(id);
+    const { pid } = engine.runtime.get(id);
+    assert.equal((await call('POST', `/containers/${id}/restart?t=0`)).status, 204);
+    assert.deepEqual([engine.runtime.get(id).status, engine.runtime.get(id).pid === pid], ['running', false]);
+    for (const command of ['start', 'restart']) {
+      assert.equal((await call('POST', `/containers/${id}/stop?t=0`)).status, 204);
+      assert.equal((await prune()).ContainersDeleted, null);
+      assert.equal((await call('POST', `/containers/${id}/${command}`)).status, 204);
+      assert.equal(engine.runtime.get(id).status, 'running');
+    }
+    await call('POST', `/containers/${id}/stop?t=0`);
+    engine.node.isLocked = false;
+    assert.deepEqual((await prune()).ContainersDeleted, [id]);
   });
 
   test('states answer with 304 when nothing is to be done', async () => {

@@ -13,6 +13,8 @@ export interface CommandPorts {
   readonly runtime: Pick<Runtime, 'get' | 'start' | 'stop' | 'restart' | 'kill' | 'pause' | 'unpause' | 'remove'>;
   /** Finds the runner of a task. Absent if this agent cannot be part of a cluster. */
   readonly findRunner?: (taskId: string) => Promise<TaskRunner | undefined>;
+  /** Whether the node waits for its unlock key. Its tasks have no runners then, although they may not have ended. */
+  readonly isLocked?: () => boolean;
 }
 
 /**
@@ -22,7 +24,7 @@ export interface CommandPorts {
  * * `run`: the container stops, unless it is stopped already, and starts again within the task.
  * * `check`: nothing happens, and the command fails unless the container runs.
  *
- * No action lets the runtime start the container, because only the task's runner may.
+ * No action lets the runtime start the container, because only the task's runner may. A locked node has none: see `runWhileLocked`.
  */
 type Action = 'pass' | 'end' | 'hold' | 'run' | 'check' | 'refuse';
 
@@ -49,20 +51,27 @@ const refusals: Record<ContainerPhase, string> = {
     `and the service label ${label.onStop.key}=hold keeps a stopped container's task for a later start`,
 };
 
-const noRunner = 'this node is locked, or no longer has its task';
+const noRunner = 'this node no longer has its task';
 
-/** Runs a command on any container. `options.volumes` also removes the anonymous volumes of a removed container. */
+interface CommandOptions extends StopOptions {
+  /** Also removes the anonymous volumes of a removed container. */
+  readonly volumes?: boolean;
+}
+
+/** Runs a command on any container. */
 export async function runContainerCommand(
-  { runtime, findRunner }: CommandPorts,
+  ports: CommandPorts,
   command: ContainerCommand,
   reference: string,
-  options: StopOptions & { readonly volumes?: boolean } = {},
+  options: CommandOptions = {},
 ): Promise<void> {
+  const { runtime, findRunner, isLocked } = ports;
   const { id, config } = runtime.get(reference);
   if (!config.taskId) return passToRuntime(runtime, command, reference, options);
   // Refuse an invalid signal before the task is affected.
   if (options.signal !== undefined) signalNumber(options.signal);
   const runner = await findRunner?.(config.taskId);
+  if (runner === undefined && isLocked?.() === true) return runWhileLocked(ports, command, runtime.get(id), options);
   while (runner?.interruption.launch !== undefined) await runner.interruption.launch;
   const container = runtime.get(id);
   const phase = runner?.phaseOf(container) ?? 'ended';
@@ -88,11 +97,30 @@ export async function runContainerCommand(
   }
 }
 
+/**
+ * Treats a task's container like any other, so that an admin can reach a service's data without the unlock key. After the unlock, the
+ * task's runner adopts the container, or stops it if the task has ended.
+ */
+async function runWhileLocked(
+  ports: CommandPorts,
+  command: ContainerCommand,
+  { id, name, status }: Container,
+  options: CommandOptions,
+): Promise<void> {
+  // A first start would skip the task's `pre_start` hooks.
+  if (status === 'created' && (command === 'start' || command === 'restart'))
+    throw new AppError('conflict', `cannot ${command} container ${name}: it has never run, and this node is locked`);
+  if (command !== 'restart') return passToRuntime(ports.runtime, command, id, options);
+  await ports.runtime.stop(id, options);
+  // Decide again, because the node may have been unlocked during the stop.
+  return runContainerCommand(ports, 'start', id);
+}
+
 async function passToRuntime(
   runtime: CommandPorts['runtime'],
   command: ContainerCommand,
   reference: string,
-  { volumes = false, ...options }: StopOptions & { readonly volumes?: boolean },
+  { volumes = false, ...options }: CommandOptions,
 ): Promise<void> {
   switch (command) {
     case 'start':
@@ -112,11 +140,12 @@ async function passToRuntime(
   }
 }
 
-/** Whether the container's task has not ended, so that the container may yet run. */
-export async function isOwnedByTask({ findRunner }: CommandPorts, container: Container): Promise<boolean> {
+/** Whether the container's task may not have ended, so that the container may yet run. A locked node cannot tell, and assumes that. */
+export async function isOwnedByTask({ findRunner, isLocked }: CommandPorts, container: Container): Promise<boolean> {
   const { taskId } = container.config;
-  const runner = taskId ? await findRunner?.(taskId) : undefined;
-  return runner !== undefined && runner.phaseOf(container) !== 'ended';
+  if (!taskId) return false;
+  const runner = await findRunner?.(taskId);
+  return runner === undefined ? isLocked?.() === true : runner.phaseOf(container) !== 'ended';
 }
 
 /** Refuses to rename a task's container until its task has ended and it has exited, because the runner finds it by its name. */

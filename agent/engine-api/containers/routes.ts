@@ -258,8 +258,10 @@ async function pruneStopped(context: ApiContext, exchange: Exchange, prune: Prun
     .filter(({ createdAt }) => Date.parse(createdAt) < before);
   const kept = lastOfReplicas(context.runtime.list());
   for (const container of unused) if (await isOwnedByTask(context, container)) kept.add(container.id);
-  for (const { name } of unused.filter(({ id }) => kept.has(id)))
-    prune.keep(`container ${name}`, 'its service continues with its files when it starts again');
+  const reason = context.isLocked?.()
+    ? 'this node is locked, and its task may need it'
+    : 'its service continues with its files when it starts again';
+  for (const { name } of unused.filter(({ id }) => kept.has(id))) prune.keep(`container ${name}`, reason);
   const stopped = unused.filter(({ id, name }) => !kept.has(id) && prune.select(id, name));
   const sizes = stopped.length === 0 ? undefined : await layerSizes(context);
   const removed: string[] = [];

@@ -21,6 +21,7 @@ export interface TestEngine {
   readonly volumes: VolumeStore;
   /** What the cluster needs and why, by volume name or image ID. */
   readonly kept: Map<string, string>;
+  readonly node: { isLocked: boolean };
   /** Removes every container and the host's folders. */
   close(): Promise<void>;
 }
@@ -77,12 +78,14 @@ export async function startEngine(
       .flatMap(({ id, mounts }) => (mounts.some((mount) => mount.name === name) ? [id] : []));
   const builder = await openBuilder({ root: at('build'), images, runStep: runtime.runStep, clock: systemClock, log });
   const kept = new Map<string, string>();
+  const node = { isLocked: false };
   const socketPath = at('engine.sock');
   const api = await openEngineApi({
     images,
     runtime,
     volumes,
     pruneGuard: { keptVolumes: async () => kept, keptImages: async () => kept },
+    isLocked: () => node.isLocked,
     networks: network,
     builder,
     host: { ...description(directory, cgroupVersion), cgroupControllers: controllers },
@@ -99,6 +102,7 @@ export async function startEngine(
     runtime,
     volumes,
     kept,
+    node,
     async close() {
       await api.close();
       for (const { id } of runtime.list()) await runtime.remove(id, { force: true, volumes: true });
