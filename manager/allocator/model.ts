@@ -22,6 +22,7 @@ const vniFirst = 4096;
 const vniLast = 2 ** 23 - 3;
 const nodeNumberLast = 65_534;
 const proxyInputs: ReadonlySet<string> = new Set(['SERVICE', 'NODE', 'NETWORK', 'INGRESS_SETTINGS']);
+const adviceInputs: ReadonlySet<string> = new Set(['SERVICE', 'NODE', 'NETWORK', 'CLUSTER']);
 
 /** Indexes all allocations, so that a new one takes constant time, and tracks the pending work. */
 export class AllocatorModel implements Model {
@@ -32,6 +33,8 @@ export class AllocatorModel implements Model {
   readonly macs = new Set<string>();
   /** Maps the ID of a service that cannot be allocated to the reason. The service's tasks wait until the entry is removed. */
   readonly blocked = new Map<string, string>();
+  /** The advice for each full network, by its ID. It is kept until something changes that it is derived from. */
+  readonly advice = new Map<string, string>();
   /** Static addresses by service. They are never allocated dynamically, even while the service has no task. */
   readonly #staticAddresses = new Map<string, readonly string[]>();
   /**
@@ -85,6 +88,7 @@ export class AllocatorModel implements Model {
     const isGone = event.action === 'removed';
     const { proxies } = this.todo;
     this.claims.observe(event);
+    if (adviceInputs.has(event.kind)) this.advice.clear();
     proxies.isStale ||= proxyInputs.has(event.kind) || (proxies.waits && event.kind === 'ENDPOINT');
     switch (event.kind) {
       case 'NETWORK':

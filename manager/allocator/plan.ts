@@ -41,8 +41,6 @@ export interface AllocatorInput {
 
 interface Pass extends AllocatorInput {
   readonly idle: IdleAddresses;
-  /** The advice for each full network, by its ID. */
-  readonly advice: Map<string, string>;
 }
 
 /** An unreachable host may still run the container of an abandoned task, so its addresses are quarantined for this long. */
@@ -72,7 +70,7 @@ export function planAllocation(input: AllocatorInput): Action[] {
   const mesh = known ?? meshSubnet(input.view);
   input.model.meshSubnet = mesh;
   runAtOnce(input.model.refreshClaims(input.view));
-  const pass: Pass = { ...input, idle: new IdleAddresses(input.view, input.model.claims), advice: new Map() };
+  const pass: Pass = { ...input, idle: new IdleAddresses(input.view, input.model.claims) };
   return [
     ...(known === undefined ? planMeshMove(input.view, mesh) : []),
     // Plan the proxy endpoints before freeing quarantined endpoints, because a proxy may reclaim an endpoint from the quarantine.
@@ -83,16 +81,23 @@ export function planAllocation(input: AllocatorInput): Action[] {
     ...drain(todo.nodes, (id) => planNode(id, mesh, input)),
     ...drain(todo.networks, (id) => planNetwork(id, input)),
     ...drain(todo.services, (id) => planService(id, pass)),
-    ...drain(todo.tasks, (id) => planTask(id, pass), passActionsMax, successorsFirst(input.model)),
+    ...drain(todo.tasks, (id) => planTask(id, pass), passActionsMax, successorsFirst(input)),
   ];
 }
 
-/** Orders the waiting tasks: those of vacant slots, those that replace a running task, and then those of new slots. */
-function successorsFirst({ todo, claims }: AllocatorModel): Iterable<string> {
-  const first = (todo.tasks.size === 0 ? [] : claims.all())
-    .toSorted((a, b) => Number(b.isVacant) - Number(a.isVacant))
-    .flatMap(({ successor }) => (successor !== undefined && todo.tasks.has(successor.id) ? successor.id : []));
-  return first.length === 0 ? todo.tasks : new Set([...first, ...todo.tasks]);
+/**
+ * Orders the waiting tasks: those of vacant slots, those that replace a running task, and then those of new slots. If several slots ask for
+ * one fixed address, the slot that has run last gets it.
+ */
+function successorsFirst({ model: { todo, claims }, view }: AllocatorInput): Iterable<string> {
+  const first = [...todo.tasks]
+    .flatMap((id) => {
+      const task = view.get('TASK', id);
+      const claim = task && claims.of(task);
+      return claim?.successor?.id === id ? { id, claim } : [];
+    })
+    .toSorted(({ claim: a }, { claim: b }) => Number(b.isVacant) - Number(a.isVacant) || b.heldUntilMs - a.heldUntilMs);
+  return first.length === 0 ? todo.tasks : new Set([...first.map(({ id }) => id), ...todo.tasks]);
 }
 
 /** Plans each ID and removes it from the set, up to `actionsMax` actions. IDs that have to wait stay in the set for the next pass. */
@@ -279,16 +284,17 @@ function coordinatedNetworks(requests: readonly NetworkWish[], view: View): Netw
 
 function takeAddresses(
   network: Network,
-  { view, model, advice }: Pass,
+  { view, model }: AllocatorInput,
   attachment?: EndpointAddresses,
   slot?: string,
 ): EndpointAddresses | string {
   const addresses = model.networks.get(network.id);
   if (addresses === undefined) return network.error || `network ${network.spec.name} has no subnet yet`;
-  const shortage = addresses.shortage(attachment, slot);
-  if (shortage === undefined) return addresses.take(attachment, slot);
-  const remedy = advice.get(network.id) ?? fullNetworkAdvice(view, network);
-  advice.set(network.id, remedy);
+  const taken = addresses.take(attachment, slot);
+  const shortage = typeof taken === 'string' ? addresses.shortage(attachment, slot) : undefined;
+  if (shortage === undefined) return taken;
+  const remedy = model.advice.get(network.id) ?? fullNetworkAdvice(view, network);
+  model.advice.set(network.id, remedy);
   return `${shortage}; ${remedy}`;
 }
 

@@ -35,16 +35,19 @@ export class PortRegistry {
   }
 
   /**
-   * Returns the spec's ports with a number assigned to each dynamic port, or a message that describes a conflict. A dynamic port keeps the
-   * number that it already has.
+   * Returns the spec's ports with a number assigned to each dynamic port, or a message that describes a conflict. A service keeps the
+   * ports that it has been given, even if a spec that was stored later asks for them.
    */
   complete(service: PortOwner): PublishedPort[] | string {
     // Take the targets of dynamic ports out of the ranges, so that they can be matched one by one.
     const dynamic = new PortIndex(service.spec.ports.filter(({ publishedPort }) => publishedPort === 0));
     const kept = dynamic.inside(service.ports);
+    const allocated = new PortIndex(service.ports);
     const completed: PublishedPort[] = [];
     for (const port of dynamic.cut(service.spec.ports)) {
-      const conflict = this.conflict(service.id, port);
+      const [conflict] = allocated
+        .outside([port], (own, part) => own.mode === part.mode)
+        .flatMap((part) => this.conflict(service.id, part) ?? []);
       if (conflict !== undefined) return conflict;
       const before = kept.findIndex((old) => isSameRequest(old, port));
       const [old] = before < 0 ? [] : kept.splice(before, 1);

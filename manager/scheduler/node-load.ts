@@ -16,8 +16,9 @@ export class NodeLoad {
   taskCount = 0;
   /** The number of tasks on the node that are meant to run, by service ID. */
   readonly services = new Map<string, number>();
-  /** The host ports of the tasks that have any, by task ID. */
-  readonly #ports = new Map<string, readonly PublishedPort[]>();
+  readonly #ports = new PortIndex<PublishedPort>();
+  /** The entries of `#ports`, by task ID. */
+  readonly #portsByTask = new Map<string, readonly PublishedPort[]>();
   readonly tasks = new Map<string, Task>();
 
   add(task: Task): void {
@@ -36,17 +37,25 @@ export class NodeLoad {
 
   /** The first of a task's host ports that are in use on the node, such as `80/tcp`. */
   takenPorts({ hostPorts }: Task): string | undefined {
-    if (hostPorts.length === 0 || this.#ports.size === 0) return undefined;
-    const [taken] = new PortIndex(fixedPorts([...this.#ports.values()].flat())).inside(hostPorts);
+    if (hostPorts.length === 0 || this.#portsByTask.size === 0) return undefined;
+    const [taken] = this.#ports.inside(hostPorts);
     return taken && `${formatPorts(taken, 'publishedPort')}/${taken.protocol.toLowerCase()}`;
+  }
+
+  #setPorts(taskId: string, ports: readonly PublishedPort[]): void {
+    for (const port of this.#portsByTask.get(taskId) ?? []) this.#ports.delete(port);
+    // Copy the ports, because the index tells entries apart by identity, and tasks can share their objects.
+    const entries = ports.map((port) => ({ ...port }));
+    for (const port of entries) this.#ports.add(port);
+    if (entries.length === 0) this.#portsByTask.delete(taskId);
+    else this.#portsByTask.set(taskId, entries);
   }
 
   #change(task: Task, by: 1 | -1): void {
     this.generic.change(task, by);
     this.nanoCpus += by * task.spec.reservations.nanoCpus;
     this.memoryBytes += by * task.spec.reservations.memoryBytes;
-    if (by < 0) this.#ports.delete(task.id);
-    else if (task.hostPorts.length > 0) this.#ports.set(task.id, task.hostPorts);
+    if (task.hostPorts.length > 0) this.#setPorts(task.id, by < 0 ? [] : fixedPorts(task.hostPorts));
     if (!isWanted(task)) return;
     this.taskCount += by;
     count(this.services, task.serviceId, by);

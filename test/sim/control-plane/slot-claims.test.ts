@@ -121,6 +121,40 @@ test('a stopped service makes room, and does not take it back from a replica tha
   assert.deepEqual([scarce.running('old').length, scarce.running('web').length], [0, 3]);
 });
 
+test('a replica keeps its fixed address when an unchecked write gives it to another service', async (t) => {
+  const scarce = await start(t, 1);
+  const networks = [{ network: 'small', ipv4: '10.77.0.200' }];
+  await scarce.create('db', { task: { networks } });
+  await scarce.create('web');
+  await scarce.cluster.update(scarce.service('web').id, (spec) => ({ ...spec, task: { ...spec.task, networks } }));
+  await scarce.wait(10);
+  for (const task of [...scarce.running('web'), ...scarce.running('db')]) {
+    scarce.crash(task);
+    await scarce.wait(12);
+  }
+  assert.deepEqual([scarce.running('db').length, scarce.running('web').length], [1, 0]);
+});
+
+test('a service keeps its mesh port when an unchecked write, such as a restore, asks for it on a host', async (t) => {
+  const scarce = await start(t, 1);
+  await scarce.create('web', { ports: [{ targetPort: 80, publishedPort: 8080, mode: 'INGRESS' }] });
+  await scarce.create('restored', hostPort(8080));
+  await scarce.changeLeader(() => scarce.running('web').forEach((task) => scarce.crash(task)));
+  await scarce.wait(12);
+  assert.deepEqual([scarce.running('web').length, scarce.running('restored').length], [1, 0]);
+});
+
+test('the advice for a full network stops naming a network that has been created since', async (t) => {
+  const scarce = await start(t, 1, 29);
+  await scarce.create('web', { replicas: 5 });
+  const advice = (): string =>
+    scarce.cluster.tasks(scarce.service('web').id).find(({ status }) => status.blocked)?.status.message ?? '';
+  assert.match(advice(), /--network-add small-2 /);
+  assert.equal((await scarce.tsctl('network create --driver overlay small-2')).code, 0);
+  await scarce.wait(2);
+  assert.match(advice(), /--network-add small-3 /);
+});
+
 test('two services swap their host ports', async (t) => {
   const scarce = await start(t, 1);
   await scarce.create('a', hostPort(81));
