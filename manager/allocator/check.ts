@@ -1,10 +1,8 @@
 import type { NetworkWish } from '../../proto/gen/tallship/v1/NetworkWish.ts';
 import {
   formatAddress,
-  isEqual,
   isGlobal,
-  isJob,
-  lackingPlacement,
+  isUpToDate,
   parseAddress,
   parseCidr,
   type Network,
@@ -18,6 +16,7 @@ import { PortIndex } from '../../proto/model/network/port-index.ts';
 import { isSameMapping } from '../../proto/model/network/port-range.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { AddressPool, describeBounds, limitOf } from './address-pool.ts';
+import { declaredTasks, expectedTasks } from './demand.ts';
 import { largerNetworkAdvice } from './larger-network.ts';
 import { meshSubnet } from './mesh.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
@@ -47,29 +46,43 @@ export function assumeSubnets(tx: Transaction): void {
  * `before` are not reported.
  */
 export function allocationProblems(before: View, after: View): string[] {
+  return [...subnetProblems(before, after.list('NETWORK')), ...portAndAddressProblems(before, after, () => true)];
+}
+
+/** The part of `allocationProblems` that certainly keeps a task from starting, because it concerns only services that are meant to run. */
+export function blockingProblems(before: View, after: View): string[] {
+  const runs: Runs = (service) => expectedTasks(after, service) > 0;
+  const failed = after.list('NETWORK').filter(({ id, error }) => error !== '' && after.servicesUsing(id).some(runs));
+  return [...subnetProblems(before, failed), ...portAndAddressProblems(before, after, runs)];
+}
+
+/** Whether a service counts as having a task. */
+type Runs = (service: Service) => boolean;
+
+function subnetProblems(before: View, networks: readonly Network[]): string[] {
+  return networks
+    .filter(({ id, error }) => error !== '' && before.get('NETWORK', id) === undefined)
+    .map(({ spec, error }) => `network ${spec.name}: ${error}`);
+}
+
+function portAndAddressProblems(before: View, after: View, runs: Runs): string[] {
   const services = after.list('SERVICE').filter(({ removing }) => !removing);
-  const changed = services.filter((service) => isSpecChanged(service, before.get('SERVICE', service.id)));
+  const changed = services.filter((one) => isSpecChanged(one, before.get('SERVICE', one.id)) && runs(one));
   const ports = new PortRegistry();
   for (const service of services) ports.reserve(service);
-  return [
-    ...after
-      .list('NETWORK')
-      .filter(({ id, error }) => error !== '' && before.get('NETWORK', id) === undefined)
-      .map(({ spec, error }) => `network ${spec.name}: ${error}`),
-    ...changed.flatMap((service) => {
-      const old = before.get('SERVICE', service.id)?.spec;
-      const gained = new PortIndex(old?.ports).outside(service.spec.ports, isSameMapping);
-      const problems = [
-        ...gained.flatMap((port) => ports.conflict(service.id, port) ?? []),
-        ...service.spec.task.networks.flatMap((attachment) => {
-          const held = staticAddressesOf(old?.task.networks ?? [], attachment.network);
-          const wanted = staticAddressesOf([attachment], attachment.network).filter((one) => !held.includes(one));
-          return wanted.flatMap((address) => addressProblem(after, service, attachment.network, address) ?? []);
-        }),
-      ];
-      return problems.map((problem) => `service ${service.spec.name}: ${problem}`);
-    }),
-  ];
+  return changed.flatMap((service) => {
+    const old = before.get('SERVICE', service.id)?.spec;
+    const gained = new PortIndex(old?.ports).outside(service.spec.ports, isSameMapping);
+    const problems = [
+      ...gained.flatMap((port) => ports.conflict(service.id, port) ?? []),
+      ...service.spec.task.networks.flatMap((attachment) => {
+        const held = staticAddressesOf(old?.task.networks ?? [], attachment.network);
+        const wanted = staticAddressesOf([attachment], attachment.network).filter((one) => !held.includes(one));
+        return wanted.flatMap((address) => addressProblem(after, service, attachment.network, address, runs) ?? []);
+      }),
+    ];
+    return problems.map((problem) => `service ${service.spec.name}: ${problem}`);
+  });
 }
 
 function staticAddressesOf(attachments: readonly NetworkWish[], networkId: string): string[] {
@@ -79,7 +92,13 @@ function staticAddressesOf(attachments: readonly NetworkWish[], networkId: strin
     .map(formatAddress);
 }
 
-function addressProblem(view: View, service: Service, networkId: string, address: string): string | undefined {
+function addressProblem(
+  view: View,
+  service: Service,
+  networkId: string,
+  address: string,
+  runs: Runs,
+): string | undefined {
   const network = view.get('NETWORK', networkId);
   if (network === undefined || network.subnets.length === 0) return undefined;
   const { name } = network.spec;
@@ -94,10 +113,9 @@ function addressProblem(view: View, service: Service, networkId: string, address
   // Whether the service `other` will keep a task at this address. A task that a new spec of `other` replaces does not count, because that
   // task is about to release the address.
   const keepsTask = (other: Service): boolean =>
-    endpoints.some(
-      ({ serviceId, taskId }) =>
-        serviceId === other.id && isEqual(view.get('TASK', taskId)?.spec.container, other.spec.task.container),
-    ) && staticAddressesOf(other.spec.task.networks, networkId).length === 0;
+    endpoints
+      .flatMap(({ serviceId, taskId }) => (serviceId === other.id ? (view.get('TASK', taskId) ?? []) : []))
+      .some((task) => isUpToDate(task, other)) && staticAddressesOf(other.spec.task.networks, networkId).length === 0;
   const holder = view
     .servicesUsing(networkId)
     .find(
@@ -105,20 +123,42 @@ function addressProblem(view: View, service: Service, networkId: string, address
         other.virtualAddresses.some((one) => one.networkId === networkId && isIt(one)) ||
         (other.id !== service.id &&
           (isGlobal(other.spec.mode) || other.spec.replicas > 0) &&
-          (staticAddressesOf(other.spec.task.networks, networkId).includes(address) || keepsTask(other))),
+          (staticAddressesOf(other.spec.task.networks, networkId).includes(address) || keepsTask(other)) &&
+          runs(other)),
     );
   return holder && `address ${address} of network ${name} is used by service ${holder.spec.name}; choose another one`;
 }
 
+/** What a request does to services. */
+export interface Growth {
+  readonly before: View;
+  readonly after: View;
+  /** The written services that may need more room. */
+  readonly services: readonly Service[];
+  /** The names of the services that the request starts if they are stopped. */
+  readonly resumed: readonly string[];
+}
+
+/** Counts the tasks that a service has in a view. A written service may get a new task in every slot. */
+function taskCounter({ services, resumed }: Growth, view: View): (service: Service) => number {
+  return (service) =>
+    services.some(({ id }) => id === service.id)
+      ? declaredTasks(view, service)
+      : expectedTasks(view, service, resumed.includes(service.spec.name));
+}
+
 /** Describes the fixed addresses that other services took while one of `services` had no replica, if it has one in `after`. */
-export function takenAddresses(before: View, after: View, services: readonly Service[]): string[] {
+export function takenAddresses(growth: Growth): string[] {
+  const { before, after, services } = growth;
+  const tasksOf = taskCounter(growth, after);
+  const runs: Runs = (service) => tasksOf(service) > 0;
   return services.flatMap((service) => {
     const old = before.get('SERVICE', service.id)?.spec;
     if (old?.replicas !== 0 || service.spec.replicas === 0) return [];
     return service.spec.task.networks.flatMap((attachment) =>
       staticAddressesOf([attachment], attachment.network)
         .filter((address) => staticAddressesOf(old.task.networks, attachment.network).includes(address))
-        .flatMap((address) => addressProblem(after, service, attachment.network, address) ?? [])
+        .flatMap((address) => addressProblem(after, service, attachment.network, address, runs) ?? [])
         .map((problem) => `service ${service.spec.name}: ${problem}`),
     );
   });
@@ -131,16 +171,19 @@ export interface CapacityProblem {
 }
 
 /** Describes each network of `services` that needs more addresses in `after` than in `before`, and more than its subnets contain. */
-export function capacityProblems(before: View, after: View, services: readonly Service[]): CapacityProblem[] {
+export function capacityProblems(growth: Growth): CapacityProblem[] {
+  const { before, after, services } = growth;
   const ids = new Set(services.map(({ id }) => id));
   const networkIds = new Set(services.flatMap(({ spec }) => spec.task.networks.map(({ network }) => network)));
   return [...networkIds].flatMap((networkId) => {
     const network = after.get('NETWORK', networkId);
     if (network === undefined) return [];
     const capacity = capacityOf(network);
-    const neededIn = (view: View): number =>
-      addressesNeeded(view, network, view.servicesUsing(networkId)) + proxiesOn(view, network);
-    const needed = neededIn(after);
+    const neededIn = (view: View, tasksOf?: (service: Service) => number): number =>
+      addressesNeeded(view, network, view.servicesUsing(networkId), tasksOf) + proxiesOn(view, network);
+    // The specs give an upper bound, so the tasks are read only for a network that may be full.
+    const declared = neededIn(after);
+    const needed = declared <= capacity ? declared : neededIn(after, taskCounter(growth, after));
     if (needed <= capacity) return [];
     // Leave out global services, because their number of tasks changes with the nodes.
     const ownIn = (view: View): Service[] =>
@@ -148,13 +191,13 @@ export function capacityProblems(before: View, after: View, services: readonly S
     const own = ownIn(after);
     const canEverFit =
       addressesNeeded(after, network, own) <= Math.max(capacity, addressesNeeded(before, network, ownIn(before)));
-    if (canEverFit && needed <= neededIn(before)) return [];
+    if (canEverFit && needed <= neededIn(before, taskCounter(growth, before))) return [];
     const users = proxiesOn(after, network) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
     const subnets = network.subnets.map(describeBounds).join(', ');
     const isNew = before.get('NETWORK', networkId) === undefined;
     const advice = isNew
       ? `give the network a larger ${limitOf(network.subnets)}`
-      : largerNetworkAdvice(after, network, needed);
+      : largerNetworkAdvice(after, network, declared);
     const message = `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}${describeRoom(own, needed - capacity)}; ${advice}`;
     return { message, canEverFit };
   });
@@ -193,23 +236,20 @@ function proxiesOn(view: View, { id: networkId, spec, subnets }: Network): numbe
   );
 }
 
-/**
- * Counts the addresses that services need on a network for their virtual IPs and tasks. Job tasks are not counted, because they release
- * their addresses when they finish and can run one after another.
- */
-function addressesNeeded(view: View, network: Network, services: readonly Service[]): number {
+/** Counts the addresses that services need on a network for their virtual IPs and tasks. */
+function addressesNeeded(
+  view: View,
+  network: Network,
+  services: readonly Service[],
+  tasksOf = (service: Service): number => declaredTasks(view, service),
+): number {
   // A fixed address normally lies outside a subnet's range, where it takes none of the addresses that `capacityOf` counts.
   const hasRange = network.subnets.some(({ range }) => range !== '');
   const counts = services.map((service) => {
-    const { spec } = service;
     const virtual = hasVirtualAddress(service, network, view) ? 1 : 0;
-    const isOutside = hasRange && spec.task.networks.some((one) => one.network === network.id && one.ipv4 !== '');
-    if (isJob(spec.mode) || isOutside) return virtual;
-    if (!isGlobal(spec.mode)) return virtual + spec.replicas;
-    const nodes = view
-      .list('NODE')
-      .filter((node) => node.status.state === 'READY' && node.spec.availability !== 'DRAIN');
-    return virtual + nodes.filter((node) => lackingPlacement(node, spec.task) === undefined).length;
+    const { networks } = service.spec.task;
+    const isOutside = hasRange && networks.some((one) => one.network === network.id && one.ipv4 !== '');
+    return isOutside ? virtual : virtual + tasksOf(service);
   });
   return counts.reduce((sum, count) => sum + count, 0);
 }

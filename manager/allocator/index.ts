@@ -1,3 +1,10 @@
 export { startAllocator, type Allocator, type AllocatorOptions } from './loop.ts';
 export type { AcknowledgedVersion } from './plan.ts';
-export { allocationProblems, assumeSubnets, capacityProblems, fullNetworkAdvice, takenAddresses } from './check.ts';
+export {
+  allocationProblems,
+  assumeSubnets,
+  blockingProblems,
+  capacityProblems,
+  fullNetworkAdvice,
+  takenAddresses,
+} from './check.ts';

@@ -135,7 +135,8 @@ it('counts the ingress nodes when it predicts that a network is too small', asyn
     tx.create('SERVICE', { spec: { name: 'web', labels, replicas: 3, task: { networks: [{ network: 'small' }] } } }),
   );
   assert.match(
-    capacityProblems(before, store.view(), store.view().list('SERVICE'))[0]?.message ?? '',
+    capacityProblems({ before, after: store.view(), services: store.view().list('SERVICE'), resumed: [] })[0]
+      ?.message ?? '',
     /needs 6 addresses for its tasks, virtual IPs and ingress nodes, but has 5/,
   );
 });
@@ -147,7 +148,12 @@ it('predicts as many ingress nodes in an ip_range as get an address', async () =
   await change((tx) =>
     tx.create('SERVICE', { spec: { name: 'web', labels, replicas: 9, task: { networks: [{ network: 'narrow' }] } } }),
   );
-  const [problem] = capacityProblems(before, store.view(), store.view().list('SERVICE'));
+  const [problem] = capacityProblems({
+    before,
+    after: store.view(),
+    services: store.view().list('SERVICE'),
+    resumed: [],
+  });
   assert.notEqual(places().length, 0);
   assert.match(problem?.message ?? '', new RegExp(`needs ${10 + places().length} addresses`));
 });

@@ -14,19 +14,21 @@ import { listPreviews } from '../previews/index.ts';
 import { listData, listShortfalls } from '../protection/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { planMoves } from '../scheduler/index.ts';
-import type { Store, View } from '../store/index.ts';
+import { viewAfter, type Store, type View } from '../store/index.ts';
 import { anonymousHolders, changeWarnings, reasonsToStay, type LatestReports } from '../volumes/index.ts';
 import type { CheckpointReply, CheckpointStep } from '../../proto/model/data/checkpoint-steps.ts';
 import type { Steps } from '../../proto/model/data/steps.ts';
 import { withProtection } from '../volumes/settings/index.ts';
 import { actorOf } from './rights/require-operator.ts';
 import { refuseLockedPlan } from './stacks/variable-locks.ts';
+import { admitStackRollback } from './admission/admit.ts';
 import { admitChanges, type Admitted } from './admission/admit-changes.ts';
 import { mayClaim } from './admission/claims.ts';
 import { deploymentsOf, submitDeployment } from './stacks/deployments.ts';
 import { withRelocatedLabels } from './objects/labels.ts';
 import { ListPages } from './objects/list-pages.ts';
 import { checkChanges, checkDeploy, describeDeployData, type CheckOptions } from './stacks/plan-deploy.ts';
+import { settle } from './objects/rehearse.ts';
 import { present } from './objects/present.ts';
 import { find } from '../../proto/rpc/objects/find.ts';
 import { historyOf, listRevisions, recordRevision } from './stacks/stack-history.ts';
@@ -220,6 +222,7 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restore
       let warnings: string[] = [];
       await store.update((tx) => {
         warnings = restoreRevision(tx, request, raft.status());
+        admitStackRollback(tx.view, settle(viewAfter(tx)));
       }, actorOf(context));
       return { warnings };
     },

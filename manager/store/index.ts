@@ -13,7 +13,7 @@ export { nodeForAgent, projectsDirectories, putInventory, putStorageRequest, sto
 export type * from './placement-ports.ts';
 export { retainedContainers } from './stack-revisions.ts';
 export { previewTransaction, viewAfter } from './preview-transaction.ts';
-export { claimKeyOf, holderOf, outgrows, sharedRoom, SlotClaims, type SlotClaim } from './slot-claims.ts';
+export { claimKeyOf, holderOf, keepsSlots, outgrows, sharedRoom, SlotClaims, type SlotClaim } from './slot-claims.ts';
 export { identityOf, restartedTaskOf, saveHostname } from './slot-identity.ts';
 export {
   awaitedJobsAmong,

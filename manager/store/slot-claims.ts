@@ -110,7 +110,7 @@ function claimOf(view: View, slot: SlotName): SlotClaim | undefined {
 }
 
 /** A job's tasks take turns. A stopped service makes room for others, unless a deployment has only paused it. */
-function keepsSlots(view: View, { id, spec, removing, stopped }: Service): boolean {
+export function keepsSlots(view: View, { id, spec, removing, stopped }: Service): boolean {
   if (removing || isJob(spec.mode)) return false;
   return stopped !== true || view.lookup('DEPLOYMENT', 'running').some(({ pausedIds }) => pausedIds.includes(id));
 }

@@ -2,7 +2,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { securityOptionWarnings } from '../../../proto/model/containers/ignored-security-options.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import type { AppError } from '../../../proto/rpc/index.ts';
-import { allocationProblems } from '../../allocator/index.ts';
+import { allocationProblems, blockingProblems } from '../../allocator/index.ts';
 import { checkPasswords, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { DataPreview, leftBehind } from '../../volumes/index.ts';
@@ -53,7 +53,10 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
   const outcome = plan();
   const { after, written } = outcome;
   const passwords = checkPasswords(before, after, specs);
-  const capacity = checkCapacity(origin, { before, after, written }, new DataPreview(before, specs).plan().errors);
+  const resumed = origin === 'deploy' ? specs.map(({ name }) => name) : [];
+  // `admitTransaction` has judged the data of each written spec. A plan adds conflicts between specs, and a deploy's unchanged specs.
+  const conflicts = origin === 'deploy' || specs.length > 1 ? new DataPreview(before, specs).plan().errors : [];
+  const capacity = checkCapacity(origin, { before, after, written, resumed }, conflicts);
   const effects = findSideEffects(before, written, { isRollback: origin === 'rollback' });
   const problems = [
     ...labels.errors,
@@ -76,6 +79,14 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
     ...(origin === 'deploy' ? [] : effects.warnings),
   ];
   return { outcome, errors: [...outcome.errors, ...problems.map(invalid)], warnings };
+}
+
+/**
+ * Judges the state in which a stack's rollback ends. Its specs were admitted when they were deployed, so it is refused only if another
+ * service or network has since taken a port, fixed address or subnet without which a service cannot start.
+ */
+export function admitStackRollback(before: View, after: View): void {
+  refuseAll(blockingProblems(before, after).map(invalid));
 }
 
 function securityWarnings(specs: readonly ServiceSpec[]): string[] {

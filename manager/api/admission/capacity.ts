@@ -12,6 +12,8 @@ export interface Transition {
   readonly before: View;
   readonly after: View;
   readonly written: readonly Service[];
+  /** The names of the services that the request starts if they are stopped. */
+  readonly resumed?: readonly string[];
 }
 
 /**
@@ -21,17 +23,18 @@ export interface Transition {
  */
 export function checkCapacity(
   origin: Origin,
-  { before, after, written }: Transition,
+  { before, after, written, resumed = [] }: Transition,
   placementConflicts: readonly string[] = [],
 ): { errors: string[]; warnings: string[] } {
   const services = written.filter(
     ({ id, spec, removing }) => !removing && !isScaleDown(spec, before.get('SERVICE', id)?.spec),
   );
-  const networks = capacityProblems(before, after, services);
+  const growth = { before, after, services, resumed };
+  const networks = capacityProblems(growth);
   const impossible = networks.flatMap(({ message, canEverFit }) => (canEverFit ? [] : message));
   const shortages = [
     ...networks.flatMap(({ message, canEverFit }) => (canEverFit ? message : [])),
-    ...takenAddresses(before, after, services),
+    ...takenAddresses(growth),
     ...(services.some(({ spec }) => groupKeyOf({ spec }) !== undefined) ? memberProblems(before, after) : []),
     ...placementConflicts,
   ];

@@ -3,6 +3,7 @@ import type { Service } from '../../../proto/model/index.ts';
 import { changesOfStep, type StackWriter } from '../../deployments/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
+import { admitStackRollback } from '../admission/admit.ts';
 import { planChanges } from '../objects/change.ts';
 import { parseDeployedChange } from '../objects/object-change.ts';
 import { rehearse } from '../objects/rehearse.ts';
@@ -47,7 +48,7 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
           if (step.action === 'STEP_RESTORE') restore(tx, stack, summary.revision, step.ids);
           else change(tx, changesOfStep(tx.view, stack, step));
         });
-      rehearse(view, builds);
+      admitStackRollback(view, rehearse(view, builds));
     },
   };
 }

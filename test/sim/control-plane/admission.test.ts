@@ -279,6 +279,79 @@ test('a global service needs no address for a drained node', async (t) => {
   await site.accept(deploy());
 });
 
+/** Deploys a service `NAME_app` on the network of the stack `s`. */
+function deployGuest(site: Site, name: string, app: object, flags = ''): Promise<Result> {
+  return site.run(`stack deploy --no-resolve-image ${flags}-c - ${name}`, {
+    services: { app: { image: 'app', ...app } },
+    networks: { default: { external: true, name: 's_default' } },
+  });
+}
+
+const narrow = { ...wide, ip_range: '10.77.0.8/29' };
+
+test('a deploy may use the addresses of a stopped stack, but not of one that it starts', async (t) => {
+  const site = await Site.start(t, { ipam: narrow, replicas: 3, other: { deploy: { replicas: 2 } } });
+  const guest = { deploy: { replicas: 2 } };
+  assert.match((await deployGuest(site, 'g', guest)).text, /needs 10 addresses .* has 8 in the ip_range/);
+  await site.accept(site.run('stack stop s'));
+  await site.accept(deployGuest(site, 'g', guest));
+  assert.equal(site.cli.cluster.tasks(site.service('g_app').id).filter(isServing).length, 2);
+  assert.match((await site.deploy(4)).text, /needs 11 addresses/);
+});
+
+test('a deploy may use the addresses of replicas that have exited and are not restarted', async (t) => {
+  const app = { restart: 'no' };
+  const site = await Site.start(t, { app, ipam: narrow, replicas: 4 });
+  for (const { containers } of site.cli.cluster.agents)
+    for (const { id, name } of containers.list()) if (name.startsWith('s_app')) containers.exit(id, 0);
+  await site.pass();
+  assert.match((await deployGuest(site, 'g', { deploy: { replicas: 5 } })).text, /needs 9 addresses/);
+  await site.accept(deployGuest(site, 'g', { deploy: { replicas: 4 } }));
+});
+
+test('a deploy may start a replica on the fixed address of a stopped stack', async (t) => {
+  const site = await Site.start(t, { app: fixed, ipam: narrow });
+  await site.accept(deployGuest(site, 'g', { ...fixed, deploy: { replicas: 0 } }));
+  assert.match(
+    (await deployGuest(site, 'g', fixed)).text,
+    /10\.77\.0\.6 of network s_default is used by service s_app/,
+  );
+  await site.accept(site.run('stack stop s'));
+  await site.accept(deployGuest(site, 'g', fixed));
+});
+
+const hostPort = { ports: [{ target: 80, published: 8080, mode: 'host' }] };
+for (const [what, own, taker, message] of [
+  ['fixed address', fixed, fixed, /10\.77\.0\.6 of network s_default is used by service g_app/],
+  ['host port', hostPort, { ports: ['8080:80'] }, /8080\/tcp is already published by service g_app/],
+] as const)
+  test(`a stack is not rolled back to a ${what} that a running service has taken`, async (t) => {
+    const site = await Site.start(t, { ipam: narrow });
+    for (const app of [own, {}]) {
+      await site.accept(deployGuest(site, 'r', app));
+      await site.cli.cluster.clock.advance(30_000);
+    }
+    await site.accept(deployGuest(site, 'g', taker));
+    const { spec } = site.service('r_app');
+    const { isAccepted, text } = await site.run('stack rollback --timeout 20s r 1');
+    assert.match(text, message);
+    assert.deepEqual([isAccepted, site.service('r_app').spec], [false, spec]);
+    await site.accept(site.run(what === 'host port' ? 'stack rm g' : 'stack stop g'));
+    await site.accept(site.run('stack rollback r 1'));
+  });
+
+test('a rollback takes a fixed address and a port back from a service that it removes', async (t) => {
+  const site = await Site.start(t, { ipam: narrow });
+  const networks = { default: { external: true, name: 's_default' } };
+  for (const [name, ports] of Object.entries({ old: hostPort.ports, next: ['8080:80'] })) {
+    const services = { [name]: { image: 'app', ...fixed, ports } };
+    await site.accept(site.run('stack deploy --no-resolve-image --prune -c - r', { services, networks }));
+    await site.cli.cluster.clock.advance(30_000);
+  }
+  await site.accept(site.run('stack rollback r 1'));
+  assert.equal(site.cli.cluster.tasks(site.service('r_old').id).filter(isServing).length, 1);
+});
+
 test('the services of one command are judged together', async (t) => {
   const site = await Site.start(t, {});
   assert.equal((await site.run('service scale --detach s_app=2 s_other=2')).isAccepted, false);
