@@ -3,6 +3,7 @@ import {
   formatAddress,
   isGlobal,
   isUpToDate,
+  isWanted,
   parseAddress,
   parseCidr,
   type Network,
@@ -53,7 +54,12 @@ export function allocationProblems(before: View, after: View): string[] {
 export function blockingProblems(before: View, after: View): string[] {
   const runs: Runs = (service) => expectedTasks(after, service) > 0;
   const failed = after.list('NETWORK').filter(({ id, error }) => error !== '' && after.servicesUsing(id).some(runs));
-  return [...subnetProblems(before, failed), ...portAndAddressProblems(before, after, runs)];
+  // A task that has survived a failed update keeps its fixed address, even if another service's spec asks for it.
+  const running = ({ id }: Service): NetworkWish[] =>
+    before
+      .tasksOfService(id)
+      .flatMap((task) => (isWanted(task) && task.status.state === 'RUNNING' ? task.spec.networks : []));
+  return [...subnetProblems(before, failed), ...portAndAddressProblems(before, after, runs, running)];
 }
 
 /** Whether a service counts as having a task. */
@@ -65,7 +71,13 @@ function subnetProblems(before: View, networks: readonly Network[]): string[] {
     .map(({ spec, error }) => `network ${spec.name}: ${error}`);
 }
 
-function portAndAddressProblems(before: View, after: View, runs: Runs): string[] {
+/** Judges what a service gains over its spec in `before`, and over the attachments that `alsoHeld` lists. */
+function portAndAddressProblems(
+  before: View,
+  after: View,
+  runs: Runs,
+  alsoHeld: (service: Service) => NetworkWish[] = () => [],
+): string[] {
   const services = after.list('SERVICE').filter(({ removing }) => !removing);
   const changed = services.filter((one) => isSpecChanged(one, before.get('SERVICE', one.id)) && runs(one));
   const ports = new PortRegistry();
@@ -73,10 +85,11 @@ function portAndAddressProblems(before: View, after: View, runs: Runs): string[]
   return changed.flatMap((service) => {
     const old = before.get('SERVICE', service.id)?.spec;
     const gained = new PortIndex(old?.ports).outside(service.spec.ports, isSameMapping);
+    const attached = [...(old?.task.networks ?? []), ...alsoHeld(service)];
     const problems = [
       ...gained.flatMap((port) => ports.conflict(service.id, port) ?? []),
       ...service.spec.task.networks.flatMap((attachment) => {
-        const held = staticAddressesOf(old?.task.networks ?? [], attachment.network);
+        const held = staticAddressesOf(attached, attachment.network);
         const wanted = staticAddressesOf([attachment], attachment.network).filter((one) => !held.includes(one));
         return wanted.flatMap((address) => addressProblem(after, service, attachment.network, address, runs) ?? []);
       }),

@@ -340,6 +340,39 @@ for (const [what, own, taker, message] of [
     await site.accept(site.run('stack rollback r 1'));
   });
 
+test('a rollback keeps the fixed address that its old task still has, although another service waits for it', async (t) => {
+  const site = await Site.start(t, { ipam: narrow });
+  const serving = (): string[] =>
+    site.cli.cluster.tasks(site.service('r_app').id).flatMap((task) => (isServing(task) ? task.id : []));
+  await site.accept(deployGuest(site, 'r', fixed));
+  await site.cli.cluster.clock.advance(30_000);
+  const before = serving();
+  assert.equal((await deployGuest(site, 'r', { image: 'unpullable' })).isAccepted, false);
+  await site.accept(deployGuest(site, 'g', fixed, '--detach '));
+  await site.pass();
+  assert.deepEqual(serving(), before);
+  await site.accept(site.run('stack rollback --timeout 60s r 1'));
+  assert.deepEqual([serving(), site.service('r_app').spec.task.container.image], [before, 'app']);
+});
+
+test('an automatic rollback to a fixed address that is taken ends the deploy, and says why', async (t) => {
+  const site = await Site.start(t, { ipam: { ...wide, ip_range: '10.77.0.16/28' } });
+  const deploy = (app: object, image: string, flags = ''): Promise<Result> =>
+    site.run(`stack deploy --no-resolve-image ${flags}-c - r`, {
+      services: { app: { image: 'app', ...app }, web: { image, depends_on: ['app'] } },
+      networks: { default: { external: true, name: 's_default' } },
+    });
+  await site.accept(deploy(fixed, 'web'));
+  await site.cli.cluster.clock.advance(30_000);
+  assert.equal((await deploy({}, 'unpullable')).isAccepted, false);
+  await site.accept(deployGuest(site, 'g', fixed));
+  const { isAccepted, text } = await deploy({}, 'unreachable', '--rollback-on-failure ');
+  assert.match(text, /rollback to revision 1 failed too: .*10\.77\.0\.6 of network s_default is used by service g_app/);
+  assert.deepEqual([isAccepted, site.cli.cluster.store.view().lookup('DEPLOYMENT', 'running')], [false, []]);
+  await site.accept(site.run('stack stop g'));
+  await site.accept(site.run('stack rollback r 1'));
+});
+
 test('a rollback takes a fixed address and a port back from a service that it removes', async (t) => {
   const site = await Site.start(t, { ipam: narrow });
   const networks = { default: { external: true, name: 's_default' } };
