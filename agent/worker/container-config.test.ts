@@ -63,6 +63,14 @@ describe('containerConfigOf', () => {
     assert.doesNotMatch(JSON.stringify(config), /c2VjcmV0/);
   });
 
+  it('asks for each port of a host range by itself, so that no free port can stand in for a busy one', () => {
+    const hostPorts = [{ protocol: 'UDP' as const, publishedPort: 7000, targetPort: 5000, count: 3 }];
+    assert.deepEqual(
+      containerConfigOf(task({}, { hostPorts }), context).network?.ports,
+      [0, 1, 2].map((at) => ({ protocol: 'udp', containerPort: 5000 + at, hostPort: 7000 + at, hostIp: '' })),
+    );
+  });
+
   it('gives secrets as files, and says which one is missing', () => {
     const [file] = containerConfigOf(task({ secrets: [{ source: 's1' }] }), context).files ?? [];
     assert.equal(file?.path, '/run/secrets/password');

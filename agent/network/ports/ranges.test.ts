@@ -1,14 +1,18 @@
 import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
 import { expandPorts, sliceOf } from '../../../proto/model/network/port-range.ts';
 import { publishedTargets } from '../../telemetry/port-prober.ts';
+import type { BaseContext } from '../base-context.ts';
 import { datagramRoutes, firewallTables, firewallText, readPorts, staleFlowTest } from '../firewall/firewall-plan.ts';
 import type { FirewallState } from '../firewall/firewall-plan.ts';
 import { firewallState } from '../namespaces/host-plan.ts';
 import { testNode } from '../testing/policies.ts';
+import { HostPorts } from './host-ports.ts';
 import { freePorts, relayedTargets } from './ipv6-fallback.ts';
 
 function range(publishedPort: number, targetPort: number, count: number, hostIp = ''): PublishedPort {
@@ -130,4 +134,20 @@ test('a long range leaves a probe to a single port', () => {
   const published = [{ serviceId: 'ftp', name: 'ftp', nodeIds: [self.nodeId], ports }];
   const targets = publishedTargets({ nodeId: self.nodeId, nodes: [self], published, localVtep: '10.9.0.1' }, undefined);
   assert.deepEqual([targets.length, targets[0]?.port, targets.at(-1)?.port], [256, 8080, 20_254]);
+});
+
+test("one busy port refuses a container's whole range, and leaves the other ports free", async (t) => {
+  const hostIp = '127.0.0.83';
+  const bindings = expandPorts([range(20_000, 20_000, 10)]).map(
+    ({ publishedPort, targetPort }) =>
+      ({ protocol: 'udp', hostIp, hostPort: publishedPort, containerPort: targetPort }) as const,
+  );
+  const other = createSocket('udp4').bind(20_005, hostIp).unref();
+  await once(other, 'listening');
+  // A reservation of UDP ports over IPv4 has no relay, which alone uses the context.
+  const ports = new HostPorts({} as BaseContext);
+  t.after(() => ports.release('second'));
+  assert.throws(() => ports.reserve('first', bindings), /127\.0\.0\.83:20005 failed: port is already allocated/);
+  await once(other.close(), 'close');
+  assert.deepEqual(ports.reserve('second', bindings), bindings);
 });

@@ -24,10 +24,15 @@ test('a range has the bytes of its single ports, and reads back, also where a nu
   const number = fc
     .tuple(fc.constantFrom(1, 120, 250, 16_376, 32_760, 65_528), fc.nat(8))
     .map(([first, offset]) => first + offset);
-  const kind = { protocol: fc.constantFrom('TCP', 'UDP'), name: fc.constantFrom('', 'x'.repeat(200)) } as const;
+  const kind = {
+    protocol: fc.constantFrom('TCP', 'UDP'),
+    name: fc.constantFrom('', 'é\u0010\u0018', 'x'.repeat(200)),
+    mode: fc.constantFrom('HOST', 'INGRESS'),
+    hostIp: fc.constantFrom('', '::1'),
+  } as const;
   const anyRange = fc
     .tuple(fc.record({ ...kind, publishedPort: number, targetPort: number }), fc.integer({ min: 1, max: 20 }))
-    .map(([first, count]) => sliceOf({ ...common, ...first }, 0, count));
+    .map(([first, count]) => sliceOf(first, 0, count));
   const released = loaderCodecOf('ServiceSpec');
   fc.assert(
     fc.property(fc.array(anyRange, { maxLength: 4 }), (ports) => {

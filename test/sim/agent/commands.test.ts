@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import type { Container } from '../../../agent/runtime/index.ts';
 import { formatCapabilities, formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { isFinal, type Task } from '../../../proto/model/index.ts';
-import { attachCli, type CliCluster } from '../control-plane/cli-cluster.ts';
+import { attachCli, startCliCluster, type CliCluster } from '../control-plane/cli-cluster.ts';
 import { SimulatedCluster } from '../control-plane/cluster.ts';
 import { containerCommands, type ContainerCommand } from './commands.ts';
 import type { SimulatedHost } from './host.ts';
@@ -18,7 +19,7 @@ const database = {
 };
 const probePeriodMs = 2000;
 
-/** A stack named `s` on one host. */
+/** A stack named `s`. `open` gives it one host. */
 class Site {
   readonly cluster: SimulatedCluster;
   readonly host: SimulatedHost;
@@ -61,9 +62,10 @@ class Site {
   }
 
   /** Returns the command's error. */
-  async docker(command: ContainerCommand, { status }: Task): Promise<string> {
+  async docker(command: ContainerCommand, { nodeId, status }: Task): Promise<string> {
+    const host = this.cluster.agents.find((one) => one.nodeId === nodeId) ?? assert.fail(nodeId);
     let error: string | undefined;
-    void this.host.command(command, status.containerId).then((result) => (error = result));
+    void host.command(command, status.containerId).then((result) => (error = result));
     await this.cluster.world.run(120_000, () => error !== undefined);
     return error ?? assert.fail(`${command} does not return`);
   }
@@ -128,6 +130,41 @@ describe('restart', () => {
     );
     const history = site.host.containers.history.get(task.id)?.join(', ');
     assert.equal(history, 'create, start, post_start, pre_stop, signal, exit 143, start, post_start');
+  });
+
+  it('does not run `pre_start` again', async (t) => {
+    const site = await Site.open(t, { web: { image: 'app', pre_start: [{ command: ['pre_start'] }] } });
+    const task = site.task('web');
+    assert.equal(await site.docker('restart', task), '');
+    await site.settle();
+    const counts = ['start', 'hook start'].map((action) => site.host.containers.count(task.id, action));
+    assert.deepEqual([site.tasks('web').length, counts], [1, [2, 1]]);
+  });
+
+  it("keeps the container's DNS names", async (t) => {
+    const site = await Site.open(t, { web: { image: 'app', ...checked } });
+    const records = (): string[] =>
+      [...site.host.networks.values()]
+        .flatMap(({ endpoints }) => endpoints.filter(({ ready }) => ready))
+        .flatMap(({ names, aliases, ipv4 }) => [...names, ...aliases].map((name) => `${name} ${ipv4}`));
+    await site.settle();
+    const before = records();
+    assert.match(before.join('\n'), /^s_web\.1\b/m);
+    assert.equal(await site.docker('restart', site.task('web')), '');
+    await site.settle();
+    assert.deepEqual(records(), before);
+  });
+
+  it('is refused for a command of `stack run`, which keeps running', async (t) => {
+    const site = await Site.open(t);
+    await writeFile(`${site.cli.directory}/compose.yaml`, JSON.stringify({ services: { web: { image: 'app' } } }));
+    const { code, err } = await site.cli.tsctl('stack run --detach --pull missing -p s web ./migrate');
+    assert.equal(code, 0, err);
+    await site.settle();
+    const task = site.cluster.store.view().list('TASK')[0] ?? assert.fail();
+    assert.match(await site.docker('restart', task), /`tsctl stack run` runs only once/);
+    await site.settle();
+    assert.deepEqual(site.host.containers.history.get(task.id), ['create', 'start']);
   });
 
   it('fails, and the task is replaced, if the container cannot start again', async (t) => {
@@ -223,6 +260,25 @@ describe('a held container', () => {
     assert.deepEqual([site.task('db').id === task.id, site.host.running().length], [false, 1]);
   });
 
+  it('is replaced on another node by a drain', async (t) => {
+    const site = new Site(await startCliCluster(formatVersion));
+    t.after(site.cli.stop);
+    assert.equal(await site.deploy({ web: { image: 'app', ...hold } }), '');
+    const task = site.task('web');
+    assert.equal(await site.docker('stop', task), '');
+    await site.settle();
+    assert.deepEqual([site.task('web').id, site.task('web').status.healthy], [task.id, false]);
+    const { code, err } = await site.cli.tsctl(`node update --availability drain ${task.nodeId}`);
+    assert.equal(code, 0, err);
+    await site.settle();
+    const running = site.cluster.agents.flatMap((host) => host.running());
+    assert.deepEqual(
+      running.map(({ nodeId }) => nodeId === task.nodeId),
+      [false],
+    );
+    assert.match(await site.docker('start', task), /task has ended/);
+  });
+
   it('is refused until an upgrade is finished', async (t) => {
     const site = await Site.open(t, undefined, 5);
     assert.match(await site.deploy({ db: database }), /tallship.on-stop.*finish the upgrade first/);
@@ -241,7 +297,12 @@ describe('a held container', () => {
 
 describe("a container in another's namespace", () => {
   const vpn = { image: 'vpn', ...checked, ...hold };
-  const app = { image: 'app', network_mode: 'service:vpn', depends_on: { vpn: { condition: 'service_healthy' } } };
+  const dependent = { image: 'app', depends_on: { vpn: { condition: 'service_healthy' } } };
+  const app = { ...dependent, network_mode: 'service:vpn' };
+  const ownerOf = (container: Container | undefined, key: 'network_mode' | 'pid' | 'ipc'): string | undefined =>
+    key === 'network_mode'
+      ? container?.config.network?.joins
+      : container?.config.namespaces?.[key]?.replace('container:', '');
   const crash = (site: Site, service: string): void => site.host.containers.exit(site.container(service)?.id ?? '', 1);
   const events: Record<string, (site: Site) => unknown> = {
     'a crash of the owner': (site) => crash(site, 'vpn'),
@@ -273,15 +334,18 @@ describe("a container in another's namespace", () => {
       await site.docker('restart', site.task('vpn'));
     },
   };
-  for (const [name, event] of Object.entries(events))
-    it(`starts only when the owner is healthy after ${name}`, async (t) => {
+  const cases = (['network_mode', 'pid', 'ipc'] as const).flatMap((key) =>
+    Object.entries(events)
+      .filter(([name]) => key === 'network_mode' || /^a (crash|restart|hold) of the owner$/.test(name))
+      .map(([name, event]) => ({ key, name, event })),
+  );
+  for (const { key, name, event } of cases)
+    it(`starts only when the owner of its ${key} is healthy after ${name}`, async (t) => {
       const restart_policy = { delay: '5s' };
-      const site = await Site.open(t, { vpn, app: { ...app, deploy: { restart_policy } } });
+      const site = await Site.open(t, { vpn, app: { ...dependent, [key]: 'service:vpn', deploy: { restart_policy } } });
       const ownerAtStart: unknown[] = [];
       site.cluster.fate = ({ serviceName, status }) => {
-        const owner = site.host.containers.find(
-          site.host.containers.find(status.containerId)?.config.network?.joins ?? '',
-        );
+        const owner = site.host.containers.find(ownerOf(site.host.containers.find(status.containerId), key) ?? '');
         const isStart = status.state === 'STARTING' && serviceName === 's_app';
         if (isStart) ownerAtStart.push([owner?.status, owner?.health?.status]);
         return 'RUNNING';
@@ -289,7 +353,7 @@ describe("a container in another's namespace", () => {
       await event(site);
       await site.settle(40_000);
       assert.deepEqual(ownerAtStart, [['running', 'healthy']]);
-      assert.equal(site.container('app')?.config.network?.joins, site.container('vpn')?.id);
+      assert.equal(ownerOf(site.container('app'), key), site.container('vpn')?.id);
       assert.deepEqual([site.task('app').status.healthy, site.host.running().length], [true, 2]);
       const keepsTask = /^a (restart|hold)/.test(name) && !name.includes('replacement');
       assert.equal(

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { preStartLabel } from '../../../proto/model/services/pre-start.ts';
 import { isHook } from '../agent/containers.ts';
 import { startCliCluster } from './cli-cluster.ts';
 
@@ -67,6 +68,18 @@ test('the hooks run once for each version, in order, and neither for scaling nor
   await run('stack stop -p shop');
   await run('stack start -p shop');
   assert.equal(hooks(), 'a b');
+});
+
+test('the hooks run once more after scaling to 0 and back', async (t) => {
+  const { cluster, run, deploy, hooks, replicas } = await start(t);
+  await deploy({ pre_start: [hook('a')], scale: 3 });
+  assert.equal(hooks(), 'a');
+  for (const pauseMs of [0, 20_000]) {
+    await run('service scale shop_web=0');
+    await cluster.clock.advance(pauseMs);
+    await run('service scale shop_web=3');
+    assert.deepEqual([hooks(), replicas().length], ['a', 3], `after ${pauseMs} ms`);
+  }
 });
 
 test('no replica of a version starts before its hook has ended, also across an election', async (t) => {
@@ -192,3 +205,21 @@ test('services of an earlier release keep their meaning when scaled, before the 
     }
   }
 });
+
+for (const version of [5, formatVersion])
+  test(`deploying again stores a per_replica that an earlier release has dropped, at version ${version}`, async (t) => {
+    const { cluster, run, deploy, hooks, replicas } = await start(t, version);
+    const web = { pre_start: [hook('own', { per_replica: true })] };
+    await deploy(web);
+    const { id, spec } = cluster.store.view().byName('SERVICE', 'shop_web') ?? assert.fail();
+    const { [preStartLabel]: _, ...labels } = spec.labels;
+    await cluster.store.update((tx) => void tx.patch('SERVICE', id, { spec: { ...spec, labels } }));
+    await run('service scale shop_web=3');
+    assert.equal(hooks(), 'own', 'the added replicas skip the hook');
+    await run('service scale shop_web=1');
+    const [before] = replicas();
+    await deploy(web);
+    assert.deepEqual([hooks(), replicas().map((one) => one.id)], ['', [before?.id]]);
+    await run('service scale shop_web=3');
+    assert.equal(hooks(), 'own own');
+  });
