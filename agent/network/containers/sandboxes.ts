@@ -26,7 +26,15 @@ import { repairCounts } from '../namespaces/repair-counts.ts';
 import { NameTables } from '../names/name-source.ts';
 import { configureDevice, setRoutes } from './attach.ts';
 import { networksOverlap } from '../networks.ts';
-import { addressesOf, endpointsOf, gatewayNetworkName, isGatewayName, isOverlay, isRouted } from '../records.ts';
+import {
+  addressesOf,
+  byGatewayPriority,
+  endpointsOf,
+  gatewayNetworkName,
+  isGatewayName,
+  isOverlay,
+  isRouted,
+} from '../records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from '../records.ts';
 import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from '../names/resolver-files.ts';
 import { setSysctls } from '../underlay/sysctl.ts';
@@ -537,7 +545,7 @@ export class Sandboxes {
       record.nameServer === undefined
         ? settings
         : { ...settings, servers: [nameServerAddress], options: withDots(settings.options) };
-    const addresses = shown.flatMap(({ endpoint }) => addressesOf(endpoint));
+    const addresses = routedFirst(shown).flatMap(({ endpoint }) => addressesOf(endpoint));
     const hostLines = request.mode === 'host' ? readIfExists('/etc/hosts').trimEnd().split('\n') : undefined;
     return {
       namespacePath: record.path,
@@ -559,6 +567,15 @@ export class Sandboxes {
     const reachable = endpoints.find(({ endpoint }) => endpoint.gatewayIpv4 !== '');
     return reachable?.endpoint.gatewayIpv4 ?? '';
   }
+}
+
+/**
+ * Moves the overlay endpoint with the default route to the front. Published ports arrive there, and a program that listens on its hostname
+ * takes the first address in /etc/hosts.
+ */
+function routedFirst(endpoints: readonly EndpointRecord[]): readonly EndpointRecord[] {
+  const routed = byGatewayPriority(endpoints).find(({ endpoint }) => endpoint.gatewayIpv4 !== '');
+  return routed?.outer === undefined ? endpoints : [routed, ...endpoints.filter((one) => one !== routed)];
 }
 
 const isAlive = ({ path }: SandboxRecord): boolean => path === '' || isNamespace(path);

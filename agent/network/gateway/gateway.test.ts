@@ -148,6 +148,27 @@ test('published ports follow the default route of a container on several network
   await works('10.2.0.1');
 });
 
+test("the first address of a container's hostname is the one that gets its published ports", async () => {
+  // Network 2 is listed last, after one that is internal or has a lower priority.
+  for (const [number, first, priority] of [
+    [31, 3, 0],
+    [32, 1, 5],
+  ] as const) {
+    const attachments = [first, 2].flatMap((one) =>
+      testRequest(taskOn(one, number), `net${one}`).attachments.map((own) => ({
+        ...own,
+        gatewayPriority: one === 2 ? priority : 0,
+      })),
+    );
+    const ports = [{ protocol: 'tcp', containerPort: 80, hostPort: 8000 + number, hostIp: '' }] as const;
+    const request = { ...testRequest(taskOn(2, number)), hostname: 'self', attachments, ports };
+    const { namespacePath, hosts } = await host().call('setUp', request);
+    await lab.serve(namespacePath, 80, 'self', [/^(\S+)\tself$/m.exec(hosts)?.[1] ?? assert.fail(hosts)]);
+    assert.equal(await ask(lab.client, host().address, 8000 + number), 'self 10.77.9.2');
+    await host().call('tearDown', request.containerId);
+  }
+});
+
 for (const [address, target, any] of [
   ['10.77.1.2', '10.77.9.2', '0.0.0.0'],
   ['fd77:1::2', 'fd77:9::2', '::'],
