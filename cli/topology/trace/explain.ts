@@ -203,7 +203,7 @@ function refusal(evidence: Evidence): Diagnosis {
   if (path.entry !== undefined && !isPublished(evidence))
     return {
       cause: 'listener',
-      reason: `port ${port} is not published on ${path.entry}, and nothing on the host accepts it`,
+      reason: `TCP port ${port} is not published on ${path.entry}, and nothing on the host accepts it`,
     };
   const hint = path.to === undefined ? '' : ', although the port has a listener: check the address that it is bound to';
   return { cause: 'listener', reason: `${path.address} refused the connection${hint}` };
