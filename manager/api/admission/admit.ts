@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { securityOptionWarnings } from '../../../proto/model/containers/ignored-security-options.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { AppError } from '../../../proto/rpc/index.ts';
 import { allocationProblems, blockingProblems } from '../../allocator/index.ts';
 import { checkPasswords, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
@@ -71,6 +72,7 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
     ...labels.warnings,
     ...passwords.warnings,
     ...securityWarnings(specs),
+    ...portWarnings(after, specs),
     ...left.warnings,
     ...lostPolicyWarnings(before, specs),
     ...policyWarnings(after, specs, request.inactiveServices),
@@ -93,4 +95,13 @@ function securityWarnings(specs: readonly ServiceSpec[]): string[] {
   return specs.flatMap(({ name, task }) =>
     securityOptionWarnings(task.container.securityOpt).map((warning) => `service ${name}: ${warning}`),
   );
+}
+
+/** These are not errors, because the service itself runs, as it does under Compose. */
+function portWarnings(after: View, specs: readonly ServiceSpec[]): string[] {
+  return specs.flatMap(({ name }) => {
+    const service = after.byName('SERVICE', name);
+    const reason = service && whyPortsAreUnreachable(service, (id) => after.get('NETWORK', id));
+    return reason === undefined ? [] : `service ${name}: ${reason}`;
+  });
 }

@@ -14,12 +14,14 @@ interface State {
 }
 
 /** Runs `web` on node b with the published port 8080, and returns a function that keeps a state up and lists what it causes. */
-async function start(t: TestContext) {
+async function start(t: TestContext, { isInternal = false } = {}) {
   const notified = await startWithNodes(t);
   const { store, clock } = notified;
   await store.update((tx) => {
     const ports = [{ protocol: 'TCP', mode: 'INGRESS', publishedPort: 8080, targetPort: 80 } as const];
-    tx.create('SERVICE', { id: 'web', specVersion: 1, spec: { name: 'web', replicas: 1 }, ports });
+    tx.create('NETWORK', { id: 'n', spec: { name: 'back', internal: isInternal } });
+    const spec = { name: 'web', replicas: 1, ports, task: { networks: [{ network: 'n' }] } };
+    tx.create('SERVICE', { id: 'web', specVersion: 1, spec, ports });
     const status = { state: 'RUNNING', healthy: true, atMs: clock.now() } as const;
     tx.create('TASK', {
       id: 't',
@@ -96,4 +98,12 @@ test('a task that does not listen is left to port-closed', async (t) => {
   const hold = await start(t);
   await hold(60, { hasVisitors: true });
   assert.equal(await hold(120, { blockedFrom: ['a', 'b'], isListening: false }), '');
+});
+
+test('the cause is no firewall if the service has only internal networks', async (t) => {
+  const hold = await start(t, { isInternal: true });
+  assert.match(
+    await hold(120, { blockedFrom: ['a', 'b'] }),
+    /^risk: its networks \(back\) are all internal, .*: tsctl service inspect --pretty web$/,
+  );
 });

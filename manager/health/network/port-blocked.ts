@@ -8,6 +8,7 @@ import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { PortIndex } from '../../../proto/model/network/port-index.ts';
 import { portsAt, type PortRange } from '../../../proto/model/network/port-range.ts';
+import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, tsctl, type Check, type Description } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
@@ -180,14 +181,19 @@ function describe(view: View, service: Service, faults: readonly Fault[]): Descr
   const nodeIds = [...new Set(faults.map((fault) => fault.nodeId))];
   const symptom = `node ${from} cannot connect to ${fromId === nodeId ? `its own port ${port}` : `${host}:${port}`}`;
   const taskNodeIds = view.tasksOfService(service.id).flatMap((task) => (isServing(task) ? task.nodeId : []));
+  const ruledOut = whyPortsAreUnreachable(service, (id) => view.get('NETWORK', id));
   return {
     object: name,
     title: `a published port of service ${name} cannot be reached on ${listSome(names, 3)}`,
     cause:
-      harm === undefined
+      ruledOut ??
+      (harm === undefined
         ? `${symptom}; whether visitors can is unknown, because a firewall may close ${port}/tcp only to the nodes`
-        : `${symptom}, and ${harm}; a firewall may block ${port}/tcp`,
-    command: tsctl('network', 'trace', from, `${host}:${port}`),
+        : `${symptom}, and ${harm}; a firewall may block ${port}/tcp`),
+    command:
+      ruledOut === undefined
+        ? tsctl('network', 'trace', from, `${host}:${port}`)
+        : tsctl('service', 'inspect', '--pretty', name),
     serviceIds: [service.id],
     nodeIds,
     isRisk: harm === undefined,

@@ -213,6 +213,20 @@ for (const [name, row] of Object.entries(rows))
     }
   });
 
+test('a deploy and an update say that ports on internal networks get no traffic', async (t) => {
+  const site = await Site.start(t, {});
+  const services = {
+    closed: { image: 'app', ports: ['8081:80'], networks: ['back'] },
+    open: { image: 'app', ports: ['8082:80'], networks: ['back', 'default'] },
+  };
+  const file = { services, networks: { back: { internal: true } } };
+  const deployed = await site.accept(site.run('stack deploy --detach --no-resolve-image -c - t', file));
+  assert.deepEqual(deployed.match(/\w+(?=: its networks \(t_back\) are all internal)/g), ['t_closed']);
+  await site.pass();
+  const updated = await site.accept(site.run('service update --detach --network-rm t_default t_open'));
+  assert.match(updated, /service t_open: its networks \(t_back\) are all internal/);
+});
+
 test('a stored mistake blocks no update, but is not multiplied', async (t) => {
   const site = await Site.start(t, { ipam: wide, replicas: 2, stored: (spec) => withTinyLimit(withAddress(spec)) });
   await site.accept(site.run('service update --detach --env-add A=1 s_app'));
