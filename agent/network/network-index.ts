@@ -50,9 +50,10 @@ export class NetworkIndex {
   readonly #staleServiceIds = new Set<string>();
   readonly #networkId: string;
   /**
-   * The last MAC address of each IP address. An entry stays while the IP address is free, because containers' neighbour caches keep it too.
+   * The last endpoint of each IP address. An entry stays while the address is free, because containers' neighbour caches and flow counters
+   * keep it too.
    */
-  readonly #lastMacs = new Map<string, string>();
+  readonly lastEndpoints = new Map<string, NetworkEndpoint>();
   /** The addresses that the last `apply` gave another MAC address. */
   movedAddresses = new Set<string>();
   /** An object that is replaced after every change, so that caches can use it as a key. */
@@ -179,8 +180,8 @@ export class NetworkIndex {
     for (const endpoint of [before, after]) if (endpoint !== undefined) this.#staleServiceIds.add(endpoint.serviceId);
     if (after === undefined) return;
     for (const address of addressesOf(after).filter(Boolean)) {
-      if ((this.#lastMacs.get(address) ?? after.mac) !== after.mac) this.movedAddresses.add(address);
-      this.#lastMacs.set(address, after.mac);
+      if ((this.lastEndpoints.get(address) ?? after).mac !== after.mac) this.movedAddresses.add(address);
+      this.lastEndpoints.set(address, after);
     }
   }
 

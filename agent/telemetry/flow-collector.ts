@@ -1,6 +1,6 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/health/telemetry.ts';
+import { dnsFailuresPerReportMax, FlowTotals, isCopy, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { TimeSlice } from '../host/index.ts';
 import { innerOf } from '../network/gateway/addresses.ts';
@@ -41,7 +41,7 @@ export class FlowCollector {
   readonly #lock = new KeyedLock();
   readonly #watched = new Map<string, Watched>();
   readonly #mesh = new MeshFailures();
-  /** The last known names of each flow. A flow can outlast its destination container, whose address then has no name. */
+  /** The last known names of each flow. A flow can outlast the container at its other end, whose address then has no name. */
   readonly #lastNamed = new WeakMap<FlowKey, NamedFlow>();
   /** Containers that stopped in this interval, and may still appear in others' flows. */
   #stopped: LocalContainer[] = [];
@@ -81,7 +81,7 @@ export class FlowCollector {
         const table = watched.tables.get(family);
         if (table === undefined) await this.#install(watched, family);
         // Ignore a failed update, which happens if the container has deleted the table. A later read notices that.
-        else await table.update(this.#overlayAddresses(sandbox, family)).catch(() => undefined);
+        else await table.update(this.#overlayAddresses(sandbox, family), devicesOf(sandbox)).catch(() => undefined);
       }
     });
   }
@@ -157,7 +157,7 @@ export class FlowCollector {
     let table: FlowTable | undefined;
     try {
       table = new FlowTable(sandbox.path, family);
-      await table.install(this.#overlayAddresses(sandbox, family));
+      await table.install(this.#overlayAddresses(sandbox, family), devicesOf(sandbox));
       tables.set(family, table);
     } catch (error) {
       table?.[Symbol.dispose]();
@@ -175,12 +175,14 @@ export class FlowCollector {
       this.#dropped += result?.dropped ?? 1;
       for (const { side, key, counts, isHalfOpen } of result?.flows ?? []) {
         const current = names.name(watched, side, key);
-        const named = current?.destination.nodeId === '' ? (this.#lastNamed.get(key) ?? current) : current;
+        const otherEnd = side === 'outbound' ? 'destination' : 'source';
+        const named = current?.[otherEnd].nodeId === '' ? (this.#lastNamed.get(key) ?? current) : current;
         if (named === undefined) continue;
         // Leave out the probes with which the agents test published ports.
         if (isHalfOpen && named.source.kind === 'node' && named.via === 'published') continue;
-        if (side === 'outbound' && named.destination.nodeId !== '') this.#lastNamed.set(key, named);
-        this.#totals.addFlow({ ...named, ...counts });
+        if (named[otherEnd].nodeId !== '') this.#lastNamed.set(key, named);
+        // Conntrack never sees a reply to a copy, because an answer does not come from the group's address.
+        this.#totals.addFlow({ ...named, ...counts, ...(isCopy(named) && { unanswered: 0 }) });
       }
       if (result !== undefined) continue;
       // Forget a table that cannot be read, because a container with CAP_NET_ADMIN can flush it. The next `sync` installs it again.
@@ -189,6 +191,8 @@ export class FlowCollector {
     }
   }
 }
+
+const devicesOf = ({ endpoints }: SandboxRecord): string[] => endpoints.map(({ endpoint }) => endpoint.device);
 
 function familiesOf({ endpoints }: SandboxRecord): Family[] {
   return (['ipv4', 'ipv6'] as const).filter((family) => endpoints.some((record) => innerOf(record)[family] !== ''));

@@ -1,14 +1,23 @@
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
-import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/health/telemetry.ts';
+import { groupKindOf, type Flow, type FlowCounts, type FlowPeer } from '../../proto/model/health/telemetry.ts';
 import { memoize } from '../../proto/base/memoize.ts';
+import { formatAddress, sizeOf } from '../../proto/model/network/cidr.ts';
 import { hasTarget, publishes } from '../../proto/model/network/port-range.ts';
 import { bindingRanges } from '../network/ports/binding-ranges.ts';
-import { innerAddress, innerOf } from '../network/gateway/addresses.ts';
-import { parseSubnets, subnetHas } from '../network/ip.ts';
+import { innerAddress, innerOf, substitutedBy } from '../network/gateway/addresses.ts';
+import { familyOf, parseSubnets, subnetHas } from '../network/ip.ts';
 import type { NetworkModel } from '../network/model.ts';
 import type { NetworkIndex } from '../network/network-index.ts';
 import type { Denial } from '../network/policy/denials.ts';
-import { addressesOf, outerOf, withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
+import { endpointUsing, isLinkLocal, linkLocalOf } from '../network/policy/endpoint-addresses.ts';
+import {
+  addressesOf,
+  isGatewayName,
+  outerOf,
+  withoutPrefixLength,
+  type EndpointRecord,
+  type SandboxRecord,
+} from '../network/records.ts';
 import type { Endpoint } from '../network/types.ts';
 import { protocolName, type FlowKey, type Side } from './flow-rules.ts';
 
@@ -21,6 +30,8 @@ export interface LocalContainer {
 }
 
 type PeerIndex = ReadonlyMap<string, FlowPeer>;
+
+const igmp = protocolName(2);
 
 /**
  * Resolves the addresses in flows to containers, services and nodes, using the state at one moment. Indexes are built on first use, so an
@@ -36,9 +47,20 @@ export class FlowNames {
     this.#containers = containers;
   }
 
-  /** Names the two ends of a flow. Returns undefined for an inbound flow that its source container already reports. */
+  /**
+   * Names the two ends of a flow as a network policy sees them. Returns undefined for a flow that its other end reports, and for IGMP,
+   * which only manages groups. Conntrack itself leaves out the IPv6 equivalents.
+   */
   name(container: LocalContainer, side: Side, key: FlowKey): NamedFlow | undefined {
-    return side === 'outbound' ? this.#outbound(container, key) : this.#inbound(container, key);
+    if (key.protocol === igmp) return undefined;
+    const { endpoints } = container.sandbox;
+    const via = broadcastAddresses(endpoints).includes(key.target) ? 'broadcast' : groupKindOf(key.target);
+    // On an overlay, a datagram for a group is one connection for each copy, which only its receiver knows of.
+    if (side === 'inbound') return (via && this.#copy(container, key, via)) ?? this.#inbound(container, key);
+    const isLeftToReceivers =
+      via !== undefined &&
+      endpoints.every(({ endpoint }) => this.#isOverlay(endpoint) || isGatewayName(endpoint.networkName));
+    return isLeftToReceivers ? undefined : this.#outbound(container, key);
   }
 
   /**
@@ -92,13 +114,38 @@ export class FlowNames {
     return found && { kind: 'service', address, name: found.name, service: found.name, nodeId: '' };
   }
 
-  #outbound(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow {
+  #isOverlay({ networkId }: Endpoint): boolean {
+    return this.#view.networks.get(networkId)?.driver === 'overlay';
+  }
+
+  /** Names a copy that another container on an overlay has sent. */
+  #copy(container: LocalContainer, { peer, protocol, port }: FlowKey, via: string): NamedFlow | undefined {
+    if (ownAddresses(container.sandbox.endpoints).includes(peer)) return undefined;
+    const overlays = container.sandbox.endpoints.map(({ endpoint }) => endpoint).filter((one) => this.#isOverlay(one));
+    const endpoint =
+      overlays.find((one) => this.#member(one, peer)) ??
+      overlays.find((one) => isLinkLocal(peer) || isInSubnet(one, substitutedBy(peer) ?? peer));
+    if (endpoint === undefined) return undefined;
+    const unknown = { kind: 'container', address: peer, name: '', service: '', nodeId: '' };
+    const source = this.#member(endpoint, peer) ?? this.#formerMember(endpoint, peer) ?? unknown;
+    const destination = this.container(container, withoutPrefixLength(endpoint[familyOf(peer)]));
+    return { source, destination, protocol, port, network: endpoint.networkName, via };
+  }
+
+  #outbound(container: LocalContainer, key: FlowKey): NamedFlow {
+    const { peer, protocol, port } = key;
+    const own = ownAddresses(container.sandbox.endpoints);
+    // If the container forwards one of its own ports, the client's target says nothing about the destination.
+    const target = own.includes(key.target) ? peer : key.target;
     const endpoints = container.sandbox.endpoints.map(({ endpoint }) => endpoint);
     const sourceOn = (endpoint: Endpoint | undefined): FlowPeer =>
-      this.container(container, withoutPrefixLength(endpoint?.[peer.includes(':') ? 'ipv6' : 'ipv4'] ?? ''));
+      this.container(container, own.includes(peer) ? peer : endpoint && sourceAddress(endpoint, peer));
     for (const endpoint of endpoints) {
       // If the task has gone, fall back to the virtual IP, which still identifies the service.
-      const destination = this.#member(endpoint, peer) ?? this.#member(endpoint, target);
+      const destination =
+        this.#member(endpoint, peer) ??
+        this.#member(endpoint, target) ??
+        (protocol === 'udp' ? this.#formerMember(endpoint, peer) : undefined);
       if (destination === undefined) continue;
       const via = peer !== target || destination.kind === 'service' ? 'vip' : '';
       return { source: sourceOn(endpoint), destination, protocol, port, network: endpoint.networkName, via };
@@ -120,9 +167,8 @@ export class FlowNames {
     const { peer, target } = key;
     const endpoints = container.sandbox.endpoints.map(({ endpoint }) => endpoint);
     const arrival = endpoints.find((endpoint) => addressesOf(endpoint).includes(target));
-    const isOverlay = this.#view.networks.get(arrival?.networkId ?? '')?.driver === 'overlay';
     if (
-      (isOverlay && arrival !== undefined && !passesGateway(arrival, peer)) ||
+      (arrival !== undefined && this.#isOverlay(arrival) && !passesGateway(arrival, peer)) ||
       endpoints.some((endpoint) => this.#member(endpoint, peer) !== undefined)
     )
       return undefined;
@@ -158,11 +204,20 @@ export class FlowNames {
     return { kind: 'node', address, name, service: '', nodeId };
   }
 
+  /** The container that last had an address. A job can send to a group, get its answers and end between two reads of the counters. */
+  #formerMember({ networkId }: Endpoint, address: string): FlowPeer | undefined {
+    const state = this.#view.states.get(networkId);
+    const endpoint = state?.lastEndpoints.get(substitutedBy(address) ?? address);
+    return endpoint && peerOf(state, endpoint, address);
+  }
+
   #member({ networkId }: Endpoint, address: string): FlowPeer | undefined {
     this.#local ??= new Map(
       this.#containers.flatMap((container) =>
-        container.sandbox.endpoints.flatMap(({ endpoint }) =>
-          addressesOf(endpoint).map((own) => [`${endpoint.networkId} ${own}`, this.container(container, own)] as const),
+        container.sandbox.endpoints.flatMap((record) =>
+          interfaceAddresses(record).map(
+            (own) => [`${record.endpoint.networkId} ${own}`, this.container(container, own)] as const,
+          ),
         ),
       ),
     );
@@ -171,15 +226,34 @@ export class FlowNames {
   }
 }
 
+const interfaceAddresses = memoize((record: EndpointRecord): readonly string[] => [
+  ...addressesOf(innerOf(record)),
+  linkLocalOf(record.endpoint),
+]);
+
+const ownAddresses = memoize((records: readonly EndpointRecord[]) => records.flatMap((one) => interfaceAddresses(one)));
+
+const broadcastAddresses = memoize((records: readonly EndpointRecord[]) =>
+  parseSubnets(records.map(({ endpoint }) => endpoint.ipv4))
+    .filter((subnet) => sizeOf(subnet) > 2n)
+    .map((subnet) => formatAddress({ family: 4, value: subnet.base + sizeOf(subnet) - 1n })),
+);
+
+const sourceAddress = (endpoint: Endpoint, peer: string): string =>
+  isLinkLocal(peer) ? linkLocalOf(endpoint) : withoutPrefixLength(endpoint[familyOf(peer)]);
+
+const isInSubnet = ({ ipv4, ipv6 }: Endpoint, address: string): boolean =>
+  parseSubnets([ipv4, ipv6]).some((subnet) => subnetHas(subnet, address));
+
 /** Whether packets between an endpoint and an address leave the endpoint's network. */
-function passesGateway({ ipv4, ipv6, gatewayIpv4, gatewayIpv6 }: Endpoint, address: string): boolean {
-  const isInSubnet = parseSubnets([ipv4, ipv6]).some((subnet) => subnetHas(subnet, address));
-  return gatewayIpv4 !== '' && (!isInSubnet || [gatewayIpv4, gatewayIpv6].includes(address));
+function passesGateway(endpoint: Endpoint, address: string): boolean {
+  const { gatewayIpv4, gatewayIpv6 } = endpoint;
+  return gatewayIpv4 !== '' && (!isInSubnet(endpoint, address) || [gatewayIpv4, gatewayIpv6].includes(address));
 }
 
 function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {
   const [vip] = state.servicesByAddress.get(address);
-  const endpoint = state.endpointAt(address);
+  const endpoint = endpointUsing(state, address);
   if (endpoint === undefined) return vip && { kind: 'service', address, name: vip.name, service: vip.name, nodeId: '' };
   return peerOf(state, endpoint, address);
 }

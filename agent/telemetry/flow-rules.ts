@@ -31,6 +31,9 @@ const loopback = { ipv4: Buffer.from([127]), ipv6: nft.addressBytes('::1') };
 const icmp = { ipv4: { protocol: 1, rejections: [3, 10, 13] }, ipv6: { protocol: 58, rejections: [1, 4] } };
 const probeMark = Buffer.from(Uint32Array.of(probePriority).buffer);
 const tcp = { protocol: 6, flagsOffset: 13, syn: 2 };
+const udp = { protocol: 17 };
+/** The packet type of a frame that was addressed to this interface alone. */
+const unicastType = 0;
 const protocolNames: Readonly<Record<number, string>> = { 1: 'icmp', 6: 'tcp', 17: 'udp', 58: 'icmp', 132: 'sctp' };
 
 export const flowTable = (family: Family): NftTable => ({ family, name: 'tallship-flows' });
@@ -55,8 +58,8 @@ export interface FlowKey {
  * The conntrack fields that make up a counter's key. The source port is left out, so the kernel adds up all connections of a flow. The
  * status separates handshakes from data.
  */
-function keyFields(family: Family, side: Side): ConntrackField[] {
-  const { protocol, port, status } = nft.conntrackField;
+function keyFields(family: Family, side: Side, port: ConntrackField = nft.conntrackField.port): ConntrackField[] {
+  const { protocol, status } = nft.conntrackField;
   const peer = nft.conntrackAddress(family, side === 'outbound' ? 'reply' : 'original', 'source');
   return [peer, nft.conntrackAddress(family, 'original', 'destination'), protocol, port, status];
 }
@@ -77,12 +80,20 @@ export function parseKey(key: Buffer): FlowKey {
 type Hook = 'input' | 'output';
 
 const hooks: readonly Hook[] = ['output', 'input'];
+const baseChains = [...hooks, 'forward'] as const;
 const inboundDirection: Readonly<Record<Hook, Direction>> = { input: 'original', output: 'reply' };
 /** The name of a hook's chain with the checks that packets of established connections skip. */
 const exceptionsOf = (at: Hook): string => `${at}-exceptions`;
+const sideOf = (at: Hook, direction: Direction): Side => (direction === inboundDirection[at] ? 'inbound' : 'outbound');
+/** The name of the chain that counts a forwarded packet as if the container had received (`input`) or sent (`output`) it. */
+const forwardedAs = (at: Hook): string => `forwarded-${at}`;
 const chainOf = (family: Family, name: string): NftChain => ({ table: flowTable(family), name });
 /** Caches the encoded requests that are the same for all containers. */
-const rendered: Record<'table' | 'rules', Partial<Record<Family, readonly KernelRequest[]>>> = { table: {}, rules: {} };
+const rendered: Record<'table' | 'rules' | 'unheard', Partial<Record<Family, readonly KernelRequest[]>>> = {
+  table: {},
+  rules: {},
+  unheard: {},
+};
 
 /** Creates the table in a container's namespace, without the rules of its base chains. */
 export function flowTableRequests(family: Family): readonly KernelRequest[] {
@@ -94,13 +105,27 @@ export function flowTableRequests(family: Family): readonly KernelRequest[] {
       ),
     ),
     nft.newCounterSet(overflowSet(family), [nft.conntrackField.status], 64),
-    ...hooks.map((at) => nft.newChain(chainOf(family, at), { type: 'filter', priority, at })),
+    ...baseChains.map((at) => nft.newChain(chainOf(family, at), { type: 'filter', priority, at })),
     ...hooks.flatMap((at) => exceptionChain(family, at)),
+    ...hooks.flatMap((at) => forwardedChain(family, at)),
   ]);
 }
 
+/** Leaves out the copies of a datagram for which the container has no socket, because a broadcast reaches every container. */
+export function unheardCopyRequests(family: Family): readonly KernelRequest[] {
+  return (rendered.unheard[family] ??= [[nft.loadTransparent, nft.leaveChain], [nft.acceptPacket]].map((ending) =>
+    nft.newRule(chainOf(family, exceptionsOf('input')), [
+      nft.loadPacketType,
+      nft.differsFrom(byte(unicastType)),
+      nft.loadProtocol,
+      nft.matches(byte(udp.protocol)),
+      ...ending,
+    ]),
+  ));
+}
+
 export const flushRuleRequests = (family: Family): KernelRequest[] =>
-  hooks.map((at) => nft.flushChain(chainOf(family, at)));
+  baseChains.map((at) => nft.flushChain(chainOf(family, at)));
 
 /** A container's place on an overlay network. */
 export interface OverlayAddress {
@@ -112,11 +137,21 @@ export interface OverlayAddress {
 
 /**
  * Builds the counting rules, which never drop or change a packet. Connections from other containers on an overlay network are counted only
- * at their source, which halves the cost.
+ * at their source, which halves the cost. A forwarded packet counts where it passes one of `devices`, the interfaces on the container's
+ * networks, because that is where a policy judges it.
  */
-export function flowRuleRequests(family: Family, overlayAddresses: readonly OverlayAddress[]): KernelRequest[] {
+export function flowRuleRequests(
+  family: Family,
+  overlayAddresses: readonly OverlayAddress[],
+  devices: readonly string[],
+): KernelRequest[] {
+  const forwarding = hooks.flatMap((at) =>
+    devices.map((device) =>
+      nft.newRule(chainOf(family, 'forward'), [...nft.passesInterface(at, device), nft.jumpTo(forwardedAs(at))]),
+    ),
+  );
   const skipping = hooks.flatMap((at) => overlayAddresses.flatMap((one) => skippingRules(family, at, one)));
-  return [...skipping, ...(rendered.rules[family] ??= hooks.flatMap((at) => countingRules(family, at)))];
+  return [...forwarding, ...skipping, ...(rendered.rules[family] ??= hooks.flatMap((at) => countingRules(family, at)))];
 }
 
 function skippingRules(family: Family, at: Hook, { address, gateway }: OverlayAddress): KernelRequest[] {
@@ -147,19 +182,52 @@ const inDirection = (direction: Direction): NftExpression[] => [
 function countingRules(family: Family, at: Hook): KernelRequest[] {
   const chain = chainOf(family, at);
   const counting = (['original', 'reply'] as const).map((direction) => {
-    const side = direction === inboundDirection[at] ? 'inbound' : 'outbound';
+    const side = sideOf(at, direction);
     return [...inDirection(direction), ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side))];
   });
   const ignored = [
     [nft.loadConntrack(nft.conntrackAddress(family, 'original', 'destination')), nft.matches(loopback[family])],
     [nft.loadConntrack(nft.conntrackField.mark), nft.matches(probeMark)],
   ];
-  const isException = [nft.loadConntrack(nft.conntrackField.state), nft.differsFrom(state.established)];
   return [
-    nft.newRule(chain, [...isException, nft.jumpTo(exceptionsOf(at))]),
+    nft.newRule(chain, checkExceptions(at)),
     ...[...ignored, ...counting].map((rule) => nft.newRule(chain, [...rule, nft.acceptPacket])),
-    nft.newRule(chain, nft.countIn(overflowSet(family).name, [nft.conntrackField.status])),
+    nft.newRule(chain, countOverflow(family)),
   ];
+}
+
+const checkExceptions = (at: Hook): NftExpression[] => [
+  nft.loadConntrack(nft.conntrackField.state),
+  nft.differsFrom(state.established),
+  nft.jumpTo(exceptionsOf(at)),
+];
+
+const countOverflow = (family: Family): NftExpression[] =>
+  nft.countIn(overflowSet(family).name, [nft.conntrackField.status]);
+
+/** The chain returns after counting, because a packet that is forwarded between the container's networks belongs to two flows. */
+function forwardedChain(family: Family, at: Hook): KernelRequest[] {
+  const chain = chainOf(family, forwardedAs(at));
+  const { protocol, port, translatedPort } = nft.conntrackField;
+  const counting = (['original', 'reply'] as const).flatMap((direction) => {
+    const side = sideOf(at, direction);
+    const countBy = (field: ConntrackField, ...conditions: NftExpression[]): NftExpression[] => [
+      ...inDirection(direction),
+      ...conditions,
+      ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side, field)),
+      nft.leaveChain,
+    ];
+    if (side === 'inbound') return [countBy(port)];
+    // A container that forwards a port may change its number, and the policy sees the new one.
+    const icmpNumber = byte(icmp[family].protocol);
+    return [
+      countBy(translatedPort, nft.loadConntrack(protocol), nft.differsFrom(icmpNumber)),
+      countBy(port, nft.loadConntrack(protocol), nft.matches(icmpNumber)),
+    ];
+  });
+  // The kernel refuses a jump from the `forward` hook to the exceptions of `input`, because they look up sockets.
+  const rules = [checkExceptions('output'), ...counting, countOverflow(family)];
+  return [nft.newChain(chain), ...rules.map((rule) => nft.newRule(chain, rule))];
 }
 
 function exceptionChain(family: Family, at: Hook): KernelRequest[] {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { createNamespace, deleteNamespace } from '../host/index.ts';
+import { createNamespace, deleteNamespace, Netlink, type KernelRequest } from '../host/index.ts';
 import { elementsMax, type Family } from './flow-rules.ts';
 import { FlowTable, type CountedFlow } from './flow-table.ts';
 
@@ -157,4 +157,20 @@ test('installing again replaces the table, and removing it leaves nothing', asyn
   await table.remove();
   assert.equal(run('nft', 'list', 'ruleset'), '');
   await assert.rejects(table.read(), { errno: 'ENOENT' });
+});
+
+// This test comes last, because the process remembers that the module is missing.
+test('a kernel without nft_socket still counts flows', async (t) => {
+  const transact: Netlink['transact'] = Reflect.get(Netlink.prototype, 'transact');
+  const misspelled = ({ body, ...request }: KernelRequest): KernelRequest => ({
+    ...request,
+    body: Buffer.from(body.toString('latin1').replace('socket\0', '_ocket\0'), 'latin1'),
+  });
+  t.mock.method(Netlink.prototype, 'transact', function (this: Netlink, requests: readonly KernelRequest[]) {
+    return transact.call(this, requests.map(misspelled));
+  });
+  const { table, run } = await openNamespace(t, 'ipv4');
+  assert.doesNotMatch(run('nft', 'list', 'ruleset'), /socket/);
+  run('bash', '--norc', '-c', '! (: >/dev/tcp/10.9.0.1/81) 2>/dev/null');
+  assert.deepEqual(outcomes((await table.read()).flows), ['81/tcp 1 1 0']);
 });

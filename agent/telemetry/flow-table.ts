@@ -11,6 +11,7 @@ import {
   overflowSet,
   parseKey,
   sides,
+  unheardCopyRequests,
 } from './flow-rules.ts';
 import type { Direction, Family, FlowKey, OverlayAddress, Side } from './flow-rules.ts';
 import { FlowTracker, statusBit } from './flow-tracker.ts';
@@ -41,6 +42,8 @@ const crowdedFlows = elementsMax / 8;
 /** The order in which the counter sets are read. Replies come first, so that an answer is never counted without its attempt. */
 const directions: readonly Direction[] = ['reply', 'original'];
 const statusBytes = 4;
+/** Whether the kernel can look up a packet's socket, which needs the module nft_socket. If it cannot, every copy of a datagram counts. */
+let findsSockets = true;
 
 /**
  * The flow counters of one address family in one network namespace. The object keeps the namespace alive until it is disposed. Calls must
@@ -60,6 +63,7 @@ export class FlowTable implements Disposable {
    */
   #hadFlows = false;
   #overlayAddresses: readonly OverlayAddress[] = [];
+  #devices: readonly string[] = [];
 
   constructor(namespace: string, family: Family) {
     using resources = new DisposableStack();
@@ -70,29 +74,37 @@ export class FlowTable implements Disposable {
   }
 
   /** Creates the counting table, replacing one that an earlier agent left. */
-  async install(overlayAddresses: readonly OverlayAddress[] = []): Promise<void> {
+  async install(overlayAddresses: readonly OverlayAddress[] = [], devices: readonly string[] = []): Promise<void> {
     // Delete the old table only if it exists. A deletion makes the kernel wait for an RCU grace period, which would delay a starting
     // container.
     const isPresent = await readCounters(this.#netlink, overflowSet(this.#family)).then(
       () => true,
       () => false,
     );
-    await this.#netlink.transact([
+    const requests = [
       ...(isPresent ? [deleteTable(flowTable(this.#family))] : []),
       ...flowTableRequests(this.#family),
-      ...flowRuleRequests(this.#family, overlayAddresses),
-    ]);
-    this.#overlayAddresses = overlayAddresses;
+      ...flowRuleRequests(this.#family, overlayAddresses, devices),
+    ];
+    const optional = findsSockets ? unheardCopyRequests(this.#family) : [];
+    try {
+      await this.#netlink.transact([...requests, ...optional]);
+    } catch (error) {
+      if (optional.length === 0 || missingKernelFeature(error) === undefined) throw error;
+      await this.#netlink.transact(requests);
+      findsSockets = false;
+    }
+    [this.#overlayAddresses, this.#devices] = [overlayAddresses, devices];
   }
 
   /** Rewrites the rules after the container has joined or left a network. The counters are kept. */
-  async update(overlayAddresses: readonly OverlayAddress[]): Promise<void> {
-    if (isEqual(overlayAddresses, this.#overlayAddresses)) return;
+  async update(overlayAddresses: readonly OverlayAddress[], devices: readonly string[] = []): Promise<void> {
+    if (isEqual(overlayAddresses, this.#overlayAddresses) && isEqual(devices, this.#devices)) return;
     await this.#netlink.transact([
       ...flushRuleRequests(this.#family),
-      ...flowRuleRequests(this.#family, overlayAddresses),
+      ...flowRuleRequests(this.#family, overlayAddresses, devices),
     ]);
-    this.#overlayAddresses = overlayAddresses;
+    [this.#overlayAddresses, this.#devices] = [overlayAddresses, devices];
   }
 
   remove(): Promise<void> {

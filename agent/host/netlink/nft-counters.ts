@@ -35,6 +35,8 @@ export const conntrackField = {
   mark: { key: 3, bytes: 4, type: 19 },
   protocol: { key: 10, bytes: 4, type: 12 },
   port: { key: 12, direction: conntrackDirection.original, bytes: 4, type: 13 },
+  /** The destination port after DNAT. For ICMP, it is the ID of an echo request. */
+  translatedPort: { key: 11, direction: conntrackDirection.reply, bytes: 4, type: 13 },
 } as const satisfies Record<string, ConntrackField>;
 
 export function conntrackAddress(
@@ -74,6 +76,9 @@ export const setConntrackMark: NftExpression = expression('ct', numbered([2, con
 /** Loads the packet's priority, in host byte order. */
 export const loadPriority: NftExpression = expression('meta', numbered([1, register], [2, 2]));
 
+/** Loads one byte that says how the frame was addressed (PACKET_* in linux/if_packet.h). */
+export const loadPacketType: NftExpression = expression('meta', numbered([1, register], [2, 19]));
+
 /** Counts the packet under its key. The rule continues only if the set had room. */
 export function countIn(set: string, fields: readonly ConntrackField[]): NftExpression[] {
   return [
@@ -109,6 +114,12 @@ export const differsFrom = (value: Buffer): NftExpression =>
 export const acceptPacket: NftExpression = expression('immediate', [
   ...numbered([1, 0]),
   { type: 2, value: [{ type: 2, value: numbered([1, 1]) }] },
+]);
+
+/** The `return` verdict, which continues in the calling chain. */
+export const leaveChain: NftExpression = expression('immediate', [
+  ...numbered([1, 0]),
+  { type: 2, value: [{ type: 2, value: numbered([1, -5]) }] },
 ]);
 
 export interface SetCounter {

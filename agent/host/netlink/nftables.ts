@@ -57,7 +57,7 @@ const message = {
   newElements: 12,
   deleteElements: 14,
 } as const;
-const hookNumbers = { prerouting: 0, input: 1, output: 3, postrouting: 4 } as const;
+const hookNumbers = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 } as const;
 const setFlag = { anonymous: 1, constant: 2, map: 8 };
 /** Data types by which `nft` prints values. The kernel interprets only verdicts. */
 const valueType = { number: 4, ipv4: 7, ipv6: 8, verdict: 0xffffff00 } as const;

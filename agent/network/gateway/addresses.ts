@@ -27,6 +27,12 @@ function substituteFor(ipv4: string): string {
   return formatAddress({ family: 6, value: substitutePrefix.value | value });
 }
 
+/** The IPv4 address for which an address is the substitute, or undefined if it is none. */
+export function substitutedBy(address: string): string | undefined {
+  const offset = (parseAddress(address)?.value ?? 0n) ^ substitutePrefix.value;
+  return offset >> 32n === 0n ? formatAddress({ family: 4, value: offset }) : undefined;
+}
+
 /** The subnets between a network's containers and its gateway. */
 export function innerSubnets({ subnets }: NetworkRecord): readonly Pick<SubnetRecord, 'cidr' | 'gateway'>[] {
   if (subnets.some(({ cidr }) => familyOf(cidr) === 'ipv6')) return subnets;

@@ -13,10 +13,10 @@ import {
 } from '../../host/index.ts';
 import { innerAddress } from '../gateway/addresses.ts';
 import { canonical, familyOf } from '../ip.ts';
-import { memoize } from '../../../proto/base/memoize.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import { addressesOf } from '../records.ts';
 import { gatewayRulesOf, type Nodes } from './gateway-rules.ts';
+import { endpointUsing, linkLocalOf } from './endpoint-addresses.ts';
 import { macOf, rulesOf, type Guard } from './guard.ts';
 import { addElement, removeElement, reported } from './ruleset.ts';
 
@@ -77,17 +77,6 @@ function isDenied(
   return judgeConnection({ ...how, source, destination, protocol }).outcome === 'denied';
 }
 
-/** The endpoint's IPv6 link-local address, which the kernel derives from its MAC address (modified EUI-64, RFC 4291). */
-function linkLocalOf(endpoint: NetworkEndpoint): string {
-  const bytes = Buffer.from(macOf(endpoint).replaceAll(':', ''), 'hex');
-  const id = Buffer.from([bytes.readUInt8(0) ^ 2, ...bytes.subarray(1, 3), 0xff, 0xfe, ...bytes.subarray(3)]);
-  return canonical(`fe80::${id.toString('hex').replace(/....(?!$)/g, '$&:')}`);
-}
-
-const byLinkLocal = memoize(
-  ({ index }: NetworkIndex['revision']) => new Map(index.endpoints.values().map((one) => [linkLocalOf(one), one])),
-);
-
 /**
  * Checks the open overlay connections of the `changed` containers. It reads each container's own conntrack table, which shows who opened a
  * connection and which task is behind a virtual IP. Only the policies of this host's containers (`guards`) count, because this host's copy
@@ -115,9 +104,7 @@ export async function reviewOverlay(
     const own = [...addressesOf(record.endpoint).map(canonical), linkLocalOf(task)];
     const endpointAt = (address: string): NetworkEndpoint | undefined => {
       if (own.includes(address)) return task;
-      return address.startsWith('fe80:')
-        ? index && byLinkLocal(index.revision).get(address)
-        : index?.endpointAt(address);
+      return index && endpointUsing(index, address);
     };
     const sockets: SocketEnds[] = [];
     using netlink = Netlink.open(sandbox.path, 'netfilter');

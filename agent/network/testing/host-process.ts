@@ -1,7 +1,9 @@
 import { createInterface } from 'node:readline';
-import { systemClock } from '../../../proto/base/index.ts';
+import { systemClock, type Log } from '../../../proto/base/index.ts';
+import type { Flow } from '../../../proto/model/health/telemetry.ts';
 import { createNameServers } from '../../dns/index.ts';
 import { Netlink, type KernelRequest } from '../../host/index.ts';
+import type { FlowCollector } from '../../telemetry/flow-collector.ts';
 import { openNetwork } from '../index.ts';
 import { wireguardDeviceOf } from './lab.ts';
 
@@ -14,18 +16,19 @@ const [, , directory = ''] = process.argv;
 // Tests put fake programs there.
 process.env['PATH'] = `${directory}/bin:${process.env['PATH']}`;
 const warnings: string[] = [];
+const log: Pick<Log, 'warn'> = {
+  warn: (details: unknown, message: string = '') => {
+    warnings.push(message);
+    process.stderr.write(`${message} ${JSON.stringify(details)}\n`);
+  },
+};
 const network = await openNetwork({
   stateDirectory: `${directory}/state`,
   runDirectory: `${directory}/run`,
   wireguardDevice: wireguardDeviceOf(directory),
   nameServers: createNameServers(undefined, systemClock),
   clock: systemClock,
-  log: {
-    warn: (details, message) => {
-      warnings.push(message);
-      process.stderr.write(`${message} ${JSON.stringify(details)}\n`);
-    },
-  },
+  log,
 });
 
 /** Makes the kernel answer as if it lacked a kind of qdisc or filter, by misspelling that kind in every request. */
@@ -40,6 +43,18 @@ function hideKind(kind: string): void {
   };
 }
 
+let collector: FlowCollector | undefined;
+
+/** Returns the flows since the previous call. A container's flows are counted from the first call after its start. */
+async function collectFlows(): Promise<Flow[]> {
+  const { FlowCollector } = await import('../../telemetry/flow-collector.ts');
+  const view = network.model;
+  const serviceOf = (id: string): string => view.sandboxes.get(id)?.request.containerName.split('.')[0] ?? '';
+  collector ??= new FlowCollector({ view, serviceOf, clock: systemClock, log });
+  for (const id of view.sandboxes.keys()) await collector.sync(id);
+  return (await collector.collect(new Set())).flows;
+}
+
 interface Call {
   readonly id: number;
   readonly call: string;
@@ -48,7 +63,8 @@ interface Call {
 
 async function answer(line: string): Promise<void> {
   const { id, call, args }: Call = JSON.parse(line);
-  const target = [network, network.model, { warnings: () => warnings, hideKind }].find((each) => call in each) ?? {};
+  const target =
+    [network, network.model, { warnings: () => warnings, hideKind, collectFlows }].find((each) => call in each) ?? {};
   const method: unknown = Reflect.get(target, call);
   try {
     const result: unknown = typeof method === 'function' ? await Reflect.apply(method, target, args) : undefined;

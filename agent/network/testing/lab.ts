@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decode, encode } from 'dns-packet';
+import type { Flow } from '../../../proto/model/health/telemetry.ts';
 import {
   Netlink,
   addAddress,
@@ -55,11 +56,16 @@ type Methods =
   | 'setNodes'
   | 'setPublished'
   | 'warnings'
-  | 'hideKind';
+  | 'hideKind'
+  | 'collectFlows';
 
 /** The model's methods change the desired state, and wait for no reconciler. */
 type Calls = HostNetwork &
-  Omit<NetworkModel, keyof HostNetwork> & { warnings(): string[]; hideKind(kind: string): void };
+  Omit<NetworkModel, keyof HostNetwork> & {
+    warnings(): string[];
+    hideKind(kind: string): void;
+    collectFlows(): Flow[];
+  };
 
 export interface TestHost {
   readonly number: number;

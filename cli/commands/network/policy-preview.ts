@@ -1,9 +1,10 @@
 /** Builds the part of a deploy's plan that shows which recorded traffic the new network policies would block. */
 import { timeoutSignal } from '../../../proto/base/clock.ts';
+import type { Network } from '../../../proto/gen/tallship/v1/Network.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { nameRules } from '../../../proto/model/network/policy.ts';
-import { historyMs } from '../../../proto/model/health/telemetry.ts';
+import { historyMs, isCopy } from '../../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note, printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -13,9 +14,11 @@ import {
   describeConnection,
   hasWorked,
   judgeRecorded,
+  portsToJudge,
   RecordedTraffic,
   withMeshClients,
   type Connection,
+  type Specs,
 } from './recorded-traffic.ts';
 
 export interface BlockedFlow {
@@ -64,20 +67,17 @@ export async function previewPolicies(
   for (const line of gaps.take()) note(io, `warning: flows are incomplete: ${line}`);
   const after = new Map(changed.map((spec) => [spec.name, spec]));
   const nodes = new Map((await control.list('NODE')).map((node) => [node.id, node]));
-  const blocked = blockedFlows(
-    traffic.list().map((one) => withMeshClients(one, nodes)),
-    before,
-    after,
-  );
+  const connections = traffic.list(before).map((one) => withMeshClients(one, nodes));
+  const networks = connections.some(isCopy) ? await control.list('NETWORK') : [];
+  const blocked = blockedFlows(connections, before, after, networks);
   if (traffic.endMs === 0) return blocked;
   const since = `since ${localTime(Math.max(sinceMs, traffic.startMs))}`;
   printMessage(
     io,
     `  network policy: ${blocked.length === 0 ? 'the new rules block no' : 'the new rules do not allow this'} traffic recorded ${since}`,
   );
-  for (const { flow, rule, audit, connections, lastSeenMs } of blocked.slice(0, listedMax)) {
-    const count =
-      connections === 0 ? 'open connection' : `${connections} ${connections === 1 ? 'connection' : 'connections'}`;
+  for (const { flow, rule, audit, connections: total, lastSeenMs } of blocked.slice(0, listedMax)) {
+    const count = total === 0 ? 'open connection' : `${total} ${total === 1 ? 'connection' : 'connections'}`;
     printMessage(
       io,
       `    ! ${flow}: ${audit ? 'audited' : 'blocked'} by ${rule} (${count}, last seen ${localTime(lastSeenMs)})`,
@@ -105,25 +105,55 @@ export async function reportBlocked(context: Context, before: ServiceSpec, after
 }
 
 /** Finds the recorded connections that succeeded, but that the network policies in `changed` treat more strictly than those in `before`. */
-function blockedFlows(
+export function blockedFlows(
   connections: readonly Connection[],
-  before: ReadonlyMap<string, ServiceSpec>,
-  changed: ReadonlyMap<string, ServiceSpec>,
+  before: Specs,
+  changed: Specs,
+  networks: readonly Network[],
 ): BlockedFlow[] {
   const after = new Map([...before, ...changed]);
+  const silenced = networks
+    .filter((one) => stopsCopies(one, after) && !stopsCopies(one, before))
+    .map(({ spec }) => spec.name);
   const found = new Map<string, BlockedFlow>();
   for (const connection of connections.filter(hasWorked)) {
-    const { cause } = judgeRecorded(connection, after);
-    if (cause === undefined || ['denied', cause.outcome].includes(judgeRecorded(connection, before).outcome)) continue;
-    const [flow, rule] = [describeConnection(connection), nameRules(cause)];
+    const cause =
+      isCopy(connection) && silenced.includes(connection.network)
+        ? { rule: `any policy on network ${connection.network}, whose layout is swarm`, audit: false }
+        : stricterRule(connection, before, after);
+    if (cause === undefined) continue;
+    const [flow, { rule, audit }] = [describeConnection(connection), cause];
     const known = found.get(flow + rule);
     found.set(flow + rule, {
       flow,
       rule,
-      audit: cause.outcome === 'audited',
+      audit,
       connections: connection.connections + (known?.connections ?? 0),
       lastSeenMs: Math.max(connection.lastSeenMs, known?.lastSeenMs ?? 0),
     });
   }
   return [...found.values()].toSorted((a, b) => a.flow.localeCompare(b.flow));
+}
+
+function stricterRule(
+  connection: Connection,
+  before: Specs,
+  after: Specs,
+): Pick<BlockedFlow, 'rule' | 'audit'> | undefined {
+  for (const port of portsToJudge(connection, [before, after])) {
+    const { cause } = judgeRecorded({ ...connection, port }, after);
+    if (
+      cause !== undefined &&
+      !['denied', cause.outcome].includes(judgeRecorded({ ...connection, port }, before).outcome)
+    )
+      return { rule: nameRules(cause), audit: cause.outcome === 'audited' };
+  }
+  return undefined;
+}
+
+/** A network with the layout `swarm` carries no multicast or broadcast while any of its services enforces a policy. */
+function stopsCopies({ id, spec: { name }, singleInterface }: Network, specs: Specs): boolean {
+  const enforces = (spec: ServiceSpec): boolean =>
+    spec.task.networks.some(({ network }) => [id, name].includes(network)) && optionsOf(spec).policy?.audit === false;
+  return singleInterface !== true && specs.values().some(enforces);
 }

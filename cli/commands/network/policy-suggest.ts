@@ -35,7 +35,8 @@ export async function suggest(context: Context, given: string | undefined, flags
     control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
   ]);
   const names = new Set(all.map(({ spec }) => spec.name));
-  const traffic = new RecordedTraffic(new Set(services.map(({ spec }) => spec.name)), names);
+  const own = new Set(services.map(({ spec }) => spec.name));
+  const traffic = new RecordedTraffic(own, names);
   const gaps = new FlowGaps();
   // Ignore flows from before the stack's services were created, because they belong to a removed stack of the same name.
   const sinceMs = Math.max(range.sinceMs, Math.min(...services.map(({ createdAtMs }) => createdAtMs)));
@@ -45,7 +46,9 @@ export async function suggest(context: Context, given: string | undefined, flags
   for await (const { reports } of streamReports(control, 'flow', { ...range, sinceMs }))
     for (const report of reports) for (const collector of [gaps, traffic]) collector.add(report);
   for (const line of [...gaps.take(), ...gaps.finishStored(nodes, sinceMs, untilMs)]) note(io, `warning: ${line}`);
-  const connections = traffic.list();
+  const connections = traffic
+    .list(new Map(all.map(({ spec }) => [spec.name, spec])))
+    .filter(({ source, destination }) => own.has(source.service) || own.has(destination.service));
   if (!connections.some(hasWorked))
     throw new AppError(
       'failedPrecondition',

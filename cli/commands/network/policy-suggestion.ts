@@ -185,9 +185,12 @@ function peerOf({ kind, service, address: text }: FlowPeer, { isOverlay }: Conne
  * The rule that allows a protocol and port. Rules can name only TCP, UDP, SCTP and ICMP, so any other protocol needs a rule without a
  * protocol or port.
  */
-function ruleFor(peer: Peer, { protocol, port }: Pick<Connection, 'protocol' | 'port'>): PolicyRule {
-  if (port !== 0 && ['tcp', 'udp', 'sctp'].includes(protocol))
-    return { ...peer, protocol, firstPort: port, lastPort: port };
+function ruleFor(
+  peer: Peer,
+  { protocol, port, ephemeralPorts }: Pick<Connection, 'protocol' | 'port' | 'ephemeralPorts'>,
+): PolicyRule {
+  const [firstPort, lastPort] = ephemeralPorts ?? [port, port];
+  if (port !== 0 && ['tcp', 'udp', 'sctp'].includes(protocol)) return { ...peer, protocol, firstPort, lastPort };
   return { ...peer, protocol: protocol === 'icmp' ? protocol : '', firstPort: 0, lastPort: 0 };
 }
 

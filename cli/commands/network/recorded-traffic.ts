@@ -2,14 +2,26 @@
 import { judgeConnection, partyOfService } from '../../../proto/model/network/policy.ts';
 import type { PolicyParty, PolicyVerdict } from '../../../proto/model/network/policy.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { Node } from '../../../proto/model/index.ts';
-import type { Flow, FlowPeer, NodeReport } from '../../../proto/model/health/telemetry.ts';
+import { optionsOf, type Node } from '../../../proto/model/index.ts';
+import {
+  groupKindOf,
+  isCopy,
+  type Flow,
+  type FlowPeer,
+  type NodeReport,
+} from '../../../proto/model/health/telemetry.ts';
+
+type PortRange = readonly [first: number, last: number];
+/** Service specs by name. */
+export type Specs = ReadonlyMap<string, ServiceSpec>;
 
 /** The flows between two addresses to one port, added up over time. A peer's `service` is the name by which rules match it. */
-export interface Connection extends Pick<Flow, 'source' | 'destination' | 'protocol' | 'port' | 'via'> {
+export interface Connection extends Pick<Flow, 'source' | 'destination' | 'protocol' | 'port' | 'network' | 'via'> {
   readonly isOverlay: boolean;
   /** If the source is a routing mesh address, the addresses of the nodes from which the connection may really have come. */
   readonly sharedBy?: PolicyParty['sharedBy'];
+  /** If the destination's kernel chose `port`, the range from which it will choose the next one. */
+  readonly ephemeralPorts?: PortRange;
   connections: number;
   lastSeenMs: number;
   wasAnswered: boolean;
@@ -26,6 +38,8 @@ const connectionsMax = 100_000;
  * MTU.
  */
 const refusalBytesMax = { tcp: 128, other: 1280 };
+/** The value of `net.ipv4.ip_local_port_range` in a new network namespace, for both address families. */
+const defaultEphemeralPorts: PortRange = [32_768, 60_999];
 
 export class RecordedTraffic {
   /** The services that `stack run` jobs were made from, which need not be deployed. */
@@ -37,7 +51,10 @@ export class RecordedTraffic {
   readonly #wanted: ReadonlySet<string>;
   readonly #services: ReadonlySet<string>;
 
-  /** `wanted` names the services whose inbound and outbound flows are kept. `services` names all existing services, except one-off jobs. */
+  /**
+   * `wanted` names the services whose inbound and outbound flows are kept. All copies are kept too, because a third service's policy can
+   * stop them. `services` names all existing services, except one-off jobs.
+   */
   constructor(wanted: ReadonlySet<string>, services: ReadonlySet<string>) {
     this.#wanted = wanted;
     this.#services = services;
@@ -49,13 +66,32 @@ export class RecordedTraffic {
     for (const flow of flows) if (flow.denial?.audit !== true) this.#addFlow(flow, endMs);
   }
 
-  list(): Connection[] {
-    return [...this.#connections.values()];
+  /**
+   * Lists the connections. An answer to a multicast or broadcast datagram is a connection to the port that the datagram came from, which
+   * is ephemeral unless the sender has bound it.
+   */
+  list(specs: Specs): Connection[] {
+    const connections = [...this.#connections.values()];
+    const pairOf = (from: FlowPeer, to: FlowPeer): string =>
+      `${from.service || from.address} ${to.service || to.address}`;
+    const copies = connections.filter((one) => isCopy(one) && one.protocol === 'udp');
+    const byPair = Map.groupBy(copies, ({ source, destination }) => pairOf(source, destination));
+    return connections.map((one) => {
+      const { source, destination, port } = one;
+      const mayAnswer = one.isOverlay && one.protocol === 'udp' && !isCopy(one);
+      const questions = mayAnswer ? byPair.get(pairOf(destination, source)) : undefined;
+      // The group's own port is fixed, wherever it lies.
+      if (questions === undefined || questions.some((question) => question.port === port)) return one;
+      const [first, last] = ephemeralPortsOf(specs.get(destination.service));
+      return first <= port && port <= last ? { ...one, ephemeralPorts: [first, last] } : one;
+    });
   }
 
   #addFlow(flow: Flow, endMs: number): void {
-    const { protocol, port, via, connections, refused } = flow;
-    const isOverlay = flow.network !== '';
+    const { protocol, port, network, via, connections, refused } = flow;
+    // No rule matches a group. Older agents report what a container sends to one, as do containers on other networks than overlays.
+    if (groupKindOf(flow.destination.address) !== undefined) return;
+    const isOverlay = network !== '';
     // Treat a container's connection to a published port as going to a host. The part from that host to the task is recorded as a separate
     // flow.
     const isToHost = !isOverlay && flow.destination.kind === 'service' && flow.source.kind === 'container';
@@ -63,7 +99,7 @@ export class RecordedTraffic {
     const destination = this.#peerOf(
       isToHost ? { ...flow.destination, kind: 'node', name: '', service: '' } : flow.destination,
     );
-    if (!this.#wanted.has(source.service) && !this.#wanted.has(destination.service)) return;
+    if (!isCopy(flow) && !this.#wanted.has(source.service) && !this.#wanted.has(destination.service)) return;
     const key = [
       source.service,
       source.address,
@@ -73,9 +109,19 @@ export class RecordedTraffic {
       protocol,
       port,
       isOverlay,
+      isCopy(flow),
     ].join(' ');
     const counts = { connections: 0, lastSeenMs: 0, wasAnswered: false, wasRefused: false };
-    const total = this.#connections.get(key) ?? { source, destination, protocol, port, via, isOverlay, ...counts };
+    const total = this.#connections.get(key) ?? {
+      source,
+      destination,
+      protocol,
+      port,
+      network,
+      via,
+      isOverlay,
+      ...counts,
+    };
     this.#connections.set(key, total);
     total.connections += connections;
     total.lastSeenMs = Math.max(total.lastSeenMs, endMs);
@@ -95,6 +141,26 @@ export class RecordedTraffic {
     this.jobSources.add(source);
     return { ...peer, service: source };
   }
+}
+
+function ephemeralPortsOf(spec: ServiceSpec | undefined): PortRange {
+  const [first, last] = spec?.task.container.sysctls['net.ipv4.ip_local_port_range']?.match(/\d+/g) ?? [];
+  return first === undefined || last === undefined ? defaultEphemeralPorts : [Number(first), Number(last)];
+}
+
+/** The ports to judge a connection by: the recorded one, and each later one at which a verdict of one of the `versions` may change. */
+export function portsToJudge(
+  { source, destination, port, ephemeralPorts }: Connection,
+  versions: readonly Specs[],
+): number[] {
+  if (ephemeralPorts === undefined) return [port];
+  const [first, last] = ephemeralPorts;
+  const edges = versions
+    .flatMap((specs) => [source, destination].flatMap(({ service }) => specs.get(service) ?? []))
+    .map((spec) => optionsOf(spec).policy)
+    .flatMap((policy) => [...(policy?.allowFrom?.rules ?? []), ...(policy?.allowTo?.rules ?? [])])
+    .flatMap(({ firstPort, lastPort }) => [firstPort, lastPort + 1]);
+  return [port, first, ...edges.filter((edge) => first < edge && edge <= last)];
 }
 
 /**
@@ -122,7 +188,7 @@ export function withMeshClients(connection: Connection, nodes: ReadonlyMap<strin
   };
 }
 
-export function judgeRecorded(connection: Connection, specs: ReadonlyMap<string, ServiceSpec>): PolicyVerdict {
+export function judgeRecorded(connection: Connection, specs: Specs): PolicyVerdict {
   const partyOf = ({ service, address }: FlowPeer): PolicyParty => {
     const spec = specs.get(service);
     return spec === undefined ? { service, address } : partyOfService({ spec }, address);
@@ -136,9 +202,9 @@ export function judgeRecorded(connection: Connection, specs: ReadonlyMap<string,
 }
 
 /** Formats a connection, such as `shop_web -> shop_db:5432/tcp`. */
-export function describeConnection({ source, destination, protocol, port }: Connection): string {
+export function describeConnection({ source, destination, protocol, port, ephemeralPorts }: Connection): string {
   const from = source.kind === 'external' ? 'external' : source.service || source.name || source.address;
   const name = destination.service || destination.name || destination.address || 'external';
   if (port === 0) return `${from} -> ${name} (${/^\d/.test(protocol) ? 'protocol ' : ''}${protocol})`;
-  return `${from} -> ${name.includes(':') ? `[${name}]` : name}:${port}/${protocol}`;
+  return `${from} -> ${name.includes(':') ? `[${name}]` : name}:${ephemeralPorts?.join('-') ?? port}/${protocol}`;
 }

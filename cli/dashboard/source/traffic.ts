@@ -3,6 +3,7 @@ import { judgeConnection, nameRules, partyOfService } from '../../../proto/model
 import {
   failureCount,
   FlowTotals,
+  isCopy,
   type Flow,
   type NodeReport,
   type PathSample,
@@ -115,16 +116,19 @@ function flowsOf(reports: readonly NodeReport[], services: Services, { nodes }: 
   const node = nodes.find(({ id }) => id === reports[0]?.nodeId);
   const groups = Map.groupBy(
     reports.flatMap(({ flows }) => flows),
-    ({ source, destination: to, protocol, port, denial }) =>
-      `${source.service || source.name} ${to.service || to.address} ${to.nodeId} ${protocol} ${port} ${denial?.rule} ${denial?.audit}`,
+    ({ source, destination: to, protocol, port, via, denial }) =>
+      `${source.service || source.name} ${isCopy({ via }) && source.nodeId} ${to.service || to.address} ${to.nodeId} ${protocol} ${port} ${denial?.rule} ${denial?.audit}`,
   );
   return [...groups.values()].map((flows) => {
     const worst = flows.reduce((a, b) => (failureCount(b) > failureCount(a) ? b : a));
     const sum = (count: (flow: Flow) => number): number => flows.reduce((total, flow) => total + count(flow), 0);
-    // For a denied flow, take the source host from the flow itself, because the node that reports a denial may be the destination's.
+    // For a denial or a copy, take the source host from the flow itself, because the reporting node may be the destination's.
     const { denial } = worst;
     return {
-      from: { ...sourceOf(worst, services), hostId: (denial && worst.source.nodeId) || (node?.id ?? '') },
+      from: {
+        ...sourceOf(worst, services),
+        hostId: ((denial !== undefined || isCopy(worst)) && worst.source.nodeId) || (node?.id ?? ''),
+      },
       to: destinationOf(worst, services),
       protocol: worst.protocol,
       port: worst.port,

@@ -54,6 +54,15 @@ export function failureCount({
   return refused + unanswered + stalled;
 }
 
+/** Whether a flow counts the copies of multicast or broadcast datagrams that reached one container. Its receiver's node reports it. */
+export const isCopy = ({ via }: Pick<Flow, 'via'>): boolean => via === 'multicast' || via === 'broadcast';
+
+/** The kind of group that an address in canonical form stands for, if any. A subnet's broadcast address is not recognized. */
+export function groupKindOf(address: string): 'multicast' | 'broadcast' | undefined {
+  if (address === '255.255.255.255') return 'broadcast';
+  return /^(22[4-9]\.|23\d\.|ff[\da-f]{2}:)/.test(address) ? 'multicast' : undefined;
+}
+
 /** Adds up flows, and failed lookups, that differ only in their counts. */
 export class FlowTotals {
   readonly #flows = new Map<string, Flow>();

@@ -25,7 +25,8 @@ export interface FlowInput {
    */
   'network'?: (string);
   /**
-   * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), or empty for directly.
+   * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), `multicast`, `broadcast`,
+   * or empty for directly.
    */
   'via'?: (string);
   /**
@@ -75,7 +76,8 @@ export interface Flow {
    */
   'network': (string);
   /**
-   * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), or empty for directly.
+   * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), `multicast`, `broadcast`,
+   * or empty for directly.
    */
   'via': (string);
   /**
