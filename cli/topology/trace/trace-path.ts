@@ -85,8 +85,8 @@ export function findContainers({ hosts }: Topology, reference: string): TraceEnd
 
 /** Parses a destination such as `api`, `api:8080`, `10.0.1.7:80`, `fd00::7` or `[fd00::7]:80`. The port is 0 if none is given. */
 export function parseTarget(text: string): { readonly name: string; readonly port: number } {
-  if (/:\d+\/udp$/.test(text)) throw new AppError('invalid', `cannot test ${text}: only TCP ports can be tested`);
-  const [, inBrackets, plain, digits] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+)(?:\/tcp)?)?$/.exec(text) ?? [];
+  if (/:\d+\/(?!tcp$)/i.test(text)) throw new AppError('invalid', `cannot test ${text}: only TCP ports can be tested`);
+  const [, inBrackets, plain, digits] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+)(?:\/tcp)?)?$/i.exec(text) ?? [];
   const name = inBrackets ?? plain;
   if (name === undefined) return { name: text, port: 0 };
   const port = Number(digits ?? 0);

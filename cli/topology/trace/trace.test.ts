@@ -60,7 +60,8 @@ test('containers are found by task, service and id, targets with and without a p
   ]);
   assert.throws(() => parseTarget('api:70000'), /invalid port/);
   assert.deepEqual(parseTarget('api:80/tcp'), { name: 'api', port: 80 });
-  assert.throws(() => parseTarget('api:53/udp'), /only TCP ports/);
+  for (const text of ['api:53/udp', 'api:53/UDP', '[fd00::7]:9/sctp'])
+    assert.throws(() => parseTarget(text), /only TCP ports/);
   assert.deepEqual(backendsOf(topology, pathFromSender('10.0.1.5').from, '10.0.1.2'), ['10.0.1.4', '10.0.1.5']);
 });
 
