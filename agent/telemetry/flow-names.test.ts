@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gatewayDenial, overlayDenial, type Denial } from '../network/policy/denials.ts';
-import type { EndpointRecord } from '../network/records.ts';
+import { gatewayNetworkName, type EndpointRecord, type NetworkRecord } from '../network/records.ts';
 import { testGuard, testNode, testTask } from '../network/testing/policies.ts';
 import { FlowNames } from './flow-names.ts';
+import type { Side } from './flow-rules.ts';
 
 const db = testTask('db', { host: 1, number: 11 });
 const web = testTask('web', { host: 2, number: 12 });
@@ -80,4 +81,41 @@ test("a denial of a node's address in the routing mesh names both nodes that may
     return names.denied(denial ?? assert.fail()).source.name;
   });
   assert.deepEqual(clients, ['host2 or host1', 'host2']);
+});
+
+test('traffic for a group counts as copies only where it is known to be on an overlay', () => {
+  const { sandbox, record } = testGuard(db);
+  const overlay: NetworkRecord = {
+    id: 'net1',
+    name: 'net1',
+    driver: 'overlay',
+    scope: 'cluster',
+    createdAtMs: 0,
+    subnets: [],
+    internal: false,
+    attachable: false,
+    options: {},
+    labels: {},
+    device: '',
+    vni: 1,
+    mtu: 0,
+  };
+  const view = { nodeId: 'node1', nodes: [], states: new Map(), sandboxes: new Map(), published: [] };
+  const onOverlay = new FlowNames({ ...view, networks: new Map([['net1', overlay]]) }, []);
+  const on = (networkId: string, ipv4: string): EndpointRecord => ({
+    ...record,
+    endpoint: { ...record.endpoint, networkId, networkName: networkId, ipv4 },
+  });
+  const alone = [on('net1', '10.1.0.11/24')];
+  const withGateway = [...alone, on(gatewayNetworkName, '172.18.0.7/16')];
+  const name = (endpoints: EndpointRecord[], side: Side, peer: string, target = peer): string | undefined => {
+    const container = { sandbox: { ...sandbox, endpoints }, service: 'db' };
+    const flow = onOverlay.name(container, side, { peer, target, protocol: 'udp', port: 5353 });
+    return flow && `${flow.source.kind} > ${flow.destination.kind} [${flow.via}]`;
+  };
+  assert.equal(name(alone, 'outbound', '224.0.0.251'), undefined);
+  assert.equal(name(withGateway, 'outbound', '224.0.0.251'), 'container > external []');
+  assert.equal(name(withGateway, 'outbound', '10.1.0.255'), undefined);
+  assert.equal(name(alone, 'inbound', 'fe80::9', 'ff02::fb'), 'container > container [multicast]');
+  assert.equal(name(withGateway, 'inbound', 'fe80::9', 'ff02::fb'), 'external > container []');
 });

@@ -12,7 +12,6 @@ import type { Denial } from '../network/policy/denials.ts';
 import { endpointUsing, isLinkLocal, linkLocalOf } from '../network/policy/endpoint-addresses.ts';
 import {
   addressesOf,
-  isGatewayName,
   outerOf,
   withoutPrefixLength,
   type EndpointRecord,
@@ -54,12 +53,11 @@ export class FlowNames {
   name(container: LocalContainer, side: Side, key: FlowKey): NamedFlow | undefined {
     if (key.protocol === igmp) return undefined;
     const { endpoints } = container.sandbox;
-    const via = broadcastAddresses(endpoints).includes(key.target) ? 'broadcast' : groupKindOf(key.target);
+    const subnet = endpoints.find((record) => broadcastAddresses(record).includes(key.target));
+    const via = subnet === undefined ? groupKindOf(key.target) : 'broadcast';
     // On an overlay, a datagram for a group is one connection for each copy, which only its receiver knows of.
     if (side === 'inbound') return (via && this.#copy(container, key, via)) ?? this.#inbound(container, key);
-    const isLeftToReceivers =
-      via !== undefined &&
-      endpoints.every(({ endpoint }) => this.#isOverlay(endpoint) || isGatewayName(endpoint.networkName));
+    const isLeftToReceivers = via !== undefined && this.#areOverlays(subnet === undefined ? endpoints : [subnet]);
     return isLeftToReceivers ? undefined : this.#outbound(container, key);
   }
 
@@ -118,13 +116,21 @@ export class FlowNames {
     return this.#view.networks.get(networkId)?.driver === 'overlay';
   }
 
+  /** Counters do not name the interface, so a group or link-local address is known to be on an overlay only if there is nothing else. */
+  #areOverlays(records: readonly EndpointRecord[]): boolean {
+    return records.every(({ endpoint }) => this.#isOverlay(endpoint));
+  }
+
   /** Names a copy that another container on an overlay has sent. */
   #copy(container: LocalContainer, { peer, protocol, port }: FlowKey, via: string): NamedFlow | undefined {
-    if (ownAddresses(container.sandbox.endpoints).includes(peer)) return undefined;
-    const overlays = container.sandbox.endpoints.map(({ endpoint }) => endpoint).filter((one) => this.#isOverlay(one));
+    const { endpoints } = container.sandbox;
+    if (ownAddresses(endpoints).includes(peer)) return undefined;
+    const overlays = endpoints.map(({ endpoint }) => endpoint).filter((one) => this.#isOverlay(one));
     const endpoint =
       overlays.find((one) => this.#member(one, peer)) ??
-      overlays.find((one) => isLinkLocal(peer) || isInSubnet(one, substitutedBy(peer) ?? peer));
+      overlays.find((one) =>
+        isLinkLocal(peer) ? this.#areOverlays(endpoints) : isInSubnet(one, substitutedBy(peer) ?? peer),
+      );
     if (endpoint === undefined) return undefined;
     const unknown = { kind: 'container', address: peer, name: '', service: '', nodeId: '' };
     const source = this.#member(endpoint, peer) ?? this.#formerMember(endpoint, peer) ?? unknown;
@@ -233,8 +239,8 @@ const interfaceAddresses = memoize((record: EndpointRecord): readonly string[] =
 
 const ownAddresses = memoize((records: readonly EndpointRecord[]) => records.flatMap((one) => interfaceAddresses(one)));
 
-const broadcastAddresses = memoize((records: readonly EndpointRecord[]) =>
-  parseSubnets(records.map(({ endpoint }) => endpoint.ipv4))
+const broadcastAddresses = memoize(({ endpoint }: EndpointRecord) =>
+  parseSubnets([endpoint.ipv4])
     .filter((subnet) => sizeOf(subnet) > 2n)
     .map((subnet) => formatAddress({ family: 4, value: subnet.base + sizeOf(subnet) - 1n })),
 );

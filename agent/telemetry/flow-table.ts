@@ -90,9 +90,9 @@ export class FlowTable implements Disposable {
     try {
       await this.#netlink.transact([...requests, ...optional]);
     } catch (error) {
-      if (optional.length === 0 || missingKernelFeature(error) === undefined) throw error;
+      if (optional.length === 0) throw error;
       await this.#netlink.transact(requests);
-      findsSockets = false;
+      if (missingKernelFeature(error) !== undefined) findsSockets = false;
     }
     [this.#overlayAddresses, this.#devices] = [overlayAddresses, devices];
   }

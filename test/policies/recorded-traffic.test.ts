@@ -217,7 +217,7 @@ test("the preview lists all copies on a network with Swarm's layout once any ser
   assert.equal(blocked[0], 'mc_talk -> mc_far:7600/udp: any policy on network net1, whose layout is swarm');
 });
 
-test('only ports that the kernel may have picked become a range, and groups in the flows of older agents are ignored', () => {
+test('only ports that the kernel may have picked become a range, and IGMP in the flows of older agents is ignored', () => {
   const [sender, receiver] = [talk, far].map(({ serviceId, ipv4 }) => ({ service: serviceId, address: ipv4 }));
   const udp = { protocol: 'udp', network: 'net1' };
   const recorded = [

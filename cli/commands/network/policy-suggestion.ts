@@ -15,7 +15,7 @@ import { isFinal, isJob, optionsOf, type Service, type Task } from '../../../pro
 import { allowFromLabel, allowToLabel, formatRules } from '../../../proto/model/network/policy-labels.ts';
 import { problemsOfPolicyNetworks } from '../../../proto/model/network/policy-problems.ts';
 import { coversPort, type PolicyRule } from '../../../proto/model/network/policy.ts';
-import type { FlowPeer } from '../../../proto/model/health/telemetry.ts';
+import { groupKindOf, type FlowPeer } from '../../../proto/model/health/telemetry.ts';
 import { expandPorts } from '../../../proto/model/network/port-range.ts';
 import { listSome } from '../../output/units.ts';
 import { describeConnection, hasWorked, type Connection } from './recorded-traffic.ts';
@@ -177,7 +177,7 @@ function peerOf({ kind, service, address: text }: FlowPeer, { isOverlay }: Conne
   const address = parseAddress(text);
   if (address === undefined) return external;
   const isPrivate = privateSubnets.flatMap((one) => parseCidr(one) ?? []).some((one) => containsAddress(one, address));
-  if (kind === 'external' && !isPrivate) return external;
+  if (kind === 'external' && !isPrivate && groupKindOf(text) === undefined) return external;
   return { kind: 'PEER_SUBNET', peer: `${formatAddress(address)}/${bitsOf(address.family)}` };
 }
 

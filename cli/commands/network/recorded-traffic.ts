@@ -3,13 +3,7 @@ import { judgeConnection, partyOfService } from '../../../proto/model/network/po
 import type { PolicyParty, PolicyVerdict } from '../../../proto/model/network/policy.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { optionsOf, type Node } from '../../../proto/model/index.ts';
-import {
-  groupKindOf,
-  isCopy,
-  type Flow,
-  type FlowPeer,
-  type NodeReport,
-} from '../../../proto/model/health/telemetry.ts';
+import { isCopy, type Flow, type FlowPeer, type NodeReport } from '../../../proto/model/health/telemetry.ts';
 
 type PortRange = readonly [first: number, last: number];
 /** Service specs by name. */
@@ -38,6 +32,7 @@ const connectionsMax = 100_000;
  * MTU.
  */
 const refusalBytesMax = { tcp: 128, other: 1280 };
+const igmp = '2';
 /** The value of `net.ipv4.ip_local_port_range` in a new network namespace, for both address families. */
 const defaultEphemeralPorts: PortRange = [32_768, 60_999];
 
@@ -72,13 +67,17 @@ export class RecordedTraffic {
    */
   list(specs: Specs): Connection[] {
     const connections = [...this.#connections.values()];
-    const pairOf = (from: FlowPeer, to: FlowPeer): string =>
-      `${from.service || from.address} ${to.service || to.address}`;
-    const copies = connections.filter((one) => isCopy(one) && one.protocol === 'udp');
-    const byPair = Map.groupBy(copies, ({ source, destination }) => pairOf(source, destination));
+    const nameOf = ({ service, address }: FlowPeer): string => service || address;
+    const pairOf = (from: FlowPeer, to: FlowPeer): string => `${nameOf(from)} ${nameOf(to)}`;
+    const datagrams = connections.filter(({ protocol }) => protocol === 'udp');
+    const byPair = Map.groupBy(datagrams.filter(isCopy), ({ source, destination }) => pairOf(source, destination));
+    // An answer goes straight to the sender's address, so a port that was reached in any other way is one that its service has bound.
+    const bound = new Set(
+      datagrams.flatMap(({ destination, port, via }) => (via ? `${nameOf(destination)} ${port}` : [])),
+    );
     return connections.map((one) => {
       const { source, destination, port } = one;
-      const mayAnswer = one.isOverlay && one.protocol === 'udp' && !isCopy(one);
+      const mayAnswer = one.isOverlay && one.protocol === 'udp' && !bound.has(`${nameOf(destination)} ${port}`);
       const questions = mayAnswer ? byPair.get(pairOf(destination, source)) : undefined;
       // The group's own port is fixed, wherever it lies.
       if (questions === undefined || questions.some((question) => question.port === port)) return one;
@@ -89,8 +88,8 @@ export class RecordedTraffic {
 
   #addFlow(flow: Flow, endMs: number): void {
     const { protocol, port, network, via, connections, refused } = flow;
-    // No rule matches a group. Older agents report what a container sends to one, as do containers on other networks than overlays.
-    if (groupKindOf(flow.destination.address) !== undefined) return;
+    // Older agents report IGMP. No connection depends on it, and only a rule for every protocol would allow it.
+    if (protocol === igmp) return;
     const isOverlay = network !== '';
     // Treat a container's connection to a published port as going to a host. The part from that host to the task is recorded as a separate
     // flow.
