@@ -22,6 +22,7 @@ export interface HostFacts {
   readonly hasSeccomp: boolean;
   /** Whether the host supports block I/O weights, which need the BFQ scheduler or the iocost controller. */
   readonly hasBlockWeights: boolean;
+  readonly hasMemoryController: boolean;
 }
 
 export function hostFacts(): HostFacts {
@@ -31,6 +32,7 @@ export function hostFacts(): HostFacts {
     hasAppArmor: existsSync('/sys/kernel/security/apparmor/profiles'),
     hasSeccomp: /^Seccomp:/m.test(readFileSync('/proc/self/status', 'utf8')),
     hasBlockWeights: hasBlockWeights(readFileSync('/proc/self/cgroup', 'utf8')),
+    hasMemoryController: cgroupControllers().includes('memory'),
   };
 }
 

@@ -14,7 +14,7 @@ export async function addContainers(scrape: Scrape, runtime: Source): Promise<vo
   scrape.table(await readRows(runtime, containers), labelsOf, {
     container_cpu_seconds_total: ['CPU time used', (row) => row.cpuTotalNs / 1e9],
     container_cpu_throttled_seconds_total: ['Time held back by the CPU limit', (row) => row.throttledNs / 1e9],
-    container_memory_bytes: ['Memory in use, without inactive page cache', (row) => row.memoryBytes],
+    container_memory_bytes: ['Memory in use, without inactive page cache', (row) => row.memoryBytes || undefined],
     container_memory_limit_bytes: ['Memory limit, if there is one', (row) => row.memoryLimitBytes || undefined],
     container_network_receive_bytes_total: ['Bytes received', (row) => traffic(row, 'rxBytes')],
     container_network_transmit_bytes_total: ['Bytes sent', (row) => traffic(row, 'txBytes')],

@@ -196,7 +196,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   sample(ref: string): UsageSample {
-    return sampleUsage(this.#context.facts.cgroupMode, cgroupPathOf(this.#context, this.#running(ref)));
+    return sampleUsage(this.#context.facts, cgroupPathOf(this.#context, this.#running(ref)));
   }
 
   stats(ref: string): Promise<Usage> {

@@ -8,7 +8,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { roomFor } from '../scheduler/index.ts';
 import { previewTransaction, type Transaction, type View } from '../store/index.ts';
 import { DataPreview } from '../volumes/index.ts';
-import { measure } from './measure.ts';
+import { measure, type Measurement } from './measure.ts';
 import { planReplicas, type Recommendation } from './plan.ts';
 import { averagingMs, type Samples } from './samples.ts';
 
@@ -54,7 +54,8 @@ export function assess(
   if (off !== undefined) return { replicas, status: statusOf(`off: ${off}`), history: [] };
 
   const tasks = view.tasksOfService(service.id).filter(isActive);
-  const { metrics, isComplete, silent } = measure(view, service, policy, samples, nowMs);
+  const measurement = measure(view, service, policy, samples, nowMs);
+  const { metrics, isComplete } = measurement;
   // Do not scale down during an update, because that could remove a task whose failure is about to trigger a rollback.
   const isUpdating = ['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   const mayShrink = isComplete && !isUpdating;
@@ -68,14 +69,23 @@ export function assess(
   }
   // Keep the stored status during the first averaging period, because a new leader has not yet received the nodes' reports.
   if (Math.abs(nowMs - samples.startedAtMs) < averagingMs) return { replicas, status: stored, history };
-  const hosts = silent.map((id) => view.get('NODE', id)?.description.hostname ?? id).toSorted();
   const obstacle =
     (room && `cannot scale up: ${room.reason}`) ??
-    (hosts.length > 0 ? `cannot scale down: no statistics from ${summarize(hosts)}` : undefined) ??
+    explainGap(view, measurement) ??
     (plan.exceedsMax ? `cannot scale up: the load needs more than max=${policy.max}` : undefined) ??
     (failingCount(service, tasks) > 0 ? 'cannot scale down: a replica keeps failing' : undefined) ??
     (tasks.some(isBlocked) ? 'cannot scale down: a replica has no node' : undefined);
   return { replicas, status: statusOf(obstacle), history };
+}
+
+/** Names the statistics that are missing, and what the autoscaler cannot do without them. */
+function explainGap(view: View, { silent, withoutMemory, isUnknown }: Measurement): string | undefined {
+  const hosts = (ids: readonly string[]): string =>
+    summarize(ids.map((id) => view.get('NODE', id)?.description.hostname ?? id).toSorted());
+  const effect = isUnknown ? 'cannot scale' : 'cannot scale down';
+  if (silent.length > 0) return `${effect}: no statistics from ${hosts(silent)}`;
+  if (withoutMemory.length === 0) return undefined;
+  return `${effect}: no memory statistics from ${hosts(withoutMemory)}; enable the memory cgroup controller there`;
 }
 
 /**

@@ -17,10 +17,14 @@ export const warmUpMs = 30_000;
 
 export interface Measurement {
   readonly metrics: readonly Metric[];
-  /** True if every replica was measured and no node's statistics are overdue. */
+  /** True if every replica was measured for every target, and no node's statistics are overdue. */
   readonly isComplete: boolean;
   /** The IDs of the nodes whose statistics are overdue. */
   readonly silent: readonly string[];
+  /** The IDs of the nodes that report a replica without its memory, although the policy has a memory target. */
+  readonly withoutMemory: readonly string[];
+  /** True if no target has any measurement, so the count can move in neither direction. */
+  readonly isUnknown: boolean;
 }
 
 /** Computes a service's load from the nodes' recent reports. Has no side effects. */
@@ -32,6 +36,7 @@ export function measure(
   nowMs: number,
 ): Measurement {
   const silent = new Set<string>();
+  const withoutMemory = new Set<string>();
   const usageOf = (task: Task): { cpu: number; memory: number } | undefined => {
     const goodSinceMs = pastTime(task.status.goodSinceMs, nowMs);
     const reported = samples.recent(task.nodeId, nowMs).filter(({ tasks }) => tasks.has(task.id));
@@ -41,6 +46,7 @@ export function measure(
       receivedAtMs < fromMs ? [] : (tasks.get(task.id) ?? []),
     );
     if (stats.length === 0) return undefined;
+    if (policy.memoryPercent > 0 && stats.some(({ memoryBytes }) => memoryBytes === 0)) withoutMemory.add(task.nodeId);
     const full = fullUsageOf(task.spec);
     const percent = (key: keyof typeof full): number =>
       full[key] && (100 * sum(stats.map((one) => one[key]))) / stats.length / full[key];
@@ -71,8 +77,13 @@ export function measure(
   ];
   return {
     metrics: metrics.filter(({ target }) => target > 0),
-    isComplete: measured.length >= spec.replicas && silent.size === 0 && !hasNoRate,
+    isComplete: measured.length >= spec.replicas && silent.size + withoutMemory.size === 0 && !hasNoRate,
     silent: [...silent],
+    withoutMemory: [...withoutMemory],
+    isUnknown:
+      !(policy.cpuPercent > 0 && measured.length > 0) &&
+      total('memory') * policy.memoryPercent === 0 &&
+      rates.length === 0,
   };
 }
 

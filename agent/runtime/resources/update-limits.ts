@@ -16,12 +16,17 @@ import { saveRecord } from '../records.ts';
 import { cgroupPathOf } from '../spec-context.ts';
 import type { ContainerEntry } from '../container-entry.ts';
 
-/** Drops the limits that this kernel does not support. As in Docker, a container runs without its block I/O weights. */
+/**
+ * Drops the limits that this kernel does not support. As in Docker, a container runs without its block I/O weights, and without the soft
+ * limit of its memory reservation, for which the scheduler still keeps room.
+ */
 export function possibleLimits(
   requested: Limits,
-  { hasBlockWeights, cgroupMode }: Pick<HostFacts, 'hasBlockWeights' | 'cgroupMode'>,
+  { hasBlockWeights, hasMemoryController, cgroupMode }: HostFacts,
 ): Limits {
-  const limits: Limits = cgroupMode === 'v2' ? withoutV1Limits(requested) : requested;
+  const { memoryReservationBytes: _soft, ...unreserved } = requested;
+  const kept = hasMemoryController ? requested : unreserved;
+  const limits: Limits = cgroupMode === 'v2' ? withoutV1Limits(kept) : kept;
   if (hasBlockWeights) return limits;
   const { blkioWeight: _, blkioWeightDevices: __, ...possible } = limits;
   return possible;

@@ -81,8 +81,8 @@ function figuresOf(
   return {
     cpuCores: total?.cpuCores ?? null,
     cpuCoresMax: peak('cpuCores'),
-    memoryBytes: total?.memoryBytes ?? null,
-    memoryBytesMax: peak('memoryBytes'),
+    memoryBytes: total?.memoryBytes || null,
+    memoryBytesMax: peak('memoryBytes') || null,
     memoryLimitBytes: memoryLimitBytes || null,
     stepMs,
     samples: samples.map((sample) => {

@@ -46,6 +46,19 @@ test('missing figures are not shown as zero, and missing or old ones get a warni
   assert.match(warningsOf(usage, 600_000).join('\n'), /^a last .* 10 minutes ago\ndown is down.*\nsilent has not.*$/);
 });
 
+test('tasks whose memory is not measured show their CPU alone', async () => {
+  const partial = reports.map((report) => ({
+    ...report,
+    containers: report.containers.map((one) => (report.nodeId === 'a' ? { ...one, memoryBytes: 0 } : one)),
+  }));
+  const [partly, web] = [usageOf(nodes, partial), services.slice(0, 1)];
+  assert.deepEqual(await listLines(serviceListing([]), serviceRows(partly, web), { format }), ['web 150.00% -']);
+  assert.deepEqual(
+    taskRows(partly, web).map(({ memoryBytes }) => memoryBytes),
+    [null, 100],
+  );
+});
+
 test('a service with a domain shows its requests, summed over the nodes that are up', async () => {
   const labels = { 'tallship.domain': 'shop.example.org' };
   const routed = ['shop', 'quiet'].map((name) => decode('Service', encode('Service', { spec: { name, labels } })));

@@ -80,7 +80,7 @@ export function taskRows(usage: readonly NodeUsage[], services: readonly Service
       service,
       node: node.description.hostname,
       cpuCores: used.cpuCores,
-      memoryBytes: used.memoryBytes,
+      memoryBytes: used.memoryBytes || null,
       memoryLimitBytes: used.memoryLimitBytes || null,
     })),
   );
@@ -100,7 +100,7 @@ export function serviceRows(usage: readonly NodeUsage[], services: readonly Serv
       name,
       tasks: tasks.length,
       cpuCores: sum('cpuCores'),
-      memoryBytes: sum('memoryBytes'),
+      memoryBytes: tasks.some(({ memoryBytes }) => memoryBytes === null) ? null : sum('memoryBytes'),
       memoryLimitBytes: isLimited ? sum('memoryLimitBytes') : null,
       ...(domainOf(service) && requestRates(reports, name)),
     };

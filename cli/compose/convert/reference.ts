@@ -44,7 +44,7 @@ const realtime =
   'Real-time scheduling needs cgroup v1 and a real-time budget in the parent cgroup, or else the task fails.';
 const weights = 'A kernel without I/O weights ignores the weight.';
 const reservation =
-  'A task is placed only on a node that has this much unreserved memory. The value is also a soft limit, which recent kernels ignore on cgroup v1.';
+  'A task is placed only on a node that has this much unreserved memory. The value is also a soft limit, which needs the memory cgroup controller, and which recent kernels ignore on cgroup v1.';
 const plainMetadata = 'Labels are metadata by which you can filter lists.';
 const metadata = `${plainMetadata} [Labels that begin with \`tallship.\`](labels.md) also change behaviour.`;
 

@@ -31,7 +31,7 @@ function taskUsageOf(tasks: readonly ContainerStats[]): ServiceUsage {
   const isLimited = tasks.every(({ memoryLimitBytes }) => memoryLimitBytes > 0);
   return {
     cpuPercent: 100 * sum('cpuCores'),
-    memoryBytes: sum('memoryBytes'),
+    memoryBytes: tasks.every(({ memoryBytes }) => memoryBytes > 0) ? sum('memoryBytes') : undefined,
     memoryLimitBytes: isLimited ? sum('memoryLimitBytes') : undefined,
   };
 }

@@ -45,7 +45,7 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   ],
   'missing cgroup controllers': [
     { facts: factsWith('missing-controller memory\nmissing-controller pids') },
-    /^warning kernel tasks with memory or pids limits cannot start; boot without cgroup_disable, or on a Raspberry Pi with cgroup_enable=memory$/,
+    /^warning kernel tasks with memory or pids limits cannot start, containers' memory is not measured, and memory reservations only decide placement; boot without cgroup_disable, or on a Raspberry Pi with cgroup_enable=memory$/,
   ],
   'a disk that cannot be measured': [facts({ freeBytes: NaN }), /^warning disk not tested/],
   'a clock that cannot be read': [facts({ clockOffsetMs: NaN }), /^warning clock not tested/],

@@ -16,7 +16,9 @@ export function memoryLow(): Check {
     kind: 'memory-low',
     remember: ({ stats, containers }) => ({
       stats,
-      largest: containers.toSorted((a, b) => b.memoryBytes - a.memoryBytes)[0],
+      largest: containers
+        .filter(({ memoryBytes }) => memoryBytes > 0)
+        .toSorted((a, b) => b.memoryBytes - a.memoryBytes)[0],
     }),
     judge(node, { stats: { memoryBytes, memoryTotalBytes }, largest }, { isOpen }) {
       const share = memoryTotalBytes === 0 ? 0 : memoryBytes / memoryTotalBytes;

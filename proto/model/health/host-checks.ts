@@ -171,7 +171,10 @@ function checkKernel({ facts }: Subject): Verdict {
   if (modules !== '') return warning(`cannot find the modules ${modules}; reboot if the kernel was upgraded`);
   if (missingControllers.length > 0) {
     const remedy = 'boot without cgroup_disable, or on a Raspberry Pi with cgroup_enable=memory';
-    return warning(`tasks with ${missingControllers.join(' or ')} limits cannot start; ${remedy}`);
+    const unmeasured = missingControllers.includes('memory')
+      ? ", containers' memory is not measured, and memory reservations only decide placement"
+      : '';
+    return warning(`tasks with ${missingControllers.join(' or ')} limits cannot start${unmeasured}; ${remedy}`);
   }
   return isOlder(kernel, '6.1') ? advice(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
 }

@@ -15,6 +15,8 @@ class Shop {
   /** What a task uses besides, during its first 20 seconds. */
   startCores = 0;
   readonly silent = new Set<string>();
+  /** The nodes without the memory cgroup controller. */
+  readonly withoutMemory = new Set<string>();
   /** Each count that the service has had. */
   readonly counts: number[] = [];
   readonly cluster: DomainCluster['cluster'];
@@ -95,7 +97,7 @@ class Shop {
           service: 'shop_web',
           cpuCores:
             this.load.cpuCores / serving.length + (clock.now() - status.goodSinceMs < 20_000 ? this.startCores : 0),
-          memoryBytes: Math.round(this.load.memoryBytes / serving.length),
+          memoryBytes: this.withoutMemory.has(nodeId) ? 0 : Math.round(this.load.memoryBytes / serving.length),
         }));
       const requests = [{ service: 'shop_web', responses: [0, (5 * this.load.requestsPerSecond) / agents.length] }];
       const report = { nodeId, startMs: clock.now() - 5000, endMs: clock.now(), containers, requests };
@@ -106,6 +108,25 @@ class Shop {
 }
 
 describe('the autoscaler', { concurrency: true }, () => {
+  it('follows the CPU on nodes that cannot measure memory, but does not take that memory for unused', async (t) => {
+    const resources = { reservations: { memory: '10M' } };
+    const shop = await Shop.start(t, byCpu, { resources });
+    for (const { nodeId } of shop.cluster.agents) shop.withoutMemory.add(nodeId);
+    shop.load.cpuCores = 2.4;
+    await shop.reaches(4);
+    shop.load.cpuCores = 1.8;
+    await shop.reaches(3);
+    assert.match(await shop.deploy('web', `${byCpu},memory=50`, { resources }), /^0 /);
+    shop.load.cpuCores = 2.4;
+    await shop.reaches(4);
+    shop.load.cpuCores = 0;
+    await shop.says(/^cannot scale down: no memory statistics from .*memory cgroup controller/);
+    await shop.pass(90_000);
+    assert.equal(shop.state, '4 web');
+    assert.match(await shop.deploy('web', 'min=2,max=10,memory=50,window=30s', { resources }), /^0 /);
+    await shop.says(/^cannot scale: no memory statistics from /);
+  });
+
   it('follows the CPU up and down without flapping, and writes nothing in between', async (t) => {
     const shop = await Shop.start(t, 'min=2,max=10,cpu=60');
     assert.equal(shop.state, '2 web');

@@ -13,7 +13,7 @@ export interface ContainerStatsInput {
   'cpuCores'?: (number | string);
   /**
    * The memory in use, without the inactive page cache, as in `docker stats`. In a merged report, a container that ran for a part of the
-   * interval counts with that part.
+   * interval counts with that part. It is 0 if the node cannot measure it, for lack of the memory cgroup controller.
    */
   'memoryBytes'?: (number | string | Long);
   /**
@@ -32,7 +32,7 @@ export interface ContainerStats {
   'cpuCores': (number);
   /**
    * The memory in use, without the inactive page cache, as in `docker stats`. In a merged report, a container that ran for a part of the
-   * interval counts with that part.
+   * interval counts with that part. It is 0 if the node cannot measure it, for lack of the memory cgroup controller.
    */
   'memoryBytes': (number);
   /**
