@@ -21,6 +21,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
+import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { fetchTaskLog, withEnding, type TaskLog } from './rollout-error.ts';
 
 export interface WaitOptions {
@@ -107,8 +108,10 @@ function judgeRestart(service: Service, before: Service, tasks: readonly Task[])
   const progress = judgeIn(isStuck ? ofAnyVersion : service, before, tasks);
   // The restarted tasks may begin to fail before the wait does, and `judge` counts only the later failures.
   const { condition, maxAttempts } = service.spec.task.restart;
-  const isLastAttempt = ({ attemptsAtMs }: Task): boolean =>
-    condition === 'RESTART_NONE' || (maxAttempts > 0 && attemptsAtMs.length >= maxAttempts);
+  const isLastAttempt = (task: Task): boolean =>
+    condition === 'RESTART_NONE' ||
+    (maxAttempts > 0 && task.attemptsAtMs.length >= maxAttempts) ||
+    hasFailedMigration(task);
   const failedTask = tasks.findLast((task) => isWanted(task) && hasFailed(task) && isLastAttempt(task));
   if (progress.state === 'working' && failedTask !== undefined && hasStoppedByFailure(tasks))
     return { ...progress, state: 'failed', detail: reasonOf(failedTask), failedTask };

@@ -28,7 +28,7 @@ import { describeReruns, restoredSpecs } from './job-wait.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { forgetPreview, keptVariablesWarnings } from './preview-removal.ts';
-import { assess, isAtFullStrength } from './progress.ts';
+import { assess, isSafeToRetry } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { removeObjects } from './removal.ts';
 import { retriedServices } from './rollback-jobs.ts';
@@ -244,7 +244,7 @@ export class DeploymentUpdate {
     resume(this.#tx, id);
     const service = this.#tx.get('SERVICE', id);
     if (service !== undefined) retryPreparationFor(this.#tx, service);
-    if (service?.update.state === 'UPDATE_PAUSED' && isAtFullStrength(service, this.#tx.view.tasksOfService(id)))
+    if (service?.update.state === 'UPDATE_PAUSED' && isSafeToRetry(service, this.#tx.view.tasksOfService(id)))
       this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
     for (const task of service && this.#deployment.options.rerunsExited ? exitedTasks(this.#tx.view, service) : [])
       this.#tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN' });

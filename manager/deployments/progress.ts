@@ -21,6 +21,7 @@ import {
   type Goal,
 } from '../../proto/model/services/convergence.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
+import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
@@ -319,8 +320,13 @@ function startWarning(service: Service, tasks: readonly Task[]): string | undefi
   return stuck && `${service.spec.name}: ${stuck.status.error}`;
 }
 
-/** Whether all of a service's replicas are serving. While one is down, retrying the same spec would only take the next one down. */
-export function isAtFullStrength({ spec }: Service, tasks: readonly Task[]): boolean {
+/**
+ * Whether a paused update may be tried again. While a replica is down, the same spec would only take the next one down. A failed migration
+ * is retried in the slot that it left empty, before any other replica stops.
+ */
+export function isSafeToRetry(service: Service, tasks: readonly Task[]): boolean {
+  if (tasks.some((task) => blocksSpec(task, service))) return true;
+  const { spec } = service;
   const wanted = isGlobal(spec.mode) ? new Set(tasks.filter(isActive).map(slotOf)).size : spec.replicas;
   return new Set(tasks.filter(isServing).map(slotOf)).size >= wanted;
 }

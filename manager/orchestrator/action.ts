@@ -1,3 +1,4 @@
+import type { HookRole } from '../../proto/model/services/pre-start.ts';
 import type { LastBaseline } from '../../proto/gen/tallship/v1/LastBaseline.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
@@ -28,7 +29,7 @@ export type Action =
   /** Cancels the move of a task that an automatic rebalance has chosen. */
   | { readonly type: 'stay'; readonly taskId: string }
   /** Makes a task run or skip the `pre_start` hooks that its service's replicas share. */
-  | { readonly type: 'decideHooks'; readonly taskId: string; readonly runs: boolean }
+  | { readonly type: 'decideHooks'; readonly taskId: string; readonly role: HookRole }
   /** Lets a prepared task start. */
   | { readonly type: 'release'; readonly taskId: string }
   /**

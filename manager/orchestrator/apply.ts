@@ -55,7 +55,7 @@ export function applyAction(
       });
     case 'decideHooks':
       return withTask(tx, action.taskId, (task) => {
-        const labels = withSharedHooks(task.labels, action.runs ? 'once' : 'skipped');
+        const labels = withSharedHooks(task.labels, action.role);
         if (awaitsHooks(task)) tx.patch('TASK', task.id, { labels });
       });
     case 'recover':

@@ -1,5 +1,6 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
 import type { Plan } from './action.ts';
 import { crashesUntil, restartTime } from './restart.ts';
@@ -19,6 +20,12 @@ interface Job {
 export function planJob(slots: readonly Slot[], job: Job): void {
   keepSchedule(slots, job);
   if (job.service.waits) return;
+  // End the run, because its other tasks would wait for the failed hooks forever.
+  if (slots.some(({ ended }) => ended.some((task) => blocksSpec(task, job.service)))) {
+    for (const { id } of slots.flatMap(({ runners }) => runners))
+      job.plan.add({ type: 'stop', taskId: id, desiredState: 'SHUTDOWN' });
+    return;
+  }
   for (const slot of slots) stopOthers(slot, job);
   const open = slots.filter((slot) => !hasCompleted(slot, job));
   const idle = open.filter((slot) => slot.runners.length === 0 && slot.stopping.length === 0 && !job.held.has(slot));

@@ -4,6 +4,7 @@ import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '.
 import { hasFailed, isFailingCheck } from '../../proto/model/services/task-status.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { isReplica, lastRunOf } from '../../proto/model/services/replica-identity.ts';
+import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
 import { mayOverlap } from '../../proto/model/cluster/shutdown.ts';
 import { Plan } from './action.ts';
@@ -46,7 +47,7 @@ import {
 } from './succession.ts';
 import { updatedSlots, type UpdatedSlots } from './spare-slots.ts';
 import type { Turns } from './member-turns.ts';
-import { planSharedHooks } from './shared-hooks.ts';
+import { hookAllowance, planSharedHooks } from './shared-hooks.ts';
 import { settleTimes } from './settle-times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
 
@@ -206,7 +207,7 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
       ? slots.flatMap(({ runners }) => runners).find((task) => isDirty(task) && isGood(task))
       : undefined;
   const job = rollout.keepsOldSpec ? undefined : awaitJob(slots, isDirty, base, snapshot);
-  let { allowance } = rollout;
+  let allowance = hookAllowance(slots, service, rollout);
   for (const slot of free) {
     promoteCanaries(slot, canary);
     if (rollout.keepsOldSpec && restoreOldTask(slot, context)) continue;
@@ -398,9 +399,11 @@ function fillSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
     (wasLostWhileMoving(slot) ? 0 : undefined);
   if (restartMs === undefined) {
     // The restart policy has given up on this slot, so only an update starts it again, when the slot's turn comes. A retried update may
-    // also reuse the slot in which its earlier attempt failed.
-    const isRetried = rollout.isOnTrial === true && hasFailed(newest) && newest.specVersion < service.specVersion;
-    const starts = mayUpdate && (isOutdated || isRetried);
+    // also reuse the slot in which its earlier attempt failed. A failed migration's slot needs no turn, because its new task waits for the hooks.
+    const isRetried = !isOutdated && hasFailed(newest) && newest.specVersion < service.specVersion;
+    const starts = isRetried
+      ? hasFailedMigration(newest) || (mayUpdate && rollout.isOnTrial === true)
+      : mayUpdate && isOutdated;
     if (starts) start(slot, { waits, notBeforeMs: 0, predecessor: newest }, context);
     return starts;
   }

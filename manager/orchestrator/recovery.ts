@@ -2,6 +2,7 @@
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
+import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { hasFailed, isFailingCheck } from '../../proto/model/services/task-status.ts';
 import { isPaused, isRecovering } from '../../proto/model/services/update-state.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
@@ -37,6 +38,7 @@ function runsOnce(view: View, service: Service): boolean {
 export function mayRecover(view: View, service: Service, mountsData: boolean): boolean {
   const { id, spec, update, baseline, removing } = service;
   if (removing || runsOnce(view, service)) return false;
+  if (view.tasksOfService(id).some((task) => blocksSpec(task, service))) return false;
   if (update.state === 'ROLLBACK_PAUSED') return true;
   if (!mountsData && spec.task.restart.condition !== 'RESTART_ANY') return false;
   if (slotsOf(view, service).some(isFailing)) return true;

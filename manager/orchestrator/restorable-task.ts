@@ -1,4 +1,5 @@
 import { isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { awaitsHooks, hasHookRole } from '../../proto/model/services/pre-start.ts';
 import { hasCrashed } from '../../proto/model/services/release-crashes.ts';
 import { isFailingCheck } from '../../proto/model/services/task-status.ts';
 import type { OutageFacts } from './outage-facts.ts';
@@ -27,7 +28,9 @@ export function restorableTask(slot: Slot, { service, outage }: Context): Task |
   // Look past a waiting task to its predecessor, because a crashed task may already have a replacement that waits for the restart delay.
   const last = newest.desiredState === 'TASK_READY' && slot.runners.includes(newest) ? slot.tasks[1] : newest;
   const hasFailed = last !== undefined && !isOld(last) && (failedEarly(last, spec.update) || hasCrashed(last));
-  if (!(isUnhealthy || hasFailed) || slot.lost.length > 0) return undefined;
+  // The slot's first new task may be waiting for a migration that has failed in another slot.
+  const isStranded = hasHookRole(spec, 'once') && awaitsHooks(newest) && slot.tasks.slice(1, 2).some(isOld);
+  if (!(isUnhealthy || hasFailed || isStranded) || slot.lost.length > 0) return undefined;
   const old = slot.tasks.find((task) => isOld(task) && task.status.goodSinceMs !== 0);
   // Do not restore a task that ended by itself, such as a migration, because the update did not stop it.
   if (old === undefined || isWanted(old) || !['RUNNING', 'SHUTDOWN'].includes(old.status.state)) return undefined;

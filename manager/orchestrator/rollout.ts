@@ -4,6 +4,7 @@ import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
+import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { crashedInService } from '../../proto/model/services/release-crashes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
@@ -118,10 +119,11 @@ export function assessRollout(
   const attempts = slots.map((slot) => attemptOf(slot, update, failsUpdate, isDirty));
   const unplaced = new Set(slots.filter((slot) => lacksRoom(slot, update, findNode)));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
-  if (
+  const isOverLimit =
     failures.length > policy.maxFailureRatio * (slots.length - unplaced.size) &&
-    policy.failureAction !== 'FAILURE_CONTINUE'
-  ) {
+    policy.failureAction !== 'FAILURE_CONTINUE';
+  // No policy tolerates a failed migration, because no replica can start without it.
+  if (isOverLimit || failures.some(({ failure }) => failure !== undefined && blocksSpec(failure, service))) {
     const pauses = update.state === 'UPDATING' && policy.failureAction !== 'FAILURE_ROLLBACK';
     const sequel =
       pauses && restartsOld({ ...update, state: 'UPDATE_PAUSED' })

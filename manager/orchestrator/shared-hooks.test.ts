@@ -31,7 +31,7 @@ test('a replica without a node holds up no other replica', () => {
   assert.deepEqual(decisions(['pending', 'PENDING']), []);
   // A leader of an earlier release copies the role `single` from the service.
   assert.deepEqual(decisions(['single', 'PENDING'], ['pending', 'TASK_READY']), [
-    { type: 'decideHooks', taskId: '2', runs: true },
+    { type: 'decideHooks', taskId: '2', role: 'single' },
   ]);
   assert.deepEqual(decisions(['single', 'STARTING'], ['pending', 'TASK_READY']), []);
 });

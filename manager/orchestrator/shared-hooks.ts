@@ -5,16 +5,20 @@
 import { isJob, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import {
   awaitsHooks,
+  blocksSpec,
+  hasHookRole,
   hasPassedHooks,
   hasSharedHooks,
   labelsWithHookScopes,
   preStartLabel,
   skipsHooks,
   withSharedHooks,
+  type HookRole,
 } from '../../proto/model/services/pre-start.ts';
 import { hasFailed } from '../../proto/model/services/task-status.ts';
 import { hasSameRuntime, isUpToDate } from '../../proto/model/services/up-to-date.ts';
 import type { Plan } from './action.ts';
+import type { Rollout } from './rollout.ts';
 import { isAssigned, type Slot } from './slot.ts';
 
 /** The label that leaves a new task's shared hooks undecided. `model` is the task whose spec the new task reuses. */
@@ -40,8 +44,9 @@ export function planSharedHooks(slots: readonly Slot[], surplus: readonly Slot[]
     if (busy.some(isSameVersion)) continue;
     const { passed = [], failed = [] } = Object.groupBy(slots, (slot) => outcomeOf(slot, isSameVersion));
     const skipping = own.filter((task) => passed.some(({ runners }) => !runners.includes(task)));
-    for (const { id } of skipping) plan.add({ type: 'decideHooks', taskId: id, runs: false });
-    if (skipping.length > 0) continue;
+    for (const { id } of skipping) plan.add({ type: 'decideHooks', taskId: id, role: 'skipped' });
+    const isBlocked = slots.some(({ ended }) => ended.some((task) => blocksSpec(task, service) && isSameVersion(task)));
+    if (skipping.length > 0 || isBlocked) continue;
     chosen ??=
       slots.length === 1 ? own.find(isAssigned) : choose(own, needsVerdicts(service, plan) ? [] : failed, service);
   }
@@ -50,11 +55,50 @@ export function planSharedHooks(slots: readonly Slot[], surplus: readonly Slot[]
   const rivals = busy.filter(hasSharedHooks);
   for (const task of rivals.filter((one) => isWanted(one) && isSuperseded(one, service)))
     plan.add({ type: 'stop', taskId: task.id, desiredState: 'SHUTDOWN' });
-  if (rivals.length === 0) plan.add({ type: 'decideHooks', taskId: chosen.id, runs: true });
+  if (rivals.length > 0) return;
+  const role = roleOf(chosen, slots, service);
+  // A task that has waited since an earlier attempt is replaced, so that a failure counts against the present one.
+  if (role === 'once' && chosen.specVersion < service.specVersion)
+    plan.add({ type: 'stop', taskId: chosen.id, desiredState: 'SHUTDOWN' });
+  else plan.add({ type: 'decideHooks', taskId: chosen.id, role });
+}
+
+/**
+ * How many more slots an update may begin to replace. Until the new version has got past its shared hooks, only one slot tries, so the
+ * others keep serving. The `unplaced` slots cannot try. An update that stops all old tasks first is exempt, because its versions must not
+ * run together.
+ */
+export function hookAllowance(
+  slots: readonly Slot[],
+  service: Service,
+  { allowance, startFirst, unplaced }: Rollout,
+): number {
+  const { spec, specVersion } = service;
+  if (allowance === 0 || (allowance === Infinity && !startFirst)) return allowance;
+  if (!hasHookRole({ labels: pendingHooksLabel(service, undefined) }, 'pending')) return allowance;
+  const isNew = versionCheck({ spec: spec.task, specVersion }, service);
+  if (slots.some((slot) => outcomeOf(slot, isNew) === 'passed')) return allowance;
+  // A slot that the update adds is filled at once, so it tries without taking a replica out of service.
+  const tries = ({ tasks, runners }: Slot): boolean => tasks.length === 0 || runners.some(isNew);
+  return slots.some((slot) => unplaced?.has(slot) !== true && tries(slot)) ? 0 : Math.min(allowance, 1);
+}
+
+/**
+ * Hooks are a migration until they have succeeded for their version. A later run, as after a reboot, is left to the restart policy, because
+ * nobody may be there to repeat it. Such a run also counts as proof, since the task that succeeded leaves the history.
+ */
+function roleOf(chosen: Task, slots: readonly Slot[], service: Service): HookRole {
+  if (!hasHookRole(service.spec, 'once') || !isUpToDate(chosen, service)) return 'single';
+  const isSameVersion = versionCheck(chosen, service);
+  const isProof = (task: Task): boolean => isSameVersion(task) && (isPast(task) || hasHookRole(task, 'single'));
+  return slots.some(({ tasks }) => tasks.some(isProof)) ? 'single' : 'once';
 }
 
 /** Each run of a job is a version of its own. A server keeps its version through changes that replace no task. */
-function versionCheck({ spec, specVersion }: Task, service: Service): (task: Task) => boolean {
+function versionCheck(
+  { spec, specVersion }: Pick<Task, 'spec' | 'specVersion'>,
+  service: Service,
+): (task: Task) => boolean {
   const known = new Map([[specVersion, true]]);
   return (task) => {
     const isSame = known.get(task.specVersion) ?? (!isJob(service.spec.mode) && hasSameRuntime(task.spec, spec));

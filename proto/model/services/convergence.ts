@@ -13,7 +13,7 @@ import {
 } from '../index.ts';
 import { awaitsOtherPort, portOfSpec } from '../routes/routes.ts';
 import { stackLabel } from '../stacks/stack.ts';
-import { awaitsHooks } from './pre-start.ts';
+import { awaitsHooks, hasFailedMigration } from './pre-start.ts';
 import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
@@ -257,6 +257,7 @@ function latestOf(tasks: readonly Task[]): Task | undefined {
 function taskFailure(service: Service, failures: readonly Task[]): string | undefined {
   const latest = latestOf(failures);
   if (latest === undefined) return undefined;
+  if (hasFailedMigration(latest)) return reasonOf(latest);
   const inSlot = failures.filter((task) => slotOf(task) === slotOf(latest)).length;
   const { condition, maxAttempts } = service.spec.task.restart;
   const failuresAllowed = latest.status.state === 'REJECTED' ? rejectionsMax : failuresMax;

@@ -6,19 +6,23 @@ import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import { isEqual } from '../equal.ts';
 import { label } from '../labels/table.ts';
 import type { Labels } from '../labels/types.ts';
-import type { Task } from '../objects.ts';
+import type { Service, Task } from '../objects.ts';
 import { isGlobal } from './service-mode.ts';
+import { isWanted } from './task-state.ts';
 
 export const preStartLabel = label.preStart.key;
 
 /**
  * A service's hook is `per-replica`, or is shared by the replicas. A shared hook is `once`, or `single` if the service was declared with
- * one replica. Only the version gate tells those two apart, because format version 5 accepts the latter alone.
+ * one replica. Format version 5 accepts the latter alone, and retries it under the restart policy.
  */
 export type HookScope = 'per-replica' | 'once' | 'single';
 
-/** A task's shared hooks are `pending` until the orchestrator has decided whether it runs them (`once`) or not (`skipped`). */
-type HookRole = HookScope | 'pending' | 'skipped';
+/**
+ * A task's shared hooks are `pending` until the orchestrator has decided. They are then `skipped`, or the task runs them: `once`, as a
+ * migration that is not retried, or like a `single` replica, whose restart policy retries them.
+ */
+export type HookRole = HookScope | 'pending' | 'skipped';
 
 function rolesOf(labels: Labels): string[] {
   return labels[preStartLabel]?.split(',') ?? [];
@@ -72,8 +76,28 @@ export function awaitsHooks(task: Task): boolean {
   return rolesOf(task.labels).includes('pending') && !hasPassedHooks(task);
 }
 
-export function skipsHooks({ labels }: Task): boolean {
-  return rolesOf(labels).includes('skipped');
+export function skipsHooks(task: Task): boolean {
+  return hasHookRole(task, 'skipped');
+}
+
+/** Whether some hook in the labels of a service or a task has this scope or role. */
+export function hasHookRole({ labels }: { readonly labels: Labels }, role: HookRole): boolean {
+  return rolesOf(labels).includes(role);
+}
+
+/** Whether a task is to run hooks as a migration, and has not got past them. */
+export function isMigrating(task: Task): boolean {
+  return hasHookRole(task, 'once') && isWanted(task) && !hasPassedHooks(task);
+}
+
+/** Whether a task has failed in such hooks. As in Compose, only a user's command runs them again. */
+export function hasFailedMigration(task: Task): boolean {
+  return (task.status.state === 'FAILED' || task.status.state === 'REJECTED') && isMigrating(task);
+}
+
+/** Whether a task's failed migration keeps the service's present spec from starting. A deploy or an update gives the spec a new version. */
+export function blocksSpec(task: Task, { specVersion }: Service): boolean {
+  return task.specVersion === specVersion && hasFailedMigration(task);
 }
 
 /** Whether a task's own container has started, which it does only after its hooks have succeeded. */

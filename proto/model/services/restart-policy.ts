@@ -1,6 +1,7 @@
 /** Whether a restart policy lets a slot have another task. The orchestrator decides when. */
 import type { RestartPolicy } from '../../gen/tallship/v1/RestartPolicy.ts';
 import type { Task } from '../objects.ts';
+import { hasFailedMigration } from './pre-start.ts';
 import { isFinal, isWanted } from './task-state.ts';
 
 /** The most restart attempts that a task records. A restart policy that allows more attempts than this never gives up. */
@@ -17,6 +18,7 @@ export function wasInterrupted(task: Task): boolean {
  */
 export function mayRestart(task: Task, policy: RestartPolicy): boolean {
   if (wasInterrupted(task)) return true;
+  if (hasFailedMigration(task)) return false;
   const hasSucceeded = task.status.state === 'COMPLETE' && (task.status.exitCode ?? 0) === 0;
   if (policy.condition === 'RESTART_NONE' || (policy.condition === 'RESTART_ON_FAILURE' && hasSucceeded)) return false;
   return attemptsUntil(task, policy).length <= policy.maxAttempts;

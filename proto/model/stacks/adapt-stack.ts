@@ -5,13 +5,15 @@ import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import { freeRange } from '../network/free-range.ts';
 import { isEqual, parseCidr, scheduleLabel, sizeOf, type Service, type Task } from '../index.ts';
 import { hasStoppedByFailure } from '../services/convergence.ts';
+import { hasHookRole } from '../services/pre-start.ts';
 import { withoutVolumeSettings } from '../data/replication-options.ts';
 import { planStack, type StackSpecs, type StoredStack } from './stack-plan.ts';
 import { withoutRegistryAuth } from './stack.ts';
 
 /** Whether the orchestrator may stop restarting this service's failed tasks. `adaptStack` needs the tasks of such services. */
-export function mayBeGivenUp({ spec: { task } }: Service): boolean {
-  return task.restart.condition === 'RESTART_NONE' || task.restart.maxAttempts > 0;
+export function mayBeGivenUp({ spec }: Service): boolean {
+  const { condition, maxAttempts } = spec.task.restart;
+  return condition === 'RESTART_NONE' || maxAttempts > 0 || hasHookRole(spec, 'once');
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Which tasks run a service's `pre_start` hooks. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { mayRecover } from '../../../manager/orchestrator/recovery.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { preStartLabel } from '../../../proto/model/services/pre-start.ts';
 import { isHook } from '../agent/containers.ts';
@@ -8,17 +9,18 @@ import { startCliCluster } from './cli-cluster.ts';
 
 const hook = (name: string, more = {}): object => ({ command: ['pre_start', name], ...more });
 
-/** Starts a cluster in which the hook `fails` exits with 3, and the hook `slow` runs until `finishHooks`. */
+/** Starts a cluster in which the hook `fails` exits with 3 while `database` is broken, and the hook `slow` runs until `finishHooks`. */
 async function start(t: TestContext, version = formatVersion) {
   const { cluster, tsctl, stop } = await startCliCluster(version);
   t.after(stop);
   const events: string[] = [];
+  const database = { isBroken: true };
   for (const { containers } of cluster.agents) {
     containers.hookExitCode = ({ config }) => {
       const name = config.command?.[1] ?? '';
       events.push(name);
       if (name === 'slow') return undefined;
-      return name === 'fails' ? 3 : 0;
+      return name === 'fails' && database.isBroken ? 3 : 0;
     };
   }
   const run = async (line: string, file?: object, status = 0): Promise<string> => {
@@ -35,6 +37,12 @@ async function start(t: TestContext, version = formatVersion) {
     cluster,
     run,
     replicas,
+    database,
+    images: (): string =>
+      replicas()
+        .map(({ config }) => config.image)
+        .toSorted()
+        .join(' '),
     deploy: (web: object, status = 0, flags = ''): Promise<string> =>
       run(`stack deploy --no-resolve-image ${flags}-c - shop`, { services: { web: { image: 'v1', ...web } } }, status),
     /** The hooks that have run since the last call. */
@@ -83,11 +91,7 @@ test('the hooks run once more after scaling to 0 and back', async (t) => {
 });
 
 test('no replica of a version starts before its hook has ended, also across an election', async (t) => {
-  const { cluster, deploy, hooks, finishHooks, replicas } = await start(t);
-  const images = (): string =>
-    replicas()
-      .map(({ config }) => config.image)
-      .join(' ');
+  const { cluster, deploy, hooks, finishHooks, images } = await start(t);
   for (const [image, order, meanwhile] of [
     ['v1', 'stop-first', ''],
     ['v2', 'start-first', 'v1 v1 v1'],
@@ -128,12 +132,13 @@ test('a failed hook fails the deploy by name, starts no replica, and is retried 
 });
 
 test('the old version runs again after the hook of an update has failed', async (t) => {
-  const { cluster, deploy, replicas } = await start(t);
+  const { cluster, deploy, hooks, replicas } = await start(t);
   for (const parallelism of [1, 0]) {
     const web = { restart: 'always', deploy: { replicas: 3, update_config: { parallelism } } };
     await deploy({ ...web, pre_start: [hook('a')] });
     assert.match(await deploy({ ...web, image: 'v2', pre_start: [hook('fails')] }, 1), /pre_start hook 1/);
     await cluster.clock.advance(20_000);
+    assert.equal(hooks().match(/fails/g)?.length, 1);
     assert.deepEqual(
       replicas().map(({ config }) => config.image),
       ['v1', 'v1', 'v1'],
@@ -141,7 +146,111 @@ test('the old version runs again after the hook of an update has failed', async 
   }
 });
 
-test('an update that tolerates the first failure of its hook still reaches its limit', async (t) => {
+for (const [name, settings, more] of [
+  ['stop-first', { parallelism: 3 }, {}],
+  ['start-first', { parallelism: 3, order: 'start-first' }, {}],
+  ['tolerant', { parallelism: 3, failure_action: 'continue' }, {}],
+  ['rolled back', { parallelism: 3, failure_action: 'rollback' }, {}],
+  ['growing', { parallelism: 1 }, { replicas: 5 }],
+] as const)
+  test(`the failed hook of a ${name} update runs once for each deploy, while old replicas serve`, async (t) => {
+    const { cluster, deploy, hooks, images, replicas, database } = await start(t);
+    const web = { restart: 'always', deploy: { replicas: 3, update_config: settings } };
+    await deploy({ ...web, pre_start: [hook('a')] });
+    hooks();
+    const before = new Set(replicas().map(({ id }) => id));
+    const next = { ...web, image: 'v2', pre_start: [hook('fails')], deploy: { ...web.deploy, ...more } };
+    for (const attempt of ['first', 'second']) {
+      assert.match(await deploy(next, 1), /exited with code 3; the hooks are not retried until the next deploy/);
+      await cluster.abdicate();
+      cluster.lead();
+      await cluster.clock.advance(60_000);
+      assert.deepEqual([hooks(), images()], ['fails', 'v1 v1 v1'], attempt);
+      if (attempt === 'first') assert.ok(replicas().filter(({ id }) => before.has(id)).length >= 2);
+    }
+    database.isBroken = false;
+    await deploy(next);
+    assert.deepEqual([hooks(), images()], ['fails', Array(next.deploy.replicas).fill('v2').join(' ')]);
+  });
+
+test('deploys that retry the hook of a service with data take no further replica down', async (t) => {
+  const { cluster, deploy, hooks, images, database } = await start(t);
+  const web = {
+    restart: 'always',
+    volumes: ['/srv/data:/data'],
+    deploy: { replicas: 3, update_config: { parallelism: 3 } },
+  };
+  await deploy(web);
+  const next = { ...web, image: 'v2', pre_start: [hook('fails')] };
+  for (const attempt of ['first', 'second']) {
+    await deploy(next, 1);
+    await cluster.clock.advance(20_000);
+    assert.deepEqual([hooks(), images()], ['fails', 'v1 v1'], attempt);
+  }
+  database.isBroken = false;
+  await deploy(next);
+  assert.deepEqual([hooks(), images()], ['fails', 'v2 v2 v2']);
+});
+
+for (const mode of ['replicated', 'global', 'replicated-job'])
+  test(`no restart policy repeats the failed hook of a new ${mode} service, but a deploy does`, async (t) => {
+    const { cluster, run, deploy, hooks, database } = await start(t);
+    const settings = { mode, ...(mode !== 'global' && { replicas: 3 }), restart_policy: { condition: 'on-failure' } };
+    const web = { pre_start: [hook('fails')], deploy: settings };
+    await deploy(web, 1);
+    await cluster.clock.advance(60_000);
+    assert.equal(hooks(), 'fails');
+    assert.match(await run('service ps --no-trunc shop_web'), /not retried until the next deploy/);
+    const view = cluster.store.view();
+    assert.ok(!mayRecover(view, view.byName('SERVICE', 'shop_web') ?? assert.fail(), true), 'nor does a restore');
+    database.isBroken = false;
+    if (mode === 'replicated-job') cluster.fate = ({ status }) => (status.state === 'RUNNING' ? 'COMPLETE' : 'RUNNING');
+    await deploy(web);
+    assert.equal(hooks(), 'fails');
+  });
+
+for (const lines of [['stack restart -p shop'], ['stack stop -p shop', 'stack start -p shop']])
+  test(`${lines.at(-1)} runs a failed hook once more`, async (t) => {
+    const { cluster, run, deploy, hooks, images, database } = await start(t);
+    await deploy({ pre_start: [hook('fails')], restart: 'always', scale: 3 }, 1);
+    hooks();
+    for (const line of lines) await run(line, undefined, line.includes('stop') ? 0 : 1);
+    await cluster.clock.advance(60_000);
+    assert.equal(hooks(), 'fails');
+    database.isBroken = false;
+    for (const line of lines) await run(line);
+    assert.deepEqual([hooks(), images()], ['fails', 'v1 v1 v1']);
+  });
+
+test('the restart policy retries the hook of a single replica, and a per_replica hook', async (t) => {
+  const { cluster, run, deploy, images, database } = await start(t);
+  for (const [scale, more] of [
+    [1, {}],
+    [2, { per_replica: true }],
+  ] as const) {
+    database.isBroken = true;
+    assert.doesNotMatch(await deploy({ pre_start: [hook('fails', more)], restart: 'always', scale }, 1), /not retried/);
+    database.isBroken = false;
+    await cluster.clock.advance(60_000);
+    assert.equal(images(), Array(scale).fill('v1').join(' '));
+    await run('service rm shop_web');
+  }
+});
+
+test('the restart policy retries a hook that has succeeded for its version before', async (t) => {
+  const { cluster, run, deploy, images, database } = await start(t);
+  database.isBroken = false;
+  await deploy({ pre_start: [hook('fails')], restart: 'always', scale: 3 });
+  await run('stack stop -p shop');
+  database.isBroken = true;
+  await run('stack start -p shop', undefined, 1);
+  await cluster.clock.advance(120_000);
+  database.isBroken = false;
+  await cluster.clock.advance(70_000);
+  assert.equal(images(), 'v1 v1 v1');
+});
+
+test('an update that tolerates some failures is rolled back after its hook has failed', async (t) => {
   const { cluster, deploy, replicas } = await start(t);
   const settings = { parallelism: 1, max_failure_ratio: 0.4, failure_action: 'rollback' };
   const web = { restart: 'no', deploy: { replicas: 3, update_config: settings } };
