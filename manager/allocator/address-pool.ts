@@ -9,6 +9,8 @@ const addressesMax = 2 ** 32;
 export class AddressPool {
   readonly subnet: Subnet;
   readonly family: Family;
+  /** The number of addresses that can be allocated, which leaves out the gateway. */
+  readonly size: number;
   readonly #cidr: Cidr;
   readonly #offsets: NumberPool;
   readonly #isStatic: (address: string) => boolean;
@@ -31,6 +33,7 @@ export class AddressPool {
     const highest = Math.min(Number(end < last ? end : last), Number(start) + addressesMax);
     this.#offsets = new NumberPool(Math.max(Number(start), 1), highest);
     if (subnet.gateway !== '') this.reserve(subnet.gateway);
+    this.size = this.freeCount;
   }
 
   /** Allocates the next free address that is not static. Returns undefined if there is none. */
@@ -70,12 +73,8 @@ export class AddressPool {
     if (offset !== undefined) this.#offsets.release(offset);
   }
 
-  get size(): number {
-    return this.#offsets.size;
-  }
-
-  get usedCount(): number {
-    return this.#offsets.usedCount;
+  get freeCount(): number {
+    return this.#offsets.size - this.#offsets.usedCount;
   }
 
   #offsetOf(text: string): number | undefined {

@@ -10,19 +10,18 @@ import {
   type Service,
 } from '../../proto/model/index.ts';
 import { isSpecChanged } from '../../proto/model/services/up-to-date.ts';
-import { ingressNetworkOf, runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
-import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
+import { ingressNetworkOf } from '../../proto/model/routes/ingress-nodes.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import { PortIndex } from '../../proto/model/network/port-index.ts';
 import { isSameMapping } from '../../proto/model/network/port-range.ts';
 import type { Transaction, View } from '../store/index.ts';
-import { AddressPool, describeBounds, limitOf } from './address-pool.ts';
+import { describeBounds, limitOf } from './address-pool.ts';
 import { declaredTasks, expectedTasks } from './demand.ts';
 import { largerNetworkAdvice } from './larger-network.ts';
 import { meshSubnet } from './mesh.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { PortRegistry } from './port-registry.ts';
-import { proxyShareMax } from './proxy-endpoints.ts';
+import { proxiesMax, proxyNodes } from './proxy-endpoints.ts';
 import { chooseSubnets, subnetContext } from './subnets.ts';
 import { hasVirtualAddress } from './virtual-address.ts';
 
@@ -231,22 +230,16 @@ export function fullNetworkAdvice(view: View, network: Network): string {
 }
 
 /** The number of IPv4 addresses that the allocator can choose from in a network. Infinity if it has no IPv4 subnet. */
-function capacityOf({ subnets }: Network): number {
-  const pools = subnets
-    .filter(({ cidr }) => parseCidr(cidr)?.family === 4)
-    .map((one) => new AddressPool(one, () => false));
-  return pools.length === 0 ? Infinity : pools.reduce((sum, pool) => sum + pool.size - pool.usedCount, 0);
+function capacityOf({ spec, subnets }: Network): number {
+  const hasIpv4 = subnets.some(({ cidr }) => parseCidr(cidr)?.family === 4);
+  return hasIpv4 ? new NetworkAddresses(spec.name, subnets, () => []).size : Infinity;
 }
 
 function proxiesOn(view: View, { id: networkId, spec, subnets }: Network): number {
   const isRouted = (service: Service): boolean =>
     domainOf(service) !== undefined && ingressNetworkOf(service.spec.task, view) === networkId;
   if (!view.servicesUsing(networkId).some(isRouted)) return 0;
-  const settings = ingressSettingsOf(view);
-  return Math.min(
-    view.list('NODE').filter((node) => runsProxy(node, settings)).length,
-    Math.floor(new NetworkAddresses(spec.name, subnets, () => []).size * proxyShareMax),
-  );
+  return Math.min(proxyNodes(view).length, proxiesMax(new NetworkAddresses(spec.name, subnets, () => [])));
 }
 
 /** Counts the addresses that services need on a network for their virtual IPs and tasks. */

@@ -1,3 +1,4 @@
+import { listSome } from '../../proto/base/text/list-some.ts';
 import { formatCidr, type Network } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
@@ -13,6 +14,17 @@ const prefixMax = 24;
  * names an unused name and an unused subnet.
  */
 export function largerNetworkAdvice(view: View, network: Network, needed: number): string {
+  const fixed = view
+    .servicesUsing(network.id)
+    .filter(({ spec }) => spec.task.networks.some((one) => one.network === network.id && one.ipv4 !== ''))
+    .map(({ spec }) => `service ${spec.name}`);
+  const move = moveAdvice(view, network, needed);
+  return fixed.length === 0
+    ? move
+    : `${move}; the ipv4_address of ${listSome(fixed, 3)} must move to the new subnet too`;
+}
+
+function moveAdvice(view: View, network: Network, needed: number): string {
   const { name, driver } = network.spec;
   const cluster = view.cluster();
   const prefix = Math.min(prefixMax, 32 - Math.ceil(Math.log2(2 * needed + 3)));

@@ -122,7 +122,9 @@ export class AllocatorModel implements Model {
 
   /** Stops keeping addresses for a task's slot on the task's networks. */
   settleClaim(task: Task): void {
-    for (const { network } of task.spec.networks) this.networks.get(network)?.owed.delete(claimKeyOf(task));
+    const { proxies } = this.todo;
+    for (const { network } of task.spec.networks)
+      if (this.networks.get(network)?.owed.delete(claimKeyOf(task))) proxies.isStale ||= proxies.waits;
   }
 
   #network(now: Network | undefined, before: Network | undefined): void {
@@ -218,7 +220,7 @@ export class AllocatorModel implements Model {
   }
 }
 
-function fixedAddresses({ spec, removing }: Service): string[] {
+export function fixedAddresses({ spec, removing }: Service): string[] {
   const texts = removing ? [] : spec.task.networks.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]);
   return texts.map(parseAddress).flatMap((address) => (address === undefined ? [] : formatAddress(address)));
 }

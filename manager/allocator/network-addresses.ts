@@ -38,7 +38,7 @@ export class NetworkAddresses {
 
   /** The number of allocatable IPv4 addresses, excluding gateways. */
   get size(): number {
-    return this.#pools.reduce((sum, pool) => sum + (pool.family === 4 ? pool.size - 1 : 0), 0);
+    return this.#pools.reduce((sum, pool) => sum + (pool.family === 4 ? pool.size : 0), 0);
   }
 
   /**
@@ -63,8 +63,8 @@ export class NetworkAddresses {
       const isFree = (address: string): boolean => pools.some((pool) => pool.isFree(address));
       if (pools.length === 0 || (wanted !== '' && (statics.has(wanted) || !isFree(wanted)))) continue;
       const size = pools.reduce((sum, pool) => sum + pool.size, 0);
-      const used = pools.reduce((sum, pool) => sum + pool.usedCount, [...statics].filter(isFree).length);
-      if (this.#isLeftFor(slot, size - used)) continue;
+      const free = pools.reduce((sum, pool) => sum + pool.freeCount, 0) - [...statics].filter(isFree).length;
+      if (this.#isLeftFor(slot, free)) continue;
       const subnets = pools.map((pool) => describeBounds(pool.subnet)).join(', ');
       return `network ${this.name} has no free address: all ${size} of ${subnets} are in use`;
     }

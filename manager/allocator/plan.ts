@@ -20,7 +20,7 @@ import { IdleAddresses } from './kept-addresses.ts';
 import { meshSubnet, nthAddress, planMeshMove } from './mesh.ts';
 import type { AllocatorModel } from './model.ts';
 import { isCoordinated, type EndpointAddresses } from './network-addresses.ts';
-import { planProxyEndpoints } from './proxy-endpoints.ts';
+import { planProxyEndpoints, type ProxyPlan } from './proxy-endpoints.ts';
 import { chooseSubnets, subnetContext } from './subnets.ts';
 import { hasVirtualAddress } from './virtual-address.ts';
 
@@ -71,25 +71,36 @@ export function planAllocation(input: AllocatorInput): Action[] {
   input.model.meshSubnet = mesh;
   runAtOnce(input.model.refreshClaims(input.view));
   const pass: Pass = { ...input, idle: new IdleAddresses(input.view, input.model.claims) };
+  // Plan the proxy endpoints before freeing quarantined endpoints, because a proxy may reclaim an endpoint from the quarantine.
+  const proxies = planProxyEndpoints(input.view, input.model, () => newMac(input.model, input.random));
   return [
     ...(known === undefined ? planMeshMove(input.view, mesh) : []),
-    // Plan the proxy endpoints before freeing quarantined endpoints, because a proxy may reclaim an endpoint from the quarantine.
-    ...planProxyEndpoints(input.view, input.model, () => newMac(input.model, input.random)),
+    ...proxies.changes,
     ...planFreeing(input),
     ...drain(todo.ended, (id) => planRelease(id, input), passActionsMax),
     ...drain(todo.goneNodes, (id) => planNodeRelease(id, input)),
     ...drain(todo.nodes, (id) => planNode(id, mesh, input)),
     ...drain(todo.networks, (id) => planNetwork(id, input)),
     ...drain(todo.services, (id) => planService(id, pass)),
-    ...drain(todo.tasks, (id) => planTask(id, pass), passActionsMax, successorsFirst(input)),
+    ...planTasksAndProxies(pass, proxies),
   ];
 }
 
+/** Gives free addresses first to replacements, then to proxies, and last to new slots. */
+function planTasksAndProxies(pass: Pass, proxies: ProxyPlan): Action[] {
+  const { tasks } = pass.model.todo;
+  const plan = (id: string): Planned => planTask(id, pass);
+  const successors = waitingSuccessors(pass);
+  const first = drain(tasks, plan, passActionsMax, successors);
+  const others = tasks.values().filter((id) => !successors.has(id));
+  return [...first, ...proxies.allocate(), ...drain(tasks, plan, passActionsMax - first.length, others)];
+}
+
 /**
- * Orders the waiting tasks: those of vacant slots, those that replace a running task, and then those of new slots. If several slots ask for
- * one fixed address, the slot that has run last gets it.
+ * The waiting tasks of vacant slots, followed by those that replace a running task. If several slots ask for one fixed address, the slot
+ * that has run last gets it.
  */
-function successorsFirst({ model: { todo, claims }, view }: AllocatorInput): Iterable<string> {
+function waitingSuccessors({ model: { todo, claims }, view }: AllocatorInput): Set<string> {
   const first = [...todo.tasks]
     .flatMap((id) => {
       const task = view.get('TASK', id);
@@ -97,7 +108,7 @@ function successorsFirst({ model: { todo, claims }, view }: AllocatorInput): Ite
       return claim?.successor?.id === id ? { id, claim } : [];
     })
     .toSorted(({ claim: a }, { claim: b }) => Number(b.isVacant) - Number(a.isVacant) || b.heldUntilMs - a.heldUntilMs);
-  return first.length === 0 ? todo.tasks : new Set([...first.map(({ id }) => id), ...todo.tasks]);
+  return new Set(first.map(({ id }) => id));
 }
 
 /** Plans each ID and removes it from the set, up to `actionsMax` actions. IDs that have to wait stay in the set for the next pass. */

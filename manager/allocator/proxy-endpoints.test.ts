@@ -129,6 +129,40 @@ it("leaves half of a small network's addresses to the tasks", async () => {
   assert.deepEqual(places(), ['b small', 'c small']);
 });
 
+for (const order of ['stop-first', 'start-first'])
+  it(`gives a freed address to a ${order} replacement before a waiting proxy`, async () => {
+    const spec = { networks: [{ network: 'small' }] };
+    const put = (id: string, slot: number): Promise<void> =>
+      change((tx) => tx.create('TASK', { id, slot, serviceId: 'web', desiredState: 'RUNNING', spec }));
+    const setState = (id: string, state: 'RUNNING' | 'FAILED'): Promise<void> =>
+      change((tx) =>
+        tx.put('TASK', {
+          ...tx.get('TASK', id),
+          id,
+          nodeId: 'a',
+          status: { state, goodSinceMs: 1, atMs: clock.now() },
+        }),
+      );
+    const putWeb = (own: Record<string, string>): Promise<void> =>
+      change((tx) =>
+        tx.put('SERVICE', {
+          ...tx.get('SERVICE', 'web'),
+          id: 'web',
+          spec: { name: 'web', labels: own, replicas: 4, task: spec },
+        }),
+      );
+    await putWeb({});
+    for (const slot of [1, 2, 3, 4]) {
+      await put(`old${slot}`, slot);
+      await setState(`old${slot}`, 'RUNNING');
+    }
+    await putWeb(labels);
+    if (order === 'stop-first') await setState('old1', 'FAILED');
+    await put('new', 1);
+    if (order === 'start-first') await endTask('old4');
+    assert.deepEqual([store.view().get('TASK', 'new')?.status.state, places()], ['PENDING', []]);
+  });
+
 it('counts the ingress nodes when it predicts that a network is too small', async () => {
   const before = store.view();
   await change((tx) =>

@@ -225,7 +225,7 @@ describe('a service', () => {
     await cluster.clock.advance(5000);
     assert.equal(total(cluster.spread(second)), 9);
     const waiting = cluster.tasks(second).find((task) => task.status.state === 'NEW');
-    assert.match(waiting?.status.message ?? '', /network net has no free address: all 62 of 10.9.0.0\/26 are in use/);
+    assert.match(waiting?.status.message ?? '', /network net has no free address: all 61 of 10.9.0.0\/26 are in use/);
     await cluster.update(first, (spec) => ({ ...spec, replicas: 20 }));
     await cluster.clock.advance(10_000);
     assert.equal(total(cluster.spread(second)), 20);
