@@ -143,11 +143,11 @@ export class TaskRunner {
     const { state, obstacle } = this.#task.status;
     if (isFinal(state)) return;
     if (this.#wasHealthy) void this.#ports.serve(this.#task, 'fallback');
-    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, 'its container is paused');
+    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, 'OBSTACLE_PAUSED');
   }
 
-  #setPaused(container: Container, error: string): void {
-    const pause = { error, obstacle: 'OBSTACLE_PAUSED' } as const;
+  #setPaused(container: Container, obstacle: 'OBSTACLE_PAUSED' | 'OBSTACLE_HELD'): void {
+    const pause = { error: `its container is ${obstacle === 'OBSTACLE_HELD' ? 'stopped' : 'paused'}`, obstacle };
     if (this.#task.status.state !== 'RUNNING') this.#set('STARTING', pause);
     else
       this.#set('RUNNING', {
@@ -159,7 +159,7 @@ export class TaskRunner {
 
   #reportInterruption(container: Container, goal: Goal, waitReason: string): void {
     this.#isRecovering = true;
-    if (goal === 'hold') this.#setPaused(container, 'its container is stopped');
+    if (goal === 'hold') this.#setPaused(container, 'OBSTACLE_HELD');
     else this.#setUnready({ error: goal === 'run' ? waitReason || restartingError : '' });
   }
 

@@ -13,7 +13,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
-import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
+import { hasFailed, isActive, isHeld, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { awaitedJobsAmong, memberServices, type Transaction, type View } from '../store/index.ts';
 import { completeStep, settleMs } from './steps.ts';
@@ -101,7 +101,17 @@ export function lifecycleSteps(
   const reruns = services
     .filter((one) => (isJob(one.spec.mode) || jobs.includes(one.spec.name)) && batches.get(one)?.flat().some(hasFailed))
     .map(({ spec }) => `job ${spec.name} has failed, and runs again`);
-  return { services, warnings: [...warnings, ...reruns], steps: [...steps, ...healthy(services)].map(completeStep) };
+  const held = services
+    .filter((one) => batches.get(one)?.flat().some(isHeld))
+    .map(
+      ({ spec }) =>
+        `${spec.name} had a stopped container, and starts again; repeat any backup that was copying its files`,
+    );
+  return {
+    services,
+    warnings: [...warnings, ...reruns, ...held],
+    steps: [...steps, ...healthy(services)].map(completeStep),
+  };
 }
 
 /**
@@ -161,7 +171,7 @@ function stopSteps(groups: readonly Service[][]): DeploymentStepInput[] {
 
 /**
  * The tasks that a start or restart replaces, in at least one batch. Completed tasks and running jobs are replaced only if the request
- * names their service.
+ * names their service. A start also replaces held tasks, as Compose starts a stopped container.
  */
 function batchesOf(
   view: View,
@@ -179,7 +189,7 @@ function batchesOf(
     (task) => !busy.has(slotOf(task)) && isWanted(task) && (hasFailed(task) || isNamed),
   );
   const isOneShot = isJob(spec.mode) || edges.some(({ on }) => on.name === spec.name && on.until === 'UNTIL_COMPLETED');
-  if (request.action === 'LIFECYCLE_START' || (isOneShot && !isNamed)) return [ended];
+  if (request.action === 'LIFECYCLE_START' || (isOneShot && !isNamed)) return [[...ended, ...active.filter(isHeld)]];
   const serving = isOneShot ? [] : active.filter(isServing);
   const size = Math.max(spec.update.parallelism || serving.length, Math.ceil(serving.length / batchesMax), 1);
   const [first = [], ...rest] = Array.from({ length: Math.ceil(serving.length / size) }, (_, index) =>

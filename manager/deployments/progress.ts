@@ -19,10 +19,12 @@ import {
   progressProblem,
   restartWarning,
   type Goal,
+  type Progress,
 } from '../../proto/model/services/convergence.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
+import { withUnallocated } from '../allocator/index.ts';
 import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
@@ -219,12 +221,16 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   // A run that the schedule starts during a deploy is not part of that deploy, so the job counts as still waiting for its time.
   const isScheduled = optionsOf(service).schedule !== undefined && deployment.recorded !== 'exempt';
   const judged = isScheduled ? { ...service, waits: true } : service;
-  const progress = judge(isMixed ? ofAnyVersion(judged) : judged, tasks, before, goal, true);
+  const judgeFor = (until: Goal, one = judged): Progress =>
+    judge(isMixed ? ofAnyVersion(one) : one, tasks, before, until, true);
+  const progress = judgeFor(goal, mayMakeRoom(deployment) ? judged : withUnallocated(view, judged));
   const { state, detail, isUnplaced, failedTask } = progress;
-  const { canary: _, ...withoutCanary } = progress;
+  // Count only healthy tasks in the progress line, so that the count does not fall when a wait for health follows a wait for the start.
+  const counted = goal === 'started' ? judgeFor('healthy') : progress;
+  const { canary: _, ...withoutCanary } = counted;
   const shown = {
     name,
-    summary: progressLine(service.spec, condition.unchanged ? withoutCanary : progress),
+    summary: progressLine(service.spec, condition.unchanged ? withoutCanary : counted),
     detail: state === 'working' ? detail : '',
     warning:
       restartWarning(service, tasks) ??
@@ -253,6 +259,11 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const rollbackJob = deployment.status.error === undefined ? undefined : job;
   const warning = shown.warning || (rollbackJob === undefined ? '' : describeJobWait(rollbackJob));
   return { condition, state, problem, shown: { ...shown, warning }, isUnplaced, failedTask, isPreparing, rollbackJob };
+}
+
+/** Whether a later step may free the port or the address that a service with running tasks waits for. */
+function mayMakeRoom({ steps }: Deployment): boolean {
+  return steps.some(({ action }) => ['STEP_APPLY', 'STEP_RESTORE', 'STEP_PRUNE'].includes(action));
 }
 
 /**

@@ -9,6 +9,7 @@ import { scopeTest, select } from '../../../proto/rpc/objects/select.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { ChangeEvent, Store, View } from '../../store/index.ts';
 import { eventsOf } from '../../volumes/index.ts';
+import { AllocationWatch } from './allocation-watch.ts';
 import { present, withoutStorage } from './present.ts';
 
 const actions: Readonly<Record<ChangeEvent['action'], WatchAction>> = {
@@ -27,12 +28,13 @@ export async function* watchObjects(
   raft: () => RaftStatus,
   signal: AbortSignal,
 ): AsyncGenerator<WatchEvent> {
+  const allocations = request.serviceIds.length > 0 ? new AllocationWatch(store) : undefined;
   const kinds = kindsOf(request);
   const isInScope = scopeTest(request);
   const pace = request.paced === true ? new Pace() : undefined;
   const watch = store.watch({ signal });
   try {
-    yield* existingObjects(watch.view, request, raft());
+    for (const event of existingObjects(watch.view, request, raft())) yield allocations?.complete(event) ?? event;
     for await (const batch of watch) {
       if (batch.overflow) throw new AppError('unavailable', 'the watch fell too far behind; restart it');
       for (const event of batch.events) {
@@ -41,9 +43,11 @@ export async function* watchObjects(
           for (const replication of eventsOf(event.previous, event.object))
             yield { action: 'UPDATED', replication, version, actor };
         }
-        if (isVisible(event) && kinds.includes(event.kind) && isInScope(event.kind, event.object))
-          yield toWatchEvent(event, raft());
+        if (!isVisible(event) || !kinds.includes(event.kind) || !isInScope(event.kind, event.object)) continue;
+        const shown = toWatchEvent(event, raft());
+        yield allocations?.complete(shown) ?? shown;
       }
+      if (allocations !== undefined) yield* allocations.changes();
       const nowMs = systemClock.now();
       const dueMs = pace?.next(nowMs) ?? nowMs;
       if (dueMs > nowMs) await sleep(systemClock, dueMs - nowMs);

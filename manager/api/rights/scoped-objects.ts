@@ -107,8 +107,9 @@ function withConcealedMessages(view: View, scope: CredentialScope, object: Objec
   const { node, service, task, network } = object;
   if (node) return { node: { ...node, status: conceal(view, scope, node.status ?? {}) } };
   if (service) {
-    const { update = {}, autoscale } = service;
-    return { service: { ...service, ...conceal(view, scope, { update, ...(autoscale && { autoscale }) }) } };
+    const { update = {}, autoscale, unallocated } = service;
+    const messages = { update, ...(autoscale && { autoscale }), ...(unallocated && { unallocated }) };
+    return { service: { ...service, ...conceal(view, scope, messages) } };
   }
   if (task) return { task: { ...task, status: conceal(view, scope, task.status ?? {}) } };
   return network ? { network: { ...network, error: conceal(view, scope, network.error ?? '') } } : object;

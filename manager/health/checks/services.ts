@@ -9,7 +9,7 @@ import { ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isWanted } from '../../../proto/model/services/task-state.ts';
-import { hasFailed, isActive, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
+import { hasFailed, isActive, isFrozen, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
 import { hasRecovered } from '../../../proto/model/services/update-state.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
@@ -158,12 +158,13 @@ function retriesJob({ spec, specVersion }: Service, tasks: readonly Task[]): boo
 
 /**
  * Whether the newest task of any slot has a crash count of at least `crashesMin`. The orchestrator clears that count once the task has run
- * stably.
+ * stably. A paused or held task is in no crash loop, but has not recovered either.
  */
 function hasCrashes(tasks: readonly Task[], crashesMin: number): boolean {
   const newest = new Map(tasks.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map((task) => [slotOf(task), task]));
   return newest
     .values()
+    .filter((task) => crashesMin === 0 || !isFrozen(task))
     .some((task) => isWanted(task) && (task.crashes ?? -1) >= crashesMin && task.status.state !== 'COMPLETE');
 }
 

@@ -89,9 +89,9 @@ function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Descript
 function repairOf(
   view: View,
   service: Service,
-  { kind, task, unpause }: SlotFault,
+  { kind, task, resume }: SlotFault,
 ): Pick<Description, 'command' | 'logSource'> {
-  if (unpause !== undefined) return { command: unpause };
+  if (resume !== undefined) return { command: resume };
   if (task.status.state === 'COMPLETE')
     return { command: tsctl('service', 'update', '--force', service.spec.name), logSource: task.id };
   return kind === 'unplaced' || kind === 'node-down'

@@ -3,10 +3,11 @@ import { tsctl } from '../../base/text/command-line.ts';
 import { obstacleOf } from '../legacy/error-kinds.ts';
 import { describeCrashLoop } from '../services/crash-loop.ts';
 import type { Node, Task } from '../objects.ts';
-import { hasFailed, isActive, isServing, isUnplaced, slotOf } from '../services/task-status.ts';
+import { compareTaskStates } from '../services/task-state.ts';
+import { hasFailed, isActive, isFrozen, isHeld, isServing, isUnplaced, slotOf } from '../services/task-status.ts';
 
 export interface SlotFault {
-  /** The kind of fault. `unready` means that the task runs, but is paused, fails its health check or does not listen on its domain's port. */
+  /** The kind of fault. `unready` means that the task runs, but is paused or held, fails its health check or does not listen on its domain's port. */
   readonly kind: 'node-down' | 'unplaced' | 'unready' | 'failed';
   readonly cause: string;
   /** `cause` without the advice on restoring or giving up a node or its data, if it has such advice. */
@@ -15,8 +16,8 @@ export interface SlotFault {
   readonly task: Task;
   /** True if an `unready` task listens on some ports, but not on its domain's port. */
   readonly isPortWrong?: boolean;
-  /** The command that resumes an `unready` task whose container is paused. */
-  readonly unpause?: string;
+  /** The command that resumes an `unready` task whose container is paused or held. */
+  readonly resume?: string;
 }
 
 interface Context {
@@ -40,11 +41,27 @@ export function slotFaults(tasks: readonly Task[], context: Context): SlotFault[
   return [...slots.values()].flatMap((own) => faultOf(own, context) ?? []);
 }
 
-function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs, isJob }: Context): SlotFault | undefined {
+function faultOf([task, previous]: readonly Task[], context: Context): SlotFault | undefined {
   if (task === undefined) return undefined;
+  const present = presentFault(task, context);
+  const failed = isActive(task) ? previous : task;
+  if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN')) {
+    // A wait on the node, as for a lease, is part of a normal start. It is a fault only if it prolongs a failure.
+    const isPreparing = present?.kind === 'unready' && compareTaskStates(task.status.state, 'STARTING') < 0;
+    return isPreparing ? undefined : present;
+  }
+  const cause = [reasonOf(failed), describeCrashLoop(task, context.nowMs)].filter(Boolean).join('; ');
+  return present ?? { kind: 'failed', cause, task: failed };
+}
+
+/**
+ * What keeps a task from serving now. Every command names this rather than the failures of the slot's earlier tasks. Without `nodeOf`,
+ * nodes count as up, and are named by their IDs.
+ */
+export function presentFault(task: Task, { nodeOf, isJob }: Partial<Context> = {}): SlotFault | undefined {
   const { state, error, blocked, fact } = task.status;
   const waiting = { task, ...(fact !== undefined && { fact }) };
-  const node = nodeOf(task.nodeId);
+  const node = nodeOf?.(task.nodeId);
   // Skip global tasks (slot 0) here, because a global service has no slot on a node that is down.
   if (node?.status.state === 'DOWN' && task.slot !== 0 && state !== 'COMPLETE')
     return { kind: 'node-down', cause: error || `node ${node.description.hostname} is down`, ...waiting };
@@ -54,24 +71,17 @@ function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs, isJob }: Co
   // task that may complete has no fault.
   const isExiting = state === 'RUNNING' && error === '' && task.status.goodSinceMs !== 0;
   const mayComplete = isExiting && (isJob === true || task.spec.restart.condition !== 'RESTART_ANY');
-  if (isActive(task) && !mayComplete && (state === 'RUNNING' || (state === 'STARTING' && error !== ''))) {
-    const obstacle = obstacleOf(task.status);
-    const host = node?.description.hostname ?? task.nodeId;
-    return {
-      kind: 'unready',
-      cause: error || (isExiting ? 'its container is stopping' : 'its health check fails'),
-      task,
-      isPortWrong: obstacle === 'OBSTACLE_WRONG_PORT',
-      ...(obstacle === 'OBSTACLE_PAUSED' && {
-        unpause: tsctl('--node', host, 'unpause', task.status.containerId.slice(0, 12)),
-      }),
-    };
-  }
-  const failed = isActive(task) ? previous : task;
-  if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN'))
-    return undefined;
-  const cause = [reasonOf(failed), describeCrashLoop(task, nowMs)].filter(Boolean).join('; ');
-  return { kind: 'failed', cause, task: failed };
+  if (!isActive(task) || isServing(task) || mayComplete || (state !== 'RUNNING' && error === '')) return undefined;
+  const host = node?.description.hostname ?? task.nodeId;
+  return {
+    kind: 'unready',
+    cause: error || (isExiting ? 'its container is stopping' : 'its health check fails'),
+    task,
+    isPortWrong: obstacleOf(task.status) === 'OBSTACLE_WRONG_PORT',
+    ...(isFrozen(task) && {
+      resume: tsctl('--node', host, isHeld(task) ? 'start' : 'unpause', task.status.containerId.slice(0, 12)),
+    }),
+  };
 }
 
 function reasonOf({ status }: Task): string {

@@ -11,10 +11,11 @@ import {
   type Service,
   type Task,
 } from '../index.ts';
+import { presentFault } from '../health/slot-fault.ts';
 import { awaitsOtherPort, portOfSpec } from '../routes/routes.ts';
 import { stackLabel } from '../stacks/stack.ts';
 import { awaitsHooks, hasFailedMigration } from './pre-start.ts';
-import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
+import { hasFailed, isActive, isFailingCheck, isFrozen, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
 export interface Progress {
@@ -41,7 +42,7 @@ export interface Progress {
   readonly hasUnhealthy?: boolean;
   /** The task whose log explains `detail`: the one that failed last, or the crashed task whose replacement is awaited. */
   readonly failedTask?: Task;
-  /** True if the task that `detail` describes is waiting for an address or a node. */
+  /** True if `detail` describes a wait for an address, a port or a node. */
   readonly isUnplaced?: boolean;
   /** Describes the progress or the outcome of the update's canary release. */
   readonly canary?: string;
@@ -92,8 +93,12 @@ export function judge(
   const ended = completedTasks(service, own);
   const running = good.length + ended.length;
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
-  const recovered = new Set(good.map(slotOf));
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
+  // A slot's failures are history once its present task works, or has a fault of its own.
+  const faulty =
+    failures.length === 0 ? [] : current.filter((task) => presentFault(task, { isJob: goal === 'completed' }));
+  const recovered = new Set([...good, ...faulty].map(slotOf));
+  const unresolved = failures.filter((task) => !recovered.has(slotOf(task)));
   const unhealthy =
     goal === 'healthy' ? current.filter((task) => isFailingCheck(task) && !hasOldPort(task, service)) : [];
   const isAllUp = live.length === current.length && running + unhealthy.length >= wanted;
@@ -104,16 +109,14 @@ export function judge(
   const undone = isRolledBack(service, before.specVersion)
     ? own.filter((task) => hasFailed(task) && task.specVersion === before.specVersion)
     : [];
-  const failedTask = latestOf(failures) ?? latestOf(undone) ?? hopeless;
+  const failedUpdate = updateFailure(service, before);
+  const failedTask = latestOf(failedUpdate === undefined ? unresolved : failures) ?? latestOf(undone) ?? hopeless;
   // During an update of a service that has worked before, leave the verdict on an unhealthy task to the orchestrator. It is about to fail
   // the update and may stop the task, and its message says what happens next.
   const awaitsVerdict = service.update.state === 'UPDATING' && own.some(({ status }) => status.goodSinceMs !== 0);
   const failure =
-    updateFailure(service, before) ??
-    taskFailure(
-      service,
-      failures.filter((task) => !recovered.has(slotOf(task))),
-    ) ??
+    failedUpdate ??
+    taskFailure(service, unresolved) ??
     (hopeless === undefined || awaitsVerdict ? undefined : reasonOf(hopeless)) ??
     failedReload(current);
   const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
@@ -146,6 +149,11 @@ export function judge(
     return { state: 'done', ...shown, detail: '' };
   const done =
     running >= wanted && (skipsUpdate || (settled && live.length === current.length && live.length <= wanted));
+  if (done && service.unallocated !== undefined) {
+    // A task that is still stopping may free the address.
+    const isStopping = own.some((task) => !isWanted(task) && task.status.state === 'RUNNING');
+    return { state: 'working', ...shown, detail: service.unallocated, isUnplaced: !isStopping };
+  }
   if (done) return { state: 'done', ...shown, detail: '' };
   const due = current.filter(({ slot }) => !held.some((task) => task.slot === slot));
   const waiting = unhealthy[0] ?? due.find((task) => !isGood(task, goal) && !hasOldPort(task, service));
@@ -266,24 +274,33 @@ function taskFailure(service: Service, failures: readonly Task[]): string | unde
 }
 
 /** Describes a task's failure, as in `task shop_web.1 (abc) failed: exited with code 1`. */
-export function reasonOf({ id, serviceName, slot, status }: Task): string {
+export function reasonOf(task: Task): string {
+  const { id, serviceName, slot, status } = task;
   const why = status.error === '' ? status.message : status.error;
   const exit =
     status.exitCode === undefined || why.includes(String(status.exitCode)) ? '' : ` (exit code ${status.exitCode})`;
   const name = slot === 0 ? serviceName : `${serviceName}.${slot}`;
+  const pause = describePause(task);
+  if (pause !== undefined) return `task ${name} (${id.slice(0, 12)}) is not ready: ${pause}`;
   const state = status.state === 'RUNNING' ? 'keeps running' : status.state.toLowerCase();
   return `task ${name} (${id.slice(0, 12)}) ${state}: ${why === '' ? 'no reason given' : why}${exit}`;
 }
 
+/** Says that a task's container is paused or held, and how to end that. Undefined for any other task. */
+function describePause(task: Task): string | undefined {
+  const fault = presentFault(task);
+  return fault?.resume && `${fault.cause}; to resume it, run \`${fault.resume}\``;
+}
+
 /** The failed task that a replacement follows, while the replacement has not started and its own state says nothing about the cause. */
 function crashBefore(waiting: Task, own: readonly Task[]): Task | undefined {
-  const { state, error } = waiting.status;
-  const isRestart = waiting.crashes !== undefined && error === '' && compareTaskStates(state, 'STARTING') < 0;
-  if (!isRestart || isUnplaced(waiting)) return undefined;
+  const isRestart = waiting.crashes !== undefined && compareTaskStates(waiting.status.state, 'STARTING') < 0;
+  if (!isRestart || isUnplaced(waiting) || presentFault(waiting) !== undefined) return undefined;
   return latestOf(own.filter((task) => hasFailed(task) && slotOf(task) === slotOf(waiting)));
 }
 
 function waitingFor(waiting: Task): string {
+  if (isFrozen(waiting)) return reasonOf(waiting);
   const { state, message, error } = waiting.status;
   if (state === 'TASK_READY' && error === '') return 'waiting to start';
   if (state === 'RUNNING' && isReloading(waiting)) return 'reloading';
@@ -322,8 +339,9 @@ export function progressProblem(
 }
 
 /**
- * A warning about a failing health check, which tells the user early why a wait may last until its timeout. The text stays the same while
- * the check's output changes. It does not say what becomes of the task, because a log keeps it after a rollback has stopped the task.
+ * A warning about a failing health check, or a paused or held container, which tells the user early why a wait may last until its timeout.
+ * The text stays the same while the check's output changes. It does not say what becomes of the task, because a log keeps it after a
+ * rollback has stopped the task.
  */
 export function healthWarning(service: Service, own: readonly Task[]): string | undefined {
   const isWaitedFor = (task: Task): boolean =>
@@ -331,6 +349,8 @@ export function healthWarning(service: Service, own: readonly Task[]): string | 
     task.status.checkFailure === 'CHECK_FAILS' &&
     isUpToDate(task, service) &&
     !hasOldPort(task, service);
+  const frozen = own.find((task) => isActive(task) && isFrozen(task) && isUpToDate(task, service));
+  if (frozen !== undefined) return reasonOf(frozen);
   if (!own.some(isWaitedFor)) return undefined;
   const { name } = service.spec;
   const port = portOfSpec(service.spec);

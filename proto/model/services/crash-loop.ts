@@ -1,5 +1,6 @@
 import type { Task } from '../objects.ts';
 import { isFinal, isWanted } from './task-state.ts';
+import { isFrozen } from './task-status.ts';
 
 /**
  * The number of consecutive early failures at which a slot is in a crash loop. By then, a deploy has already judged the service as failed.
@@ -11,7 +12,9 @@ export const stableRunMs = 30_000;
 
 /** Whether the task is the current attempt of a slot that keeps failing. */
 export function isInCrashLoop(task: Task): boolean {
-  return (task.crashes ?? 0) >= crashLoopFailuresMin && isWanted(task) && !isFinal(task.status.state);
+  return (
+    (task.crashes ?? 0) >= crashLoopFailuresMin && isWanted(task) && !isFinal(task.status.state) && !isFrozen(task)
+  );
 }
 
 /**

@@ -1,4 +1,5 @@
-import { compareTaskStates, isFinal, type Task } from '../index.ts';
+import type { Task } from '../objects.ts';
+import { compareTaskStates, isFinal } from './task-state.ts';
 
 /** Whether the task has not ended, and the orchestrator still wants it to run. */
 export function isActive({ desiredState, status }: Task): boolean {
@@ -25,9 +26,14 @@ export function isFailingCheck({ status }: Task): boolean {
   return status.state === 'RUNNING' && status.checkFailure !== undefined;
 }
 
-/** Whether the task's container is paused, as it is during `tsctl commit`. Such a task also counts as failing its check. */
-export function isFrozen({ status }: Task): boolean {
-  return status.obstacle === 'OBSTACLE_PAUSED';
+/** Whether the task's container is paused, as it is during `tsctl commit`, or held. Such a task also counts as failing its check. */
+export function isFrozen(task: Task): boolean {
+  return task.status.obstacle === 'OBSTACLE_PAUSED' || isHeld(task);
+}
+
+/** Whether the task's container was stopped, and the task waits for a command to start it. */
+export function isHeld({ status }: Task): boolean {
+  return status.obstacle === 'OBSTACLE_HELD';
 }
 
 /** When a task began to fail its check. A pause does not change the state, so the task's last change stands for its start. */

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import type { Container } from '../../../agent/runtime/index.ts';
+import { isCrashing } from '../../../manager/health/checks/services.ts';
 import { formatCapabilities, formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { isFinal, type Task } from '../../../proto/model/index.ts';
 import { attachCli, startCliCluster, type CliCluster } from '../control-plane/cli-cluster.ts';
@@ -216,7 +217,7 @@ describe('a held container', () => {
     site.host.restart(500);
     await site.settle(120_000);
     const { id, status } = site.task('db');
-    assert.deepEqual([id, status.obstacle, site.container('db')?.status], [task.id, 'OBSTACLE_PAUSED', 'exited']);
+    assert.deepEqual([id, status.obstacle, site.container('db')?.status], [task.id, 'OBSTACLE_HELD', 'exited']);
     assert.equal(await site.docker('start', task), '');
     await site.settle();
     assert.deepEqual([site.task('db').id, site.task('db').status.healthy], [task.id, true]);
@@ -258,6 +259,59 @@ describe('a held container', () => {
     assert.deepEqual([site.task('db').id, site.host.running()], [task.id, []]);
     assert.equal((await site.cli.tsctl('service update --force s_db')).code, 0);
     assert.deepEqual([site.task('db').id === task.id, site.host.running().length], [false, 1]);
+  });
+
+  /** Holds the container of `db` after three crashes, and returns the command that starts it. */
+  async function holdAfterCrashes(site: Site): Promise<string> {
+    for (let kills = 0; kills < 3; kills += 1) {
+      const killed = site.task('db');
+      assert.equal(await site.docker('kill', killed), '');
+      await site.cluster.world.run(60_000, () => site.task('db').id !== killed.id && site.task('db').status.healthy);
+    }
+    const { nodeId, status } = site.task('db');
+    assert.equal(await site.docker('stop', site.task('db')), '');
+    await site.settle();
+    return `tsctl --node ${nodeId} start ${status.containerId.slice(0, 12)}`;
+  }
+
+  it('is named with its command, instead of earlier crashes, and no deploy starts it', async (t) => {
+    const site = await Site.open(t, { db: database });
+    const command = await holdAfterCrashes(site);
+    const held = site.task('db').id;
+    const cause = `is not ready: its container is stopped; to resume it, run \`${command}\``;
+    const scale = await site.cli.tsctl('service scale s_db=1 --timeout 8s');
+    assert.equal(scale.code, 1);
+    const web = { image: 'app', depends_on: { db: { condition: 'service_healthy' } } };
+    const deploy = await site.deploy({ db: database, web }, '--timeout 12s ');
+    for (const text of [scale.err, deploy]) {
+      assert.ok(text.split('tsctl: ')[1]?.includes(cause), text);
+      assert.doesNotMatch(text, /137|health check/);
+    }
+    assert.ok((await site.cli.tsctl('stack status s')).out.includes(command));
+    const view = site.cluster.store.view();
+    assert.equal(isCrashing(view, view.byName('SERVICE', 's_db') ?? assert.fail()), false);
+    assert.deepEqual([site.task('db').id, site.host.running()], [held, []]);
+  });
+
+  for (const verb of ['start', 'restart'])
+    it(`runs again after \`stack ${verb}\`, with the container in its namespace`, async (t) => {
+      const site = await Site.open(t, { db: database, agent: { image: 'app', network_mode: 'service:db' } });
+      assert.equal(await site.docker('stop', site.task('db')), '');
+      await site.settle();
+      const { code, err } = await site.cli.tsctl(`stack ${verb} -p s --timeout 60s`);
+      assert.equal(code, 0, err);
+      assert.match(err, /warning: s_db had a stopped container, and starts again/);
+      assert.equal(site.host.running().length, 2);
+    });
+
+  it('differs from a paused one, which `stack start` leaves paused', async (t) => {
+    const site = await Site.open(t, { db: database });
+    assert.equal(await site.docker('pause', site.task('db')), '');
+    await site.settle();
+    const { code, err } = await site.cli.tsctl('stack start -p s --timeout 12s');
+    assert.deepEqual([code, site.container('db')?.status], [5, 'paused']);
+    assert.match(err, /tsctl: .*its container is paused; to resume it, run `tsctl --node node1 unpause /);
+    assert.doesNotMatch(err, /health check/);
   });
 
   it('is replaced on another node by a drain', async (t) => {
@@ -379,6 +433,14 @@ describe("a container in another's namespace", () => {
       );
       assert.equal(site.container('vpn')?.health?.status, health);
     });
+
+  it("never makes the count in its owner's progress fall", async (t) => {
+    const site = await Site.open(t);
+    const services = { vpn, app, plain: { image: 'app', network_mode: 'service:vpn' } };
+    const { code, err } = await site.cli.tsctl('stack deploy --resolve-image never -c - s', { services });
+    assert.equal(code, 0, err);
+    assert.deepEqual(err.match(/^s_vpn: .*/gm), ['s_vpn: 0/1 running', 's_vpn: 1/1 running']);
+  });
 
   it('is replaced if the task of a held owner ends', async (t) => {
     const site = await Site.open(t, { vpn, app });

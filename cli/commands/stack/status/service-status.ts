@@ -328,10 +328,10 @@ function healthOf({ kind, task }: SlotFault): Verdict['health'] {
 
 function nextOf(
   service: Service,
-  { kind, task, unpause }: SlotFault,
+  { kind, task, resume }: SlotFault,
   command: (verb: string, rest?: string) => string,
 ): string {
-  if (unpause !== undefined) return unpause;
+  if (resume !== undefined) return resume;
   const obstacle = kind === 'unplaced' ? obstacleOf(task.status) : undefined;
   if (obstacle === 'OBSTACLE_DATA_HELD') return 'tsctl operation ls';
   if (obstacle === 'OBSTACLE_MISSING_ON_HOST') return '';

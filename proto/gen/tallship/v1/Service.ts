@@ -56,6 +56,11 @@ export interface ServiceInput {
    */
   'taskCounts'?: (_tallship_v1_TaskCountsInput);
   /**
+   * Why the service still lacks a port, a virtual IP or the address of a proxy. It is never stored, and is set only in a watch with
+   * `service_ids`, which sends the service again when only this field has changed.
+   */
+  'unallocated'?: (string);
+  /**
    * The settings of earlier specs that the present spec lacks and that are still in force, oldest first.
    */
   'retained'?: (_tallship_v1_RetainedSettingsInput)[];
@@ -148,6 +153,11 @@ export interface Service {
    * The service's task counts. They are never stored, and are set only in a list that asks for them.
    */
   'taskCounts'?: (_tallship_v1_TaskCounts);
+  /**
+   * Why the service still lacks a port, a virtual IP or the address of a proxy. It is never stored, and is set only in a watch with
+   * `service_ids`, which sends the service again when only this field has changed.
+   */
+  'unallocated'?: (string);
   /**
    * The settings of earlier specs that the present spec lacks and that are still in force, oldest first.
    */

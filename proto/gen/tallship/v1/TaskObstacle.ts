@@ -19,6 +19,10 @@ export const TaskObstacle = {
    * The task's container is paused. A running task then also has `check_failure`, whether or not it has a health check.
    */
   OBSTACLE_PAUSED: 'OBSTACLE_PAUSED',
+  /**
+   * The task's container was stopped, and `tallship.on-stop: hold` keeps the task. `check_failure` is set as for a pause.
+   */
+  OBSTACLE_HELD: 'OBSTACLE_HELD',
 } as const;
 
 export type TaskObstacleInput =
@@ -44,5 +48,10 @@ export type TaskObstacleInput =
    */
   | 'OBSTACLE_PAUSED'
   | 4
+  /**
+   * The task's container was stopped, and `tallship.on-stop: hold` keeps the task. `check_failure` is set as for a pause.
+   */
+  | 'OBSTACLE_HELD'
+  | 5
 
 export type TaskObstacle = typeof TaskObstacle[keyof typeof TaskObstacle]
