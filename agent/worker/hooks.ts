@@ -1,6 +1,6 @@
 import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
-import type { Task } from '../../proto/model/index.ts';
-import { hookNumberOf } from '../../proto/model/services/pre-start.ts';
+import { optionsOf, type Task } from '../../proto/model/index.ts';
+import { hookNumberOf, isMigration } from '../../proto/model/services/pre-start.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
@@ -12,6 +12,14 @@ const initSuffix = '.pre-start';
 const outputCharactersMax = 300;
 const outputLinesMax = 5;
 const defaultStopGraceMs = 10_000;
+
+/** A migration has run and exited with an error. Any other failure to start a task is left to the restart policy. */
+export class MigrationFailure extends AppError {
+  constructor(task: Task, { code, message }: AppError) {
+    const next = optionsOf(task).schedule === undefined ? 'deploy' : 'run';
+    super(code, `${message}; the hooks are not retried until the next ${next}`);
+  }
+}
 
 /** Runs hooks inside the container, in order, and throws at the first failure. Each `pre_stop` hook gets the stop grace period. */
 export async function execHooks(
@@ -52,7 +60,9 @@ export async function runInitContainers(task: Task, main: Container, ports: Init
     const { exitCode, output } = await runInitContainer(taskOfHook(task, hook), main, ports).catch((error: unknown) => {
       throw error instanceof AppError ? new AppError(error.code, `${name} failed: ${error.message}`, error) : error;
     });
-    if (exitCode !== 0) throw hookFailure(name, exitCode, output);
+    if (exitCode === 0) continue;
+    const failure = hookFailure(name, exitCode, output);
+    throw isMigration(task, index) ? new MigrationFailure(task, failure) : failure;
   }
 }
 

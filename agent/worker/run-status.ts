@@ -1,10 +1,10 @@
 /** What a task reports when its container has started or exited. */
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { optionsOf, type Task } from '../../proto/model/index.ts';
-import { isMigrating } from '../../proto/model/services/pre-start.ts';
+import type { Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container } from '../runtime/index.ts';
 import { outOfMemoryCause } from './failure-cause.ts';
+import { MigrationFailure } from './hooks.ts';
 
 export function startedStatus(task: Task, container: Container): Partial<TaskStatus> {
   const ports = task.hostPorts.map((port) => {
@@ -33,10 +33,10 @@ export function exitStatus(
 }
 
 /** The final state and status of a task that could not start. As in Swarm, it is REJECTED if the error is permanent on this node. */
-export function errorStatus(task: Task, error: unknown): [TaskStatus['state'], Partial<TaskStatus>] {
-  const cause = error instanceof Error ? error.message : String(error);
-  const next = optionsOf(task).schedule === undefined ? 'deploy' : 'run';
-  const text = isMigrating(task) ? `${cause}; the hooks are not retried until the next ${next}` : cause;
+export function errorStatus(error: unknown): [TaskStatus['state'], Partial<TaskStatus>] {
+  const text = error instanceof Error ? error.message : String(error);
+  if (error instanceof MigrationFailure)
+    return ['FAILED', { message: 'starting', error: text, obstacle: 'OBSTACLE_MIGRATION_FAILED' }];
   const isPermanent = error instanceof AppError && ['invalid', 'notFound', 'unsupported'].includes(error.code);
   return isPermanent
     ? ['REJECTED', { message: 'preparing', error: text }]

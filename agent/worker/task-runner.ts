@@ -582,7 +582,7 @@ export class TaskRunner {
     if (this.#shutdown.signal.aborted) return this.#set('SHUTDOWN', { message: 'shut down before it ran' });
     if (!(error instanceof AppError))
       this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed with an internal error');
-    this.#set(...errorStatus(this.#task, error));
+    this.#set(...errorStatus(error));
   }
 
   #set(state: TaskStatus['state'], change: Partial<TaskStatus>): void {

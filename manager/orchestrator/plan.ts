@@ -136,7 +136,7 @@ export function planService(given: ServiceSnapshot, nowMs: number): Plan {
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
   else if (isJob(service.spec.mode)) runJob(wanted.slots, context, snapshot);
   else keepRunning(wanted, context, snapshot);
-  if (!service.stopped) planSharedHooks(kept, wanted.surplus, service, plan);
+  if (!service.stopped) planSharedHooks(kept, own, service, plan);
   for (const slot of kept) {
     endCrashSeries(slot, context);
     explainWait(slot, context, snapshot.jobs?.isExplained ? waits : undefined);

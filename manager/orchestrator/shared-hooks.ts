@@ -30,12 +30,15 @@ export function pendingHooksLabel({ spec, declaredReplicas }: Service, model: Ta
   return withSharedHooks({ [preStartLabel]: scoped[preStartLabel] ?? '' }, 'pending');
 }
 
-/** Lets the tasks that are due to start run or skip the shared hooks. The dispatcher holds each task back until then. */
-export function planSharedHooks(slots: readonly Slot[], surplus: readonly Slot[], service: Service, plan: Plan): void {
+/**
+ * Lets the tasks of `slots` that are due to start run or skip the shared hooks. The dispatcher holds each task back until then. `all` also
+ * has the slots that the service no longer fills, such as a global service's slot on a drained or lost node.
+ */
+export function planSharedHooks(slots: readonly Slot[], all: readonly Slot[], service: Service, plan: Plan): void {
   const isDue = (task: Task): boolean => task.desiredState === 'RUNNING' && awaitsHooks(task);
   let due = slots.flatMap(({ runners }) => runners.filter(isDue));
   if (due.length === 0) return;
-  const busy = [...slots, ...surplus].flatMap(({ runners, stopping }) => [...runners, ...stopping].filter(runsHooks));
+  const busy = all.flatMap(({ runners, stopping }) => [...runners, ...stopping].filter(runsHooks));
   let chosen: Task | undefined;
   for (let [first] = due; first !== undefined; [first] = due) {
     const isSameVersion = versionCheck(first, service);
@@ -56,7 +59,7 @@ export function planSharedHooks(slots: readonly Slot[], surplus: readonly Slot[]
   for (const task of rivals.filter((one) => isWanted(one) && isSuperseded(one, service)))
     plan.add({ type: 'stop', taskId: task.id, desiredState: 'SHUTDOWN' });
   if (rivals.length > 0) return;
-  const role = roleOf(chosen, slots, service);
+  const role = roleOf(chosen, all, service);
   // A task that has waited since an earlier attempt is replaced, so that a failure counts against the present one.
   if (role === 'once' && chosen.specVersion < service.specVersion)
     plan.add({ type: 'stop', taskId: chosen.id, desiredState: 'SHUTDOWN' });

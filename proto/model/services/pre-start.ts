@@ -85,14 +85,14 @@ export function hasHookRole({ labels }: { readonly labels: Labels }, role: HookR
   return rolesOf(labels).includes(role);
 }
 
-/** Whether a task is to run hooks as a migration, and has not got past them. */
-export function isMigrating(task: Task): boolean {
-  return hasHookRole(task, 'once') && isWanted(task) && !hasPassedHooks(task);
+/** Whether a task runs the hook with this index as a migration. Such a task skips no hook. */
+export function isMigration({ labels }: Task, index: number): boolean {
+  return rolesOf(labels)[index] === 'once';
 }
 
-/** Whether a task has failed in such hooks. As in Compose, only a user's command runs them again. */
+/** Whether a task's migration has exited with an error. As in Compose, only a user's command runs it again. */
 export function hasFailedMigration(task: Task): boolean {
-  return (task.status.state === 'FAILED' || task.status.state === 'REJECTED') && isMigrating(task);
+  return task.status.obstacle === 'OBSTACLE_MIGRATION_FAILED' && isWanted(task);
 }
 
 /** Whether a task's failed migration keeps the service's present spec from starting. A deploy or an update gives the spec a new version. */

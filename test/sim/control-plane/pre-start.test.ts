@@ -237,6 +237,34 @@ test('the restart policy retries the hook of a single replica, and a per_replica
   }
 });
 
+test('the restart policy retries a failure to start that is not the exit of a shared hook', async (t) => {
+  const { cluster, run, deploy, images, database } = await start(t);
+  for (const hooks of [[hook('a')], [hook('a'), hook('fails', { per_replica: true })]]) {
+    database.isBroken = true;
+    cluster.fate = ({ status }) => (database.isBroken && status.state === 'STARTING' ? 'FAILED' : 'RUNNING');
+    assert.doesNotMatch(await deploy({ pre_start: hooks, restart: 'always', scale: 3 }, 1), /not retried/);
+    database.isBroken = false;
+    await cluster.clock.advance(60_000);
+    assert.equal(images(), 'v1 v1 v1');
+    await run('service rm shop_web');
+  }
+});
+
+test('the restart policy retries the hook of a global service that has run on another node', async (t) => {
+  const { cluster, run, deploy, images, database } = await start(t);
+  database.isBroken = false;
+  await run('node update --availability drain node2');
+  await deploy({ pre_start: [hook('fails')], restart: 'always', deploy: { mode: 'global' } });
+  await run('node update --availability drain node1');
+  database.isBroken = true;
+  await run('node update --availability active node2');
+  await cluster.clock.advance(20_000);
+  assert.equal(images(), '');
+  database.isBroken = false;
+  await cluster.clock.advance(60_000);
+  assert.equal(images(), 'v1');
+});
+
 test('the restart policy retries a hook that has succeeded for its version before', async (t) => {
   const { cluster, run, deploy, images, database } = await start(t);
   database.isBroken = false;

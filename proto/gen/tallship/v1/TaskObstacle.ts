@@ -23,6 +23,10 @@ export const TaskObstacle = {
    * The task's container was stopped, and `tallship.on-stop: hold` keeps the task. `check_failure` is set as for a pause.
    */
   OBSTACLE_HELD: 'OBSTACLE_HELD',
+  /**
+   * A `pre_start` hook that the task ran as a migration has exited with an error, so it is not retried.
+   */
+  OBSTACLE_MIGRATION_FAILED: 'OBSTACLE_MIGRATION_FAILED',
 } as const;
 
 export type TaskObstacleInput =
@@ -53,5 +57,10 @@ export type TaskObstacleInput =
    */
   | 'OBSTACLE_HELD'
   | 5
+  /**
+   * A `pre_start` hook that the task ran as a migration has exited with an error, so it is not retried.
+   */
+  | 'OBSTACLE_MIGRATION_FAILED'
+  | 6
 
 export type TaskObstacle = typeof TaskObstacle[keyof typeof TaskObstacle]
