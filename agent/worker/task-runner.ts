@@ -143,11 +143,11 @@ export class TaskRunner {
     const { state, obstacle } = this.#task.status;
     if (isFinal(state)) return;
     if (this.#wasHealthy) void this.#ports.serve(this.#task, 'fallback');
-    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, 'OBSTACLE_PAUSED');
+    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, { error: 'its container is paused' });
   }
 
-  #setPaused(container: Container, obstacle: 'OBSTACLE_PAUSED' | 'OBSTACLE_HELD'): void {
-    const pause = { error: `its container is ${obstacle === 'OBSTACLE_HELD' ? 'stopped' : 'paused'}`, obstacle };
+  #setPaused(container: Container, cause: Pick<TaskStatus, 'error' | 'held'>): void {
+    const pause = { ...cause, obstacle: 'OBSTACLE_PAUSED' } as const;
     if (this.#task.status.state !== 'RUNNING') this.#set('STARTING', pause);
     else
       this.#set('RUNNING', {
@@ -159,7 +159,7 @@ export class TaskRunner {
 
   #reportInterruption(container: Container, goal: Goal, waitReason: string): void {
     this.#isRecovering = true;
-    if (goal === 'hold') this.#setPaused(container, 'OBSTACLE_HELD');
+    if (goal === 'hold') this.#setPaused(container, { error: 'its container is stopped', held: true });
     else this.#setUnready({ error: goal === 'run' ? waitReason || restartingError : '' });
   }
 
@@ -590,7 +590,7 @@ export class TaskRunner {
     if (isFinal(this.#task.status.state) || compareTaskStates(state, this.#task.status.state) < 0) return;
     const healthy = change.healthy ?? (state === 'RUNNING' && change.checkFailure === undefined);
     const atMs = this.#ports.clock.now();
-    const { checkFailure: _checkFailure, obstacle: _obstacle, ...kept } = this.#task.status;
+    const { checkFailure: _checkFailure, obstacle: _obstacle, held: _held, ...kept } = this.#task.status;
     const status: TaskStatus = { ...kept, error: '', ...change, healthy, state, atMs };
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);

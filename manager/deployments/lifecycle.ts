@@ -105,7 +105,7 @@ export function lifecycleSteps(
     .filter((one) => batches.get(one)?.flat().some(isHeld))
     .map(
       ({ spec }) =>
-        `${spec.name} had a stopped container, and starts again; repeat any backup that was copying its files`,
+        `${spec.name} had a stopped container, and gets a new one; repeat any backup that was copying its files`,
     );
   return {
     services,

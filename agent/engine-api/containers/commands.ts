@@ -35,6 +35,7 @@ const actions: Record<ContainerCommand | 'stop with hold', Record<ContainerPhase
   'stop with hold': { starting: 'refuse', running: 'hold', restarting: 'hold', held: 'hold', ended: 'pass' },
   kill: { starting: 'pass', running: 'pass', restarting: 'pass', held: 'pass', ended: 'pass' },
   pause: { starting: 'pass', running: 'pass', restarting: 'refuse', held: 'refuse', ended: 'pass' },
+  // Until an upgrade is finished, a held container is stored as a paused one, so the advice for that must work.
   unpause: { starting: 'pass', running: 'pass', restarting: 'pass', held: 'run', ended: 'pass' },
   rm: { starting: 'pass', running: 'pass', restarting: 'refuse', held: 'end', ended: 'pass' },
   'rm -f': { starting: 'pass', running: 'end', restarting: 'end', held: 'end', ended: 'pass' },

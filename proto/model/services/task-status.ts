@@ -27,13 +27,13 @@ export function isFailingCheck({ status }: Task): boolean {
 }
 
 /** Whether the task's container is paused, as it is during `tsctl commit`, or held. Such a task also counts as failing its check. */
-export function isFrozen(task: Task): boolean {
-  return task.status.obstacle === 'OBSTACLE_PAUSED' || isHeld(task);
+export function isFrozen({ status }: Task): boolean {
+  return status.obstacle === 'OBSTACLE_PAUSED';
 }
 
 /** Whether the task's container was stopped, and the task waits for a command to start it. */
 export function isHeld({ status }: Task): boolean {
-  return status.obstacle === 'OBSTACLE_HELD';
+  return status.held === true;
 }
 
 /** When a task began to fail its check. A pause does not change the state, so the task's last change stands for its start. */

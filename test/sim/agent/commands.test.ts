@@ -217,8 +217,23 @@ describe('a held container', () => {
     site.host.restart(500);
     await site.settle(120_000);
     const { id, status } = site.task('db');
-    assert.deepEqual([id, status.obstacle, site.container('db')?.status], [task.id, 'OBSTACLE_HELD', 'exited']);
+    assert.deepEqual([id, status.obstacle, site.container('db')?.status], [task.id, 'OBSTACLE_PAUSED', 'exited']);
+    assert.equal(status.held, true);
     assert.equal(await site.docker('start', task), '');
+    await site.settle();
+    assert.deepEqual([site.task('db').id, site.task('db').status.healthy], [task.id, true]);
+    assert.equal(site.task('db').status.held, undefined);
+  });
+
+  // An earlier release stores a label that it does not know.
+  it('is stored as a paused one until an upgrade is finished, and the advice for that starts it', async (t) => {
+    const site = await Site.open(t, { db: database });
+    await site.cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+    const task = site.task('db');
+    assert.equal(await site.docker('stop', task), '');
+    await site.settle();
+    assert.deepEqual([site.task('db').status.healthy, site.task('db').status.obstacle], [false, 'OBSTACLE_PAUSED']);
+    assert.equal(await site.docker('unpause', task), '');
     await site.settle();
     assert.deepEqual([site.task('db').id, site.task('db').status.healthy], [task.id, true]);
   });
@@ -300,7 +315,7 @@ describe('a held container', () => {
       await site.settle();
       const { code, err } = await site.cli.tsctl(`stack ${verb} -p s --timeout 60s`);
       assert.equal(code, 0, err);
-      assert.match(err, /warning: s_db had a stopped container, and starts again/);
+      assert.match(err, /warning: s_db had a stopped container, and gets a new one/);
       assert.equal(site.host.running().length, 2);
     });
 

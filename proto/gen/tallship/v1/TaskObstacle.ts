@@ -16,13 +16,9 @@ export const TaskObstacle = {
    */
   OBSTACLE_WRONG_PORT: 'OBSTACLE_WRONG_PORT',
   /**
-   * The task's container is paused. A running task then also has `check_failure`, whether or not it has a health check.
+   * The task's container is paused or held. A running task then also has `check_failure`, whether or not it has a health check.
    */
   OBSTACLE_PAUSED: 'OBSTACLE_PAUSED',
-  /**
-   * The task's container was stopped, and `tallship.on-stop: hold` keeps the task. `check_failure` is set as for a pause.
-   */
-  OBSTACLE_HELD: 'OBSTACLE_HELD',
   /**
    * A `pre_start` hook that the task ran as a migration has exited with an error, so it is not retried.
    */
@@ -48,15 +44,10 @@ export type TaskObstacleInput =
   | 'OBSTACLE_WRONG_PORT'
   | 3
   /**
-   * The task's container is paused. A running task then also has `check_failure`, whether or not it has a health check.
+   * The task's container is paused or held. A running task then also has `check_failure`, whether or not it has a health check.
    */
   | 'OBSTACLE_PAUSED'
   | 4
-  /**
-   * The task's container was stopped, and `tallship.on-stop: hold` keeps the task. `check_failure` is set as for a pause.
-   */
-  | 'OBSTACLE_HELD'
-  | 5
   /**
    * A `pre_start` hook that the task ran as a migration has exited with an error, so it is not retried.
    */

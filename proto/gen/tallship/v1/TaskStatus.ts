@@ -48,6 +48,10 @@ export interface TaskStatusInput {
    * If the task waits for a node that is down or for lost data, `message` or `error` without the advice on restoring or giving that up.
    */
   'fact'?: (string);
+  /**
+   * Set with OBSTACLE_PAUSED if the container is not paused but stopped, and `tallship.on-stop: hold` keeps its task.
+   */
+  'held'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
@@ -91,5 +95,9 @@ export interface TaskStatus {
    * If the task waits for a node that is down or for lost data, `message` or `error` without the advice on restoring or giving that up.
    */
   'fact'?: (string);
+  /**
+   * Set with OBSTACLE_PAUSED if the container is not paused but stopped, and `tallship.on-stop: hold` keeps its task.
+   */
+  'held'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatus);
 }
