@@ -223,7 +223,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const judged = isScheduled ? { ...service, waits: true } : service;
   const judgeFor = (until: Goal, one = judged): Progress =>
     judge(isMixed ? ofAnyVersion(one) : one, tasks, before, until, true);
-  const progress = judgeFor(goal, mayMakeRoom(deployment) ? judged : withUnallocated(view, judged));
+  const progress = judgeFor(goal, mayMakeRoom(view, deployment) ? judged : withUnallocated(view, judged));
   const { state, detail, isUnplaced, failedTask } = progress;
   // Count only healthy tasks in the progress line, so that the count does not fall when a wait for health follows a wait for the start.
   const counted = goal === 'started' ? judgeFor('healthy') : progress;
@@ -262,8 +262,12 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
 }
 
 /** Whether a later step may free the port or the address that a service with running tasks waits for. */
-function mayMakeRoom({ steps }: Deployment): boolean {
-  return steps.some(({ action }) => ['STEP_APPLY', 'STEP_RESTORE', 'STEP_PRUNE'].includes(action));
+function mayMakeRoom(view: View, { steps }: Deployment): boolean {
+  return steps.some(({ action, ids }) =>
+    action === 'STEP_PRUNE'
+      ? ids.some((id) => view.get('SERVICE', id) !== undefined)
+      : action === 'STEP_APPLY' || action === 'STEP_RESTORE',
+  );
 }
 
 /**

@@ -68,8 +68,10 @@ export class Checker {
     if (twin !== undefined) this.report(`${endpoint.ipv4} was given to ${endpoint.id} and belongs to ${twin.id}`);
     // A host that was away is behind until it has asked again: addresses do not wait for the dead.
     for (const agent of this.#agents.filter((one) => one.isReachable && one.upToDate.has(endpoint.networkId))) {
-      // Nor for one whose last task on the network has ended: it is being told to remove the network.
-      const tasks = this.#store.view().tasksOfNode(agent.nodeId).filter(occupiesNode);
+      // Nor for one whose last task on the network has ended: it is being told to remove the network. A task that it has not received yet
+      // does not count, because that task arrives after the removal, with the network's new endpoints.
+      const assigned = this.#store.view().tasksOfNode(agent.nodeId).filter(occupiesNode);
+      const tasks = assigned.filter(({ id }) => agent.tasks.has(id));
       if (!tasks.some(({ spec }) => spec.networks.some(({ network }) => network === endpoint.networkId))) continue;
       const known = agent.networks.get(endpoint.networkId)?.endpoints ?? [];
       const stale = known.find((other) => other.id !== endpoint.id && other.ipv4 === endpoint.ipv4);

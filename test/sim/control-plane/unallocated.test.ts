@@ -45,10 +45,11 @@ test('a command succeeds if room is freed while it waits', async (t) => {
   assert.equal(cluster.store.view().withIdPrefix('ENDPOINT', 'ingress.').length, 2);
 });
 
-test('waiting proxies do not take the address of a replica that crashes', async (t) => {
+test('waiting proxies do not take the addresses of replicas that all crash at once', async (t) => {
   const { run, cluster } = await start(t, { hog: { image: 'web', deploy: { replicas: 4 } } });
   assert.match(await run(`${addDomain} --detach`), /^0 /);
-  for (const agent of cluster.agents) agent.containers.exit(agent.running()[0]?.status.containerId ?? assert.fail(), 1);
+  for (const agent of cluster.agents)
+    for (const { status } of agent.running()) agent.containers.exit(status.containerId, 1);
   await cluster.clock.advance(30_000);
   assert.equal(cluster.agents.flatMap((agent) => agent.running()).length, 4);
 });
@@ -63,6 +64,19 @@ test('a new virtual IP fails its command on a full network', async (t) => {
 test('a new port fails its command if all dynamic ports are in use', async (t) => {
   const { run } = await start(t, { hog: { image: 'web', ports: ['30000-32767:30000-32767'] }, web: { image: 'web' } });
   assertFails(await run('service update --publish-add 80 tiny_web'), 'all ports from 30000 to 32767 are in use');
+});
+
+test('a deploy that prunes only a network fails if a new port stays unallocated', async (t) => {
+  const { run } = await start(t, { hog: { image: 'web', ports: ['30000-32767:30000-32767'] } });
+  const deploy = (file: object): Promise<string> =>
+    run('stack deploy --no-resolve-image --prune -c - shop', JSON.stringify(file));
+  const web = { image: 'web' };
+  assert.match(await deploy({ services: { web } }), /^0 /);
+  assert.match(await run('network create --driver overlay --label com.docker.stack.namespace=shop shop_old'), /^0 /);
+  assertFails(
+    await deploy({ services: { web: { ...web, ports: ['80'] } } }),
+    'all ports from 30000 to 32767 are in use',
+  );
 });
 
 test('the advice for a full network names a fixed address that must move', async (t) => {
