@@ -451,7 +451,9 @@ describe("a container in another's namespace", () => {
 
   it("never makes the count in its owner's progress fall", async (t) => {
     const site = await Site.open(t);
-    const services = { vpn, app, plain: { image: 'app', network_mode: 'service:vpn' } };
+    // `db` keeps the wait open in which the owner only has to start.
+    const plain = { image: 'app', network_mode: 'service:vpn', depends_on: { db: { condition: 'service_healthy' } } };
+    const services = { vpn, db: { image: 'app', ...checked }, plain };
     const { code, err } = await site.cli.tsctl('stack deploy --resolve-image never -c - s', { services });
     assert.equal(code, 0, err);
     assert.deepEqual(err.match(/^s_vpn: .*/gm), ['s_vpn: 0/1 running', 's_vpn: 1/1 running']);
