@@ -15,7 +15,7 @@ const kindsByPath: readonly (readonly [RegExp, Kind])[] = [
   [/^test\/(tidy|transcripts|runner|abi)\//, 'static'],
   [/^test\/sim\//, 'sim'],
   [/^test\/guest\//, 'guest'],
-  [/^test\/(api|clouds)\//, 'integration'],
+  [/^test\/(api|clouds|policies)\//, 'integration'],
   [/^test\/(firewalls|apps)\//, 'manual'],
 ];
 
