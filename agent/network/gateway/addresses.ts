@@ -44,10 +44,10 @@ export function innerSubnets({ subnets }: NetworkRecord): readonly Pick<SubnetRe
 }
 
 /** The endpoint as its interface in the container is configured, which may include a substitute IPv6 address. */
-export function innerOf({ endpoint, outer }: EndpointRecord): Endpoint {
+export const innerOf: (record: EndpointRecord) => Endpoint = memoize(({ endpoint, outer }) => {
   if (outer === undefined || endpoint.gatewayIpv6 !== '' || outer.endpoint.ipv6 === '') return endpoint;
   return { ...endpoint, ipv6: `${substituteFor(endpoint.ipv4)}/128`, gatewayIpv6: substituteFor(endpoint.gatewayIpv4) };
-}
+});
 
 /** Two addresses that the gateway exchanges for each other. */
 export interface Translation {
