@@ -11,7 +11,7 @@ import { boxImage, withSystem, type System } from './two-systems.ts';
 
 /** Scales a Compose service up twice on new hosts, beside an earlier release, Docker Swarm, and bare conmon and crun. A part selects one peer, or none. */
 
-export const parts: readonly string[] = ['release', 'swarm', 'bare', 'alone'];
+export const parts: readonly string[] = ['release', 'swarm', 'bare', 'alone', 'together'];
 export const options: readonly string[] = ['hosts', 'tasks', 'rounds', 'image'];
 
 const baseline = '0bbc13b6';
@@ -123,6 +123,29 @@ function compare(...columns: readonly (readonly [Side, 'first' | 'second'])[]): 
   results.print();
 }
 
+/**
+ * Scales both clusters at the same moments. The machine's speed drifts by more between two turns than the releases differ, and here the
+ * drift affects both alike.
+ */
+async function compareTogether(systems: readonly System[], tasks: number, rounds: number): Promise<void> {
+  const names = ['working tree', baseline];
+  const sides = await Promise.all(
+    systems.map(async (system, at) => ({ name: names[at] ?? '', system, service: await deploy(system) })),
+  );
+  const results = new Results(sides);
+  for (let round = 0; round < rounds; round++) {
+    await Promise.all(sides.map(({ service }) => service.scale(1, pollMs)));
+    await Promise.all(systems.map(waitUntilIdle));
+    await Promise.all(
+      sides.map(async (side) => {
+        const scaling = await scaleUp(side.system, tasks, () => side.service.scale(tasks, pollMs, scalingMsMax));
+        for (const [row, value] of rowsOf(scaling)) results.add(side, row, value);
+      }),
+    );
+  }
+  results.print();
+}
+
 async function pullEverywhere(system: System): Promise<void> {
   for (const host of hostNames(system.lab.spec))
     await system.api(host).follow('POST', `/images/create?fromImage=${boxImage}`);
@@ -133,6 +156,13 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
   const [rounds, image] = [countOption(given, 'rounds', 5), given.get('image') ?? 'absent'];
   if (tasks < 2) throw new Error('tasks must be at least 2');
   if (!['absent', 'present'].includes(image)) throw new Error('image must be absent or present');
+  const size = { hostCount, managerCount: hostCount < 3 ? 1 : 3 };
+  if (chosen.includes('together')) {
+    const release = { name: 'release', ...size, programs: await releasePrograms(baseline) };
+    return withSystem('Tallship', { name: 'up', ...size }, (own) =>
+      withSystem('Tallship', release, (peer) => compareTogether([own, peer], tasks, rounds)),
+    );
+  }
   const wanted = chosen.length === 0 ? parts : chosen;
   const own: Side = { name: 'working tree', kind: 'Tallship', rounds: [] };
   const peers: Side[] = [];
@@ -148,7 +178,7 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
     peers.push({ name: 'conmon and crun', kind: 'Tallship', measure: measureBare, rounds: [] });
   // Every turn has a cluster of its own, because a host is new only once.
   for (const side of interleaved([own, ...peers], rounds)) {
-    const layout = { name: 'up', hostCount, managerCount: hostCount < 3 ? 1 : 3, ...side.layout };
+    const layout = { name: 'up', ...size, ...side.layout };
     await withSystem(side.kind, layout, async (system) => {
       if (image === 'present') await pullEverywhere(system);
       const scalings = await (side.measure ?? measure)(system, tasks);
