@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
-import { inNamespace } from '../../agent/host/index.ts';
+import { KernelError, inNamespace } from '../../agent/host/index.ts';
 import { checked, lastErrno, libc } from '../../agent/host/libc.ts';
 import { quantile } from './samples.ts';
 
@@ -56,10 +56,20 @@ function exchange(client: number, server: number): void {
   assert.equal(write(client, byte, 1) + read(server, byte, 1) + write(server, byte, 1) + read(client, byte, 1), 4);
 }
 
+/** Sends what fits. Behind a tunnel, late acknowledgements can leave no room at all, so it then waits until one byte fits. */
+function sendSome(client: number, bytes: number): number {
+  try {
+    return send(client, block, bytes, doNotWait);
+  } catch (error) {
+    if (error instanceof KernelError && error.errno === 'EAGAIN') return write(client, block, 1);
+    throw error;
+  }
+}
+
 /** A new connection's buffers may take only a part of the block. */
 function transferBlock(client: number, server: number): void {
   for (let unsent = block.length; unsent > 0;) {
-    let unread = send(client, block, unsent, doNotWait);
+    let unread = sendSome(client, unsent);
     unsent -= unread;
     while (unread > 0) unread -= read(server, block, block.length) || assert.fail('the stream has ended');
   }
