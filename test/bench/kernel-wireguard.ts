@@ -7,6 +7,9 @@ import { testNetwork, testNode, testRequest, testState, testTask } from '../../a
 import { FlowTable } from '../../agent/telemetry/flow-table.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
 import { measureLatency } from './network-latency.ts';
+import { trafficPort as port } from './network-service.ts';
+import { measureThroughput } from './network-throughput.ts';
+import { installPrograms } from './peer-programs.ts';
 
 /**
  * An encrypted overlay network beside a plain WireGuard tunnel between the same two hosts, both on the WireGuard of Debian's kernel. The
@@ -15,7 +18,6 @@ import { measureLatency } from './network-latency.ts';
 
 export const parts: readonly string[] = ['here'];
 export const options: readonly string[] = ['rounds'];
-const port = 9000;
 
 interface Side {
   readonly name: string;
@@ -91,7 +93,10 @@ async function compare(rounds: number): Promise<void> {
       const { requestUs, connectionUs, gbits } = measureLatency({ ...side, listenPort: port, port });
       results.add(side, 'request, us', requestUs);
       results.add(side, 'new connection, us', connectionUs);
-      results.add(side, 'one stream, Gbit/s', gbits);
+      results.add(side, 'one block at a time, Gbit/s', gbits);
+      const ends = { client: { namespace: side.clientNamespace }, server: { namespace: side.serverNamespace } };
+      // The first second, in which TCP's window grows, is left out.
+      results.add(side, 'iperf3, Gbit/s', await measureThroughput({ ...side, ...ends, port }, '-O 1 -t 3'));
     }
     console.log(await shell(lab.router, 'uname -sr'));
     results.print();
@@ -103,6 +108,7 @@ async function compare(rounds: number): Promise<void> {
 export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
   const rounds = countOption(given, 'rounds', 10);
   if (selected.includes('here')) return compare(rounds);
+  installPrograms(['iperf3']);
   const args = [join(import.meta.dirname, 'main.ts'), 'kernel-wireguard', 'here', `rounds=${rounds}`];
   execFileSync(join(import.meta.dirname, '../vm/on-debian-kernel'), [process.execPath, ...args], { stdio: 'inherit' });
 }

@@ -5,14 +5,22 @@ import { trafficPort, type ServicePath } from './network-service.ts';
 const iperf = (namespace: string, options: string) =>
   promisify(execFile)('nsenter', [`--net=${namespace}`, 'iperf3', ...options.split(' ')], { timeout: 30_000 });
 
-/** Gbit/s of one short iperf3 stream, with each end pinned to a CPU. */
-export async function measureThroughput({ server, client, address, port }: ServicePath): Promise<number> {
+type Route = Pick<ServicePath, 'address' | 'port'> & Record<'server' | 'client', { readonly namespace: string }>;
+
+/** Gbit/s of one iperf3 stream. By default the stream is short, and each end is pinned to a CPU of its own. */
+export async function measureThroughput(
+  { server, client, address, port }: Route,
+  clientOptions: string = '-A 1 -n 64M',
+): Promise<number> {
   const serving = iperf(server.namespace, `-s -1 --forceflush -A 0 -p ${trafficPort}`);
   const listening = new Promise<void>((resolve) =>
     serving.child.stdout?.on('data', (text) => String(text).includes('listening') && resolve()),
   );
   await Promise.race([listening, serving]);
-  const [{ stdout }] = await Promise.all([iperf(client.namespace, `-J -A 1 -n 64M -c ${address} -p ${port}`), serving]);
+  const [{ stdout }] = await Promise.all([
+    iperf(client.namespace, `-J ${clientOptions} -c ${address} -p ${port}`),
+    serving,
+  ]);
   const report: { end: { sum_received: { bits_per_second: number } } } = JSON.parse(stdout);
   return report.end.sum_received.bits_per_second / 1e9;
 }
