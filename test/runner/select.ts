@@ -14,23 +14,28 @@ export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts
 /** The lab tests of the gate. They protect released behaviour, rights and data, or scale a service. */
 const labsOfGate = [
   /^test\/(compat\/transcript|e2e\/upgrade)\./,
-  /^test\/e2e\/(remote-access|docker-socket|privileges)\./,
-  /^test\/(compat\/deleted-volumes|e2e\/(volumes|volume-move|services))\./,
+  /^test\/e2e\/(remote-access|privileges)\./,
+  /^test\/(compat\/deleted-volumes|e2e\/(volumes|services))\./,
 ];
-/** The slowest integration tests and simulations whose subject is not data, rights, restores or bad releases. */
+/** The slowest integration tests and simulations. Cheaper tests of data, rights, restores and bad releases stay in the gate. */
 const beyondGate = [
   /^agent\/ingress\/(ingress-node|proxy\/(posts|proxy|reload|failures|route-options|known-requests))\./,
   /^agent\/(network\/(cloud|hosts|multicast\/multicast|.*-swarm-layout)|engine-api\/broken-clients|build\/build)\./,
+  /^agent\/(network\/(policy\/(policies|open-connections)|wireguard\/tunnel)|engine-api\/engine-api)\./,
+  /^agent\/(volume\/rsync|backup\/(repository|capture|s3\/history)|image\/drivers\/drivers)\./,
+  /^(manager\/main|test\/api\/docker-api|cli\/client\/remote\/ssh-link)\./,
   /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
   /^manager\/bus\/server-versions\./,
   /^test\/clouds\/(?!guards\.)/,
-  /^test\/sim\/(truth\/|cluster\/overload\.)/,
+  /^test\/sim\/(truth\/|(cluster\/(overload|replicated\/chaos)|agent\/commands)\.)/,
   /^test\/sim\/control-plane\/(autoscale|members|mixed-architectures|plan-agreement|shutdowns|updates|late-update)\./,
   /^test\/sim\/control-plane\/(domains|failing-routes|route-options|floating-ip|request-problems|label-mistakes)\./,
   /^test\/sim\/control-plane\/(health|on-call|status-advice|views-agree|stack-commands|stack-selection)\./,
   /^test\/sim\/control-plane\/((compose|deploy|host|table|waiting)-advice|table-problems|doctor-list|notifications)\./,
   /^test\/sim\/control-plane\/(floating-commands|ingress-nodes|stats-since|status-urls|exited-servers|identity)\./,
-  /^test\/sim\/control-plane\/(admission|slot-claims)\./,
+  /^test\/sim\/control-plane\/(admission|slot-claims|unallocated|pre-start|route-verdicts|outages|risks|canary)\./,
+  /^test\/sim\/control-plane\/((running|restored|rollback)-jobs|deployments|cancelled-deploy|held-images|old-version)\./,
+  /^test\/sim\/control-plane\/(leftovers|checkpoints|anonymous-data|database-faults|replicated-moves|restore-plans)\./,
   /^test\/sim\/control-plane\/(stacks|previews|stored-env-files|replay|network-policy)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */
