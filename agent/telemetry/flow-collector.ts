@@ -173,8 +173,8 @@ export class FlowCollector {
     for (const [family, table] of watched.tables) {
       const result = await table.read(last).catch(() => undefined);
       this.#dropped += result?.dropped ?? 1;
-      for (const { side, key, counts, isHalfOpen } of result?.flows ?? []) {
-        const current = names.name(watched, side, key);
+      for (const { side, key, counts, isHalfOpen, keepsSource } of result?.flows ?? []) {
+        const current = names.name(watched, side, key, { keepsSource });
         const otherEnd = side === 'outbound' ? 'destination' : 'source';
         const named = current?.[otherEnd].nodeId === '' ? (this.#lastNamed.get(key) ?? current) : current;
         if (named === undefined) continue;

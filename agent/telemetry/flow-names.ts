@@ -50,15 +50,17 @@ export class FlowNames {
    * Names the two ends of a flow as a network policy sees them. Returns undefined for a flow that its other end reports, and for IGMP,
    * which only manages groups. Conntrack itself leaves out the IPv6 equivalents.
    */
-  name(container: LocalContainer, side: Side, key: FlowKey): NamedFlow | undefined {
+  name(container: LocalContainer, side: Side, key: FlowKey, { keepsSource = false } = {}): NamedFlow | undefined {
     if (key.protocol === igmp) return undefined;
     const { endpoints } = container.sandbox;
     const subnet = endpoints.find((record) => broadcastAddresses(record).includes(key.target));
     const via = subnet === undefined ? groupKindOf(key.target) : 'broadcast';
     // On an overlay, a datagram for a group is one connection for each copy, which only its receiver knows of.
-    if (side === 'inbound') return (via && this.#copy(container, key, via)) ?? this.#inbound(container, key);
-    const isLeftToReceivers = via !== undefined && this.#areOverlays(subnet === undefined ? endpoints : [subnet]);
-    return isLeftToReceivers ? undefined : this.#outbound(container, key);
+    if (side === 'inbound')
+      return (via ? this.#copy(container, key, via) : this.#routedIn(container, key)) ?? this.#inbound(container, key);
+    if (via !== undefined && this.#areOverlays(subnet === undefined ? endpoints : [subnet])) return undefined;
+    const flow = this.#outbound(container, key);
+    return keepsSource ? this.#routedOut(container, flow) : flow;
   }
 
   /**
@@ -136,6 +138,28 @@ export class FlowNames {
     const source = this.#member(endpoint, peer) ?? this.#formerMember(endpoint, peer) ?? unknown;
     const destination = this.container(container, withoutPrefixLength(endpoint[familyOf(peer)]));
     return { source, destination, protocol, port, network: endpoint.networkName, via };
+  }
+
+  /** Names a neighbour's connection to an address that the container does not have on their overlay. The replies come from that address. */
+  #routedIn(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow | undefined {
+    const { endpoints } = container.sandbox;
+    if (isLinkLocal(target) || ownAddresses(endpoints).includes(peer)) return undefined;
+    for (const record of endpoints) {
+      const { endpoint } = record;
+      if (!this.#isOverlay(endpoint) || interfaceAddresses(record).includes(target)) continue;
+      const source = this.#member(endpoint, peer) ?? this.#formerMember(endpoint, peer);
+      if (source === undefined) continue;
+      const destination = this.container(container, sourceAddress(innerOf(record), peer));
+      return { source, destination, protocol, port, network: endpoint.networkName, via: 'routed' };
+    }
+    return undefined;
+  }
+
+  /** Marks a flow that the container forwards without SNAT, if it is known to enter an overlay. */
+  #routedOut({ sandbox: { endpoints } }: LocalContainer, flow: NamedFlow): NamedFlow {
+    const { endpoint } =
+      endpoints.find((one) => endpoints.length === 1 || one.endpoint.networkName === flow.network) ?? {};
+    return endpoint && this.#isOverlay(endpoint) ? { ...flow, network: endpoint.networkName, via: 'routed' } : flow;
   }
 
   #outbound(container: LocalContainer, key: FlowKey): NamedFlow {

@@ -16,6 +16,8 @@ export const sides: readonly Side[] = ['outbound', 'inbound'];
  * 4,096 buckets.
  */
 export const elementsMax = 3072;
+/** Set in the status of an outbound counter if the container forwarded the packets. Conntrack does not use this bit. */
+export const forwardedBit = 0x4000_0000;
 
 /** The priority of the counting chains. They run after DNAT to a task, and before the rule that rejects a virtual IP without tasks. */
 const priority = -50;
@@ -211,10 +213,11 @@ function forwardedChain(family: Family, at: Hook): KernelRequest[] {
   const { protocol, port, translatedPort } = nft.conntrackField;
   const counting = (['original', 'reply'] as const).flatMap((direction) => {
     const side = sideOf(at, direction);
+    const flags = side === 'outbound' ? forwardedBit : 0;
     const countBy = (field: ConntrackField, ...conditions: NftExpression[]): NftExpression[] => [
       ...inDirection(direction),
       ...conditions,
-      ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side, field)),
+      ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side, field), flags),
       nft.leaveChain,
     ];
     if (side === 'inbound') return [countBy(port)];

@@ -8,6 +8,7 @@ import {
   flowTable,
   flowTableRequests,
   flushRuleRequests,
+  forwardedBit,
   overflowSet,
   parseKey,
   sides,
@@ -24,6 +25,8 @@ export interface CountedFlow {
   readonly counts: FlowCounts;
   /** Set if every connection was answered, but none finished its handshake. */
   readonly isHalfOpen?: true;
+  /** Set if the container forwarded some of the packets without translating their source. */
+  readonly keepsSource?: true;
 }
 
 interface Entry {
@@ -32,6 +35,7 @@ interface Entry {
   /** The kernel's counters at the last read. */
   readonly elements: { readonly direction: Direction; readonly status: number; packets: number; bytes: number }[];
   idleReads: number;
+  keepsSource: boolean;
 }
 
 const idleReadsMax = 60;
@@ -120,10 +124,13 @@ export class FlowTable implements Disposable {
     for (const side of sides) {
       const incomplete = dropped > 0 && this.#mayHaveOverflowed(side);
       for (const entry of this.#entries[side].values()) {
+        const { key, keepsSource } = entry;
         const { isHalfOpen } = entry.tracker;
         const counts = entry.tracker.endInterval({ last, incomplete });
         entry.idleReads = counts === undefined ? entry.idleReads + 1 : 0;
-        if (counts !== undefined) flows.push({ side, key: entry.key, counts, ...(isHalfOpen && { isHalfOpen }) });
+        entry.keepsSource = false;
+        if (counts !== undefined)
+          flows.push({ side, key, counts, ...(isHalfOpen && { isHalfOpen }), ...(keepsSource && { keepsSource }) });
       }
     }
     this.#hadFlows = flows.length > 0;
@@ -151,12 +158,14 @@ export class FlowTable implements Disposable {
 
   async #readSet(side: Side, direction: Direction): Promise<void> {
     for (const { key, packets, bytes } of await readCounters(this.#netlink, flowSet(this.#family, side, direction))) {
-      const { tracker, elements } = this.#entryOf(side, key);
+      const entry = this.#entryOf(side, key);
+      const { tracker, elements } = entry;
       const status = key.readUInt32LE(key.length - statusBytes);
       const known = elements.find((one) => one.direction === direction && one.status === status);
       const before =
         known !== undefined && known.packets <= packets && known.bytes <= bytes ? known : { packets: 0, bytes: 0 };
       tracker.add(direction, status, packets - before.packets, bytes - before.bytes);
+      entry.keepsSource ||= packets > before.packets && isUntranslated(status);
       if (known === undefined) elements.push({ direction, status, packets, bytes });
       else Object.assign(known, { packets, bytes });
     }
@@ -167,7 +176,13 @@ export class FlowTable implements Disposable {
     const known = this.#entries[side].get(id);
     if (known !== undefined) return known;
     const key = parseKey(bytes);
-    const entry: Entry = { key, tracker: new FlowTracker(key.protocol), elements: [], idleReads: 0 };
+    const entry: Entry = {
+      key,
+      tracker: new FlowTracker(key.protocol),
+      elements: [],
+      idleReads: 0,
+      keepsSource: false,
+    };
     this.#entries[side].set(id, entry);
     return entry;
   }
@@ -201,6 +216,12 @@ export class FlowTable implements Disposable {
     await this.#netlink.transact(requests);
     for (const [id] of idle) entries.delete(id);
   }
+}
+
+/** Whether a status is that of a forwarded connection without SNAT. The first packet cannot tell, because SNAT follows the `forward` hook. */
+function isUntranslated(status: number): boolean {
+  const wanted = forwardedBit | statusBit.confirmed;
+  return (status & (wanted | statusBit.sourceNat)) === wanted;
 }
 
 function elementKey(id: string, status: number): Buffer {

@@ -2,7 +2,7 @@ import type { FlowCounts } from '../../proto/model/health/telemetry.ts';
 import type { Direction } from './flow-rules.ts';
 
 /** The conntrack status bits (IPS_* in linux/netfilter/nf_conntrack_common.h). */
-export const statusBit = { seenReply: 0x2, assured: 0x4, confirmed: 0x8, dying: 0x200 } as const;
+export const statusBit = { seenReply: 0x2, assured: 0x4, confirmed: 0x8, sourceNat: 0x10, dying: 0x200 } as const;
 
 /**
  * The number of unanswered packets at which a TCP flow counts as stalled. Two could just be the last ACK of one exchange and the first

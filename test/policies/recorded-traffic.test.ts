@@ -4,7 +4,7 @@ import { inNamespace, runOrThrow } from '../../agent/host/index.ts';
 import { TestLab, ask, eventually, type TestHost } from '../../agent/network/testing/lab.ts';
 import { testNetwork, testNode, testRequest, testState, testTask } from '../../agent/network/testing/policies.ts';
 import { blockedFlows } from '../../cli/commands/network/policy-preview.ts';
-import { suggestPolicies } from '../../cli/commands/network/policy-suggestion.ts';
+import { suggestPolicies, type Suggestion } from '../../cli/commands/network/policy-suggestion.ts';
 import { RecordedTraffic, type Connection } from '../../cli/commands/network/recorded-traffic.ts';
 import type { FlowInput } from '../../proto/gen/tallship/v1/Flow.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
@@ -14,7 +14,8 @@ import { withDefaults } from '../../proto/rpc/index.ts';
 
 /*
  * Needs root. On a network without IPv6, `talk` sends to groups, `near` and `far` answer, and `deaf` listens for nothing. `vpn` forwards
- * the connections of a client behind a tunnel. The agents' flows go through the code of `tsctl`, and its rules back to the agents.
+ * the connections of a client behind a tunnel, and later routes for `road` on a second network. Each is a Compose service with one task,
+ * which sends from its virtual IP. The agents' flows go through the code of `tsctl`, and its rules back to the agents.
  */
 
 type Labels = Record<string, Readonly<Record<string, string>>>;
@@ -29,7 +30,11 @@ const taskOf = (name: string, host: number, number: number): NetworkEndpoint => 
 const [talk, near, far] = [taskOf('talk', 1, 11), taskOf('near', 1, 12), taskOf('far', 2, 13)];
 const [deaf, vpn] = [taskOf('deaf', 2, 14), taskOf('vpn', 1, 15)];
 const tasks = [talk, near, far, deaf, vpn];
-const virtualIp = '10.1.0.2';
+const tun = testNetwork(2);
+const road = testTask('mc_road', { host: 2, number: 17, network: 2 });
+const vpnOnTun = testTask('mc_vpn', { host: 1, number: 15, network: 2 });
+const virtualIpOf = ({ ipv4 }: NetworkEndpoint): string => ipv4.replace(/\d+$/, '1$&');
+const virtualIp = virtualIpOf(far);
 /** Each group has its own port. Answers to a link-local address stay on their host, and those to a substitute address are lost. */
 const groups = [
   { address: '239.1.2.3', port: 7600, answering: [near, far] },
@@ -52,50 +57,59 @@ const collect = async (): Promise<Flow[]> =>
   (await Promise.all(lab.hosts.map((host) => host.call('collectFlows')))).flat();
 
 function serviceOf(name: string, labels: Labels = {}, sysctls = {}): Service {
-  const task = { networks: [{ network: network.id }], container: { sysctls } };
-  const spec = { name, labels: { 'com.docker.stack.namespace': 'mc', ...labels[name] }, task };
+  const networks = { mc_road: [tun], mc_vpn: [network, tun] }[name] ?? [network];
+  const task = { networks: networks.map(({ id }) => ({ network: id })), container: { sysctls } };
+  const stack = { 'com.docker.stack.namespace': 'mc', 'tallship.behavior': 'compose' };
+  const spec = { name, labels: { ...stack, ...labels[name] }, task };
   return withDefaults('Service', { id: name, spec });
 }
 
 const specsOf = (labels?: Labels, sysctls = {}) =>
-  new Map(tasks.map(({ serviceId }) => [serviceId, serviceOf(serviceId, labels, sysctls).spec]));
+  new Map([...tasks, road].map(({ serviceId }) => [serviceId, serviceOf(serviceId, labels, sysctls).spec]));
 
-function connectionsOf(recorded: readonly FlowInput[], sysctls = {}): Connection[] {
-  const names = new Set(specsOf().keys());
-  const traffic = new RecordedTraffic(names, names);
+function connectionsOf(recorded: readonly FlowInput[], sysctls = {}, wanted = [...specsOf().keys()]): Connection[] {
+  const traffic = new RecordedTraffic(new Set(wanted), new Set(specsOf().keys()));
   traffic.add(withDefaults('NodeReport', { flows: [...recorded] }));
   return traffic.list(specsOf({}, sysctls));
 }
 
-function suggest(connections = connectionsOf(flows)): Labels {
-  const { services } = suggestPolicies({
+function suggestionFor(connections: Connection[], members = tasks, networks = [network, tun]): Suggestion {
+  return suggestPolicies({
     stack: 'mc',
-    services: tasks.map(({ serviceId }) => serviceOf(serviceId)),
-    tasks: tasks.map(({ serviceId }) => withDefaults('Task', { serviceId, status: { state: 'RUNNING' } })),
-    drivers: new Map([[network.id, 'overlay']]),
+    services: members.map(({ serviceId }) => serviceOf(serviceId)),
+    tasks: members.map(({ serviceId }) => withDefaults('Task', { serviceId, status: { state: 'RUNNING' } })),
+    networks,
     known: new Set(specsOf().keys()),
     connections,
     startMs: 0,
     endMs: 0,
   });
-  return Object.fromEntries(services.map(({ spec, labels }) => [spec.name, labels]));
 }
 
-const preview = (labels: Labels, networks = [network]): string[] =>
-  blockedFlows(connectionsOf(flows), specsOf(), specsOf(labels), networks).map(({ flow, rule }) => `${flow}: ${rule}`);
+const suggest = (connections = connectionsOf(flows), members = tasks): Labels =>
+  Object.fromEntries(suggestionFor(connections, members).services.map(({ spec, labels }) => [spec.name, labels]));
 
-async function deploy(labels: Labels, members = tasks): Promise<void> {
+const preview = (labels: Labels, networks = [network, tun], connections = connectionsOf(flows)): string[] =>
+  blockedFlows(connections, specsOf(), specsOf(labels), networks).map(({ flow, rule }) => `${flow}: ${rule}`);
+
+async function deploy(labels: Labels, members = tasks, on = network): Promise<void> {
   const endpoints = members.map((task) => {
     const { policy } = optionsOf(serviceOf(task.serviceId, labels));
     return { ...task, ...(policy && { policy }) };
   });
-  const service = withDefaults('NetworkService', { id: far.serviceId, name: far.serviceId, ipv4: virtualIp });
-  const state = { ...testState(network.id, endpoints), services: [service] };
-  await Promise.all(lab.hosts.map((host) => host.call('applyNetwork', network, state)));
+  const services = members.map((task) => {
+    const { serviceId: name } = task;
+    const compose = { containerName: `${name}-1` };
+    return withDefaults('NetworkService', { id: name, name, stack: 'mc', ipv4: virtualIpOf(task), compose });
+  });
+  const state = { ...testState(on.id, endpoints), services };
+  await Promise.all(lab.hosts.map((host) => host.call('applyNetwork', on, state)));
 }
 
 async function start(task: NetworkEndpoint): Promise<void> {
-  const request = { ...testRequest(task), sysctls: { 'net.ipv4.ip_forward': '1' } };
+  const own = testRequest(task, task === road ? tun.id : network.id);
+  const attachments = [...own.attachments, ...(task === vpn ? testRequest(vpnOnTun, tun.id).attachments : [])];
+  const request = { ...own, attachments, sysctls: { 'net.ipv4.ip_forward': '1' } };
   boxes.set(task, (await hostOf(task).call('setUp', request)).namespacePath);
 }
 
@@ -115,16 +129,17 @@ async function assertAllPasses(): Promise<void> {
     ...answering.map(({ serviceId }) => `answer ${serviceId} ${port}`),
   ]);
   await eventually(async () => assert.deepEqual(heard.toSorted(), expected.toSorted()), 10_000);
-  assert.equal(await ask(roaming, virtualIp, 80), `far ${vpn.ipv4}`);
+  assert.equal(await ask(roaming, virtualIp, 80), `far ${virtualIpOf(vpn)}`);
   assert.match(await ask(roaming, '10.77.9.2', 443), /^outside /);
-  assert.equal(await ask(box(near), vpn.ipv4, 2222), `far ${vpn.ipv4}`);
+  assert.equal(await ask(box(near), vpn.ipv4, 2222), `far ${virtualIpOf(vpn)}`);
 }
 
 before(async () => {
   await lab.start(2);
   await Promise.all(lab.hosts.map((host) => host.call('applyNodes', [1, 2].map(testNode))));
   await deploy({});
-  for (const task of tasks) await start(task);
+  await deploy({}, [road, vpnOnTun], tun);
+  for (const task of [...tasks, road]) await start(task);
   await collect();
   for (const task of [near, far])
     for (const { address, port } of groups) {
@@ -215,6 +230,10 @@ test("the preview lists all copies on a network with Swarm's layout once any ser
   const blocked = preview({ mc_deaf: { [from]: 'none' } }, [{ ...network, singleInterface: false }]);
   assert.equal(blocked.length, 2 * groups.length);
   assert.equal(blocked[0], 'mc_talk -> mc_far:7600/udp: any policy on network net1, whose layout is swarm');
+  assert.deepEqual(
+    suggestionFor(connectionsOf(flows), tasks, [{ ...network, singleInterface: false }, tun]).services,
+    [],
+  );
 });
 
 test('only ports that the kernel may have picked become a range, and IGMP in the flows of older agents is ignored', () => {
@@ -233,6 +252,27 @@ test('only ports that the kernel may have picked become a range, and IGMP in the
   assert.equal(suggest(connectionsOf(recorded.slice(0, 3)))['mc_far']?.[to], 'talk:7700/udp, talk:45588/udp');
 });
 
+test("answers that only go to the sender's virtual IP still pass from other ephemeral ports", async () => {
+  const discover = async (): Promise<void> => {
+    heard = [];
+    await send(talk, groups[0] ?? assert.fail());
+    await eventually(async () => assert.equal(heard.filter((line) => line.startsWith('answer')).length, 2));
+  };
+  await deploy({});
+  await collect();
+  await discover();
+  const recorded = (await collect()).filter(({ protocol }) => protocol === 'udp');
+  const answers = recorded.filter(({ destination }) => destination.service === 'mc_talk');
+  assert.deepEqual(
+    answers.map(({ via }) => via),
+    ['vip', 'vip'],
+  );
+  const labels = suggest(connectionsOf(recorded));
+  assert.equal(labels['mc_talk']?.[from], 'far:32768-60999/udp, near:32768-60999/udp');
+  await deploy(labels);
+  await discover();
+});
+
 test('a sender that has left the network is still named', async () => {
   const job = taskOf('job', 1, 16);
   await deploy({}, [...tasks, job]);
@@ -246,4 +286,46 @@ test('a sender that has left the network is still named', async () => {
     .filter(({ protocol }) => protocol === 'udp')
     .map(({ source, destination }) => `${source.service} ${destination.service}`);
   assert.deepEqual(pairs.toSorted(), ['mc_far mc_job', 'mc_job mc_far']);
+});
+
+test('any policy on a network stops a router for its neighbours, as the preview and the suggestion say', async () => {
+  await sh(box(road), `ip route add 10.1.0.0/24 via ${vpnOnTun.ipv4}`);
+  await collect();
+  assert.equal(await ask(box(road), far.ipv4, 80), `far ${virtualIpOf(vpn)}`);
+  const recorded = await collect();
+  const cause = 'any policy on network net2, where no container may then act as a router';
+  const open = { mc_road: { [from]: 'any' } };
+  assert.deepEqual(preview(open, [network, tun], connectionsOf(recorded, {}, [])), [
+    `mc_road -> mc_vpn:80/tcp: ${cause}`,
+  ]);
+  const audited = { mc_road: { [from]: 'any', 'tallship.policy': 'audit' } };
+  assert.deepEqual(preview(audited, [network, tun], connectionsOf(recorded)), []);
+  const members = [road, vpn, far];
+  assert.deepEqual(
+    suggestionFor(connectionsOf(recorded), members).warnings,
+    ['mc_road', 'mc_vpn'].map(
+      (name) => `service ${name}: it gets no rules, because mc_road -> mc_vpn:80/tcp would be blocked by ${cause}`,
+    ),
+  );
+  const labels = suggest(connectionsOf(recorded), members);
+  assert.deepEqual(labels, { mc_far: { [from]: 'vpn:80', [to]: 'none' } });
+  assert.deepEqual(preview(labels, [network, tun], connectionsOf(recorded)), []);
+  await deploy(labels);
+  assert.match(await ask(box(road), far.ipv4, 80), /^far /);
+  await deploy(open, [road, vpnOnTun], tun);
+  await assert.rejects(ask(box(road), far.ipv4, 80, 500), /ETIMEDOUT/);
+});
+
+test('any policy on a network stops a gateway without NAT, as the preview says', async () => {
+  await deploy({});
+  await sh(box(vpn), 'iptables -t nat -F POSTROUTING');
+  await sh(box(far), `ip route add 10.8.0.0/24 via ${vpn.ipv4}`);
+  await collect();
+  assert.equal(await ask(roaming, far.ipv4, 22), 'far 10.8.0.2');
+  const labels = { mc_deaf: { [from]: 'none' } };
+  assert.deepEqual(preview(labels, [network], connectionsOf(await collect(), {}, ['mc_deaf'])), [
+    'mc_vpn -> mc_far:22/tcp: any policy on network net1, where no container may then act as a router',
+  ]);
+  await deploy(labels);
+  await assert.rejects(ask(roaming, far.ipv4, 22, 500), /ETIMEDOUT/);
 });

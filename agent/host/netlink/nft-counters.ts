@@ -79,10 +79,15 @@ export const loadPriority: NftExpression = expression('meta', numbered([1, regis
 /** Loads one byte that says how the frame was addressed (PACKET_* in linux/if_packet.h). */
 export const loadPacketType: NftExpression = expression('meta', numbered([1, register], [2, 19]));
 
-/** Counts the packet under its key. The rule continues only if the set had room. */
-export function countIn(set: string, fields: readonly ConntrackField[]): NftExpression[] {
+/**
+ * Counts the packet under its key. The rule continues only if the set had room. The bits of `flags` are flipped in the key's last four
+ * bytes, in host byte order, so that rules can share a set and still be told apart.
+ */
+export function countIn(set: string, fields: readonly ConntrackField[], flags: number = 0): NftExpression[] {
+  const last = register + keyBytes(fields) / 4 - 1;
   return [
     ...fields.map((field, index) => loadConntrack(field, keyBytes(fields.slice(0, index)))),
+    ...(flags === 0 ? [] : [bitwise(last, Buffer.alloc(4, 0xff), Buffer.from(Uint32Array.of(flags).buffer))]),
     expression('dynset', [
       named(1, set),
       ...numbered([3, 0], [4, register]),
@@ -100,12 +105,14 @@ export const loadSource = (family: 'ipv4' | 'ipv6'): NftExpression =>
     numbered([1, register], [2, 1], [3, family === 'ipv4' ? 12 : 8], [4, family === 'ipv4' ? 4 : 16]),
   );
 
-export const maskWith = (mask: Buffer): NftExpression =>
+const bitwise = (target: number, mask: Buffer, xor: Buffer): NftExpression =>
   expression('bitwise', [
-    ...numbered([1, register], [2, register], [3, mask.length]),
+    ...numbered([1, target], [2, target], [3, mask.length]),
     { type: 4, value: [{ type: 1, value: mask }] },
-    { type: 5, value: [{ type: 1, value: Buffer.alloc(mask.length) }] },
+    { type: 5, value: [{ type: 1, value: xor }] },
   ]);
+
+export const maskWith = (mask: Buffer): NftExpression => bitwise(register, mask, Buffer.alloc(mask.length));
 
 export const differsFrom = (value: Buffer): NftExpression =>
   expression('cmp', [...numbered([1, register], [2, 1]), { type: 3, value: [{ type: 1, value }] }]);

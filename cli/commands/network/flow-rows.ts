@@ -159,7 +159,7 @@ const choices: Readonly<Record<string, readonly [pattern: RegExp, description: s
   status: [new RegExp(`^(${Object.keys(statuses).join('|')})$`), Object.keys(statuses).join(', ')],
   port: [/^\d{1,5}$/, 'a port number'],
   protocol: [/^(tcp|udp|icmp|sctp|dns|\d+)$/, 'tcp, udp, icmp, sctp, dns or a protocol number'],
-  via: [/^(vip|published|multicast|broadcast)$/, 'vip, published, multicast or broadcast'],
+  via: [/^(vip|published|multicast|broadcast|routed)$/, 'vip, published, multicast, broadcast or routed'],
 };
 
 /**

@@ -4,7 +4,7 @@ import type { Network } from '../../../proto/gen/tallship/v1/Network.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { nameRules } from '../../../proto/model/network/policy.ts';
-import { historyMs, isCopy } from '../../../proto/model/health/telemetry.ts';
+import { historyMs, isCopy, isRouted } from '../../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note, printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -16,6 +16,7 @@ import {
   judgeRecorded,
   portsToJudge,
   RecordedTraffic,
+  sideEffectOn,
   withMeshClients,
   type Connection,
   type Specs,
@@ -65,10 +66,10 @@ export async function previewPolicies(
     note(io, `warning: the new network policy was not checked against all recorded flows: ${cause}`);
   }
   for (const line of gaps.take()) note(io, `warning: flows are incomplete: ${line}`);
-  const after = new Map(changed.map((spec) => [spec.name, spec]));
+  const after = new Map(specs.map((spec) => [spec.name, spec]));
   const nodes = new Map((await control.list('NODE')).map((node) => [node.id, node]));
   const connections = traffic.list(before).map((one) => withMeshClients(one, nodes));
-  const networks = connections.some(isCopy) ? await control.list('NETWORK') : [];
+  const networks = connections.some((one) => isCopy(one) || isRouted(one)) ? await control.list('NETWORK') : [];
   const blocked = blockedFlows(connections, before, after, networks);
   if (traffic.endMs === 0) return blocked;
   const since = `since ${localTime(Math.max(sinceMs, traffic.startMs))}`;
@@ -112,15 +113,14 @@ export function blockedFlows(
   networks: readonly Network[],
 ): BlockedFlow[] {
   const after = new Map([...before, ...changed]);
-  const silenced = networks
-    .filter((one) => stopsCopies(one, after) && !stopsCopies(one, before))
-    .map(({ spec }) => spec.name);
+  const newlyEnforced = new Map(
+    networks.filter((one) => isEnforced(one, after) && !isEnforced(one, before)).map((one) => [one.spec.name, one]),
+  );
   const found = new Map<string, BlockedFlow>();
   for (const connection of connections.filter(hasWorked)) {
-    const cause =
-      isCopy(connection) && silenced.includes(connection.network)
-        ? { rule: `any policy on network ${connection.network}, whose layout is swarm`, audit: false }
-        : stricterRule(connection, before, after);
+    const network = newlyEnforced.get(connection.network);
+    const sideEffect = network && sideEffectOn(connection, network);
+    const cause = sideEffect ? { rule: sideEffect, audit: false } : stricterRule(connection, before, after);
     if (cause === undefined) continue;
     const [flow, { rule, audit }] = [describeConnection(connection), cause];
     const known = found.get(flow + rule);
@@ -151,9 +151,8 @@ function stricterRule(
   return undefined;
 }
 
-/** A network with the layout `swarm` carries no multicast or broadcast while any of its services enforces a policy. */
-function stopsCopies({ id, spec: { name }, singleInterface }: Network, specs: Specs): boolean {
+function isEnforced({ id, spec: { name } }: Network, specs: Specs): boolean {
   const enforces = (spec: ServiceSpec): boolean =>
     spec.task.networks.some(({ network }) => [id, name].includes(network)) && optionsOf(spec).policy?.audit === false;
-  return singleInterface !== true && specs.values().some(enforces);
+  return specs.values().some(enforces);
 }

@@ -10,7 +10,7 @@ import type { Context } from '../../context.ts';
 import { FlowGaps } from './flow-gaps.ts';
 import { localTime, parseHistoryRange } from './history-time.ts';
 import { suggestPolicies, type Suggestion } from './policy-suggestion.ts';
-import { hasWorked, RecordedTraffic } from './recorded-traffic.ts';
+import { hasWorked, involves, RecordedTraffic } from './recorded-traffic.ts';
 
 export interface SuggestFlags {
   readonly since?: string;
@@ -46,18 +46,15 @@ export async function suggest(context: Context, given: string | undefined, flags
   for await (const { reports } of streamReports(control, 'flow', { ...range, sinceMs }))
     for (const report of reports) for (const collector of [gaps, traffic]) collector.add(report);
   for (const line of [...gaps.take(), ...gaps.finishStored(nodes, sinceMs, untilMs)]) note(io, `warning: ${line}`);
-  const connections = traffic
-    .list(new Map(all.map(({ spec }) => [spec.name, spec])))
-    .filter(({ source, destination }) => own.has(source.service) || own.has(destination.service));
-  if (!connections.some(hasWorked))
+  const connections = traffic.list(new Map(all.map(({ spec }) => [spec.name, spec])));
+  if (!connections.some((one) => involves(one, own) && hasWorked(one)))
     throw new AppError(
       'failedPrecondition',
       `no traffic of stack ${stack} was recorded since ${localTime(sinceMs)}; use the application, wait a few seconds and try again`,
     );
   const [startMs, endMs] = [Math.max(sinceMs, traffic.startMs), traffic.endMs];
-  const drivers = new Map(networks.map(({ id, spec }) => [id, spec.driver]));
   const known = new Set([...names, ...traffic.jobSources]);
-  const suggestion = suggestPolicies({ stack, services, tasks, drivers, known, connections, startMs, endMs });
+  const suggestion = suggestPolicies({ stack, services, tasks, networks, known, connections, startMs, endMs });
   for (const line of suggestion.warnings) note(io, `warning: ${line}`);
   const period = `from ${localTime(startMs)} to ${localTime(endMs)}`;
   print(io, `# Allows the traffic of stack ${stack} that was recorded ${period}.`);

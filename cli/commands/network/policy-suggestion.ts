@@ -2,6 +2,7 @@
  * PURE. Suggests the network policy rules that allow a stack's recorded traffic and nothing else, with warnings about what they may be
  * missing.
  */
+import type { Network } from '../../../proto/gen/tallship/v1/Network.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import {
   bitsOf,
@@ -17,17 +18,18 @@ import { problemsOfPolicyNetworks } from '../../../proto/model/network/policy-pr
 import { coversPort, type PolicyRule } from '../../../proto/model/network/policy.ts';
 import { groupKindOf, type FlowPeer } from '../../../proto/model/health/telemetry.ts';
 import { expandPorts } from '../../../proto/model/network/port-range.ts';
+import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import { listSome } from '../../output/units.ts';
-import { describeConnection, hasWorked, type Connection } from './recorded-traffic.ts';
+import { describeConnection, hasWorked, involves, sideEffectOn, type Connection } from './recorded-traffic.ts';
 
 export interface SuggestionInput {
   readonly stack: string;
   readonly services: readonly Service[];
   readonly tasks: readonly Task[];
-  /** The driver of each network, by network ID. */
-  readonly drivers: ReadonlyMap<string, string>;
+  readonly networks: readonly Network[];
   /** The names of the services that a rule may refer to. */
   readonly known: ReadonlySet<string>;
+  /** The recorded connections, including those of other services that a policy of these services could stop. */
   readonly connections: readonly Connection[];
   readonly startMs: number;
   readonly endMs: number;
@@ -64,10 +66,12 @@ export function suggestPolicies(input: SuggestionInput): Suggestion {
     const names = [...new Set(connections.map(describeConnection))].toSorted();
     if (names.length > 0) warnings.push(`not allowed, because ${reason}: ${listSome(names, listedMax)}`);
   };
-  const worked = input.connections.filter(hasWorked);
+  const own = new Set(input.services.map(({ spec }) => spec.name));
+  const recorded = input.connections.filter((one) => involves(one, own));
+  const worked = recorded.filter(hasWorked);
   const working = new Set(worked.map(describeConnection));
   leaveOut(
-    input.connections.filter((one) => !working.has(describeConnection(one))),
+    recorded.filter((one) => !working.has(describeConnection(one))),
     'every attempt failed',
   );
   const peersOf = (one: Connection): string[] => (one.isOverlay ? [one.source.service, one.destination.service] : []);
@@ -100,10 +104,11 @@ function labelsOf(
     warn(obstacle);
     return undefined;
   }
+  const isReachable = whyPortsAreUnreachable(service, (id) => networkOf(id, input)) === undefined;
   const from = [
     ...inbound.filter(({ via }) => via !== 'published').map((one) => ruleFor(peerOf(one.source, one), one)),
     // Allow external clients on every published port, even if none connected during the recorded period.
-    ...expandPorts(ports).map(({ protocol, targetPort: port }) =>
+    ...expandPorts(isReachable ? ports : []).map(({ protocol, targetPort: port }) =>
       ruleFor(external, { protocol: protocol.toLowerCase(), port }),
     ),
   ];
@@ -127,12 +132,29 @@ function labelsOf(
 /** The reason why no rules can be suggested for a service, or undefined if there is none. */
 function obstacleOf(service: Service, input: SuggestionInput, hasTraffic: boolean): string | undefined {
   const { task, mode } = service.spec;
-  const drivers = task.networks.map(({ network }) => input.drivers.get(network) ?? '');
+  const drivers = task.networks.map(({ network }) => networkOf(network, input)?.spec.driver ?? '');
   const [problem] = problemsOfPolicyNetworks(task, drivers);
   if (problem !== undefined) return `it gets no rules; ${problem}`;
+  for (const network of task.networks.flatMap((one) => networkOf(one.network, input) ?? [])) {
+    const loss = lossOn(network, input.connections);
+    if (loss !== undefined) return `it gets no rules, because ${loss}`;
+  }
   if (hasTraffic || hasRun(service, input)) return undefined;
   const what = optionsOf(service).schedule ? 'the scheduled job' : isJob(mode) ? 'the job' : 'it';
   return `${what} did not run in this period, so it gets no rules; add it to those of the services that it uses`;
+}
+
+const networkOf = (id: string, { networks }: SuggestionInput): Network | undefined =>
+  networks.find((one) => one.id === id);
+
+/** Describes the traffic that any enforced policy on a network would stop, if there is some. */
+function lossOn(network: Network, connections: readonly Connection[]): string | undefined {
+  const stopped = connections.filter(
+    (one) => one.network === network.spec.name && hasWorked(one) && sideEffectOn(one, network) !== undefined,
+  );
+  const [first] = stopped;
+  const names = [...new Set(stopped.map(describeConnection))].toSorted();
+  return first && `${listSome(names, listedMax)} would be blocked by ${sideEffectOn(first, network)}`;
 }
 
 function includes(rule: PolicyRule, { kind, peer, protocol, firstPort, lastPort }: PolicyRule): boolean {

@@ -16,15 +16,15 @@ const serviceOf = (labels = {}): Service =>
   withDefaults('Service', { spec: { name: 'app', labels, task: { networks: [{ network: 'n' }] } } });
 const specsOf = (labels = {}): Specs => new Map([['app', serviceOf(labels).spec]]);
 
-function connectionsOf(flows: FlowInput[]): Connection[] {
+function connectionsOf(flows: FlowInput[], specs = specsOf()): Connection[] {
   const traffic = new RecordedTraffic(names, names);
   traffic.add(withDefaults('NodeReport', { flows }));
-  return traffic.list(specsOf());
+  return traffic.list(specs);
 }
 
 function suggestedAllowTo(connections: readonly Connection[]): string | undefined {
-  const drivers = new Map([['n', 'overlay']]);
-  const input = { stack: 's', services: [serviceOf()], tasks: [], drivers, known: names, startMs: 0, endMs: 0 };
+  const networks = [withDefaults('Network', { id: 'n', spec: { driver: 'overlay' } })];
+  const input = { stack: 's', services: [serviceOf()], tasks: [], networks, known: names, startMs: 0, endMs: 0 };
   return suggestPolicies({ ...input, connections }).services[0]?.labels[allowTo];
 }
 
@@ -40,7 +40,7 @@ test('a datagram that leaves for a group through a gateway bridge needs a rule f
   assert.deepEqual(blockedBy('none'), ['app -> 224.0.0.251:5353/udp']);
 });
 
-test('a port that was reached by a virtual IP or a group is not taken for an ephemeral one', () => {
+test('a port that was reached by a group, or by a virtual IP that sends nothing, is not taken for an ephemeral one', () => {
   const udp = { protocol: 'udp', network: 'net' };
   const question = { ...udp, source: peer, destination: app, port: 7600, via: 'multicast' };
   const suggestedFor = (...ways: string[]): string | undefined =>
@@ -50,4 +50,30 @@ test('a port that was reached by a virtual IP or a group is not taken for an eph
   assert.match(suggestedFor('') ?? '', /peer:32768-60999\/udp$/);
   assert.match(suggestedFor('vip') ?? '', /peer:45000\/udp$/);
   assert.match(suggestedFor('', 'multicast') ?? '', /peer:45000\/udp$/);
+  const answer = { ...udp, source: app, destination: peer, port: 45_000, via: 'vip' };
+  const compose = new Map([['peer', serviceOf({ 'tallship.behavior': 'compose' }).spec]]);
+  assert.match(suggestedAllowTo(connectionsOf([question, answer], compose)) ?? '', /peer:32768-60999\/udp$/);
+});
+
+test('a published port is open to outside clients only if the networks let them reach it', () => {
+  const spec = {
+    name: 'app',
+    ports: [{ targetPort: 80, protocol: 'TCP' as const }],
+    task: { networks: [{ network: 'n' }] },
+  };
+  const input = {
+    stack: 's',
+    services: [withDefaults('Service', { spec })],
+    tasks: [],
+    known: names,
+    startMs: 0,
+    endMs: 0,
+  };
+  const connections = connectionsOf([{ source: peer, destination: app, protocol: 'udp', port: 53, network: 'net' }]);
+  const allowFrom = (internal: boolean): string => {
+    const networks = [withDefaults('Network', { id: 'n', spec: { driver: 'overlay', internal } })];
+    return suggestPolicies({ ...input, networks, connections }).services[0]?.labels['tallship.allow-from'] ?? '';
+  };
+  assert.match(allowFrom(false), /external:80$/);
+  assert.match(allowFrom(true), /peer:53\/udp$/);
 });

@@ -1,9 +1,10 @@
 /** PURE. Adds up recorded flows into the connections that network policies are checked against. */
 import { judgeConnection, partyOfService } from '../../../proto/model/network/policy.ts';
 import type { PolicyParty, PolicyVerdict } from '../../../proto/model/network/policy.ts';
+import type { Network } from '../../../proto/gen/tallship/v1/Network.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { optionsOf, type Node } from '../../../proto/model/index.ts';
-import { isCopy, type Flow, type FlowPeer, type NodeReport } from '../../../proto/model/health/telemetry.ts';
+import { isCopy, isRouted, type Flow, type FlowPeer, type NodeReport } from '../../../proto/model/health/telemetry.ts';
 
 type PortRange = readonly [first: number, last: number];
 /** Service specs by name. */
@@ -47,8 +48,8 @@ export class RecordedTraffic {
   readonly #services: ReadonlySet<string>;
 
   /**
-   * `wanted` names the services whose inbound and outbound flows are kept. All copies are kept too, because a third service's policy can
-   * stop them. `services` names all existing services, except one-off jobs.
+   * `wanted` names the services whose inbound and outbound flows are kept. All copies and routed flows are kept too, because a third
+   * service's policy can stop them. `services` names all existing services, except one-off jobs.
    */
   constructor(wanted: ReadonlySet<string>, services: ReadonlySet<string>) {
     this.#wanted = wanted;
@@ -71,9 +72,9 @@ export class RecordedTraffic {
     const pairOf = (from: FlowPeer, to: FlowPeer): string => `${nameOf(from)} ${nameOf(to)}`;
     const datagrams = connections.filter(({ protocol }) => protocol === 'udp');
     const byPair = Map.groupBy(datagrams.filter(isCopy), ({ source, destination }) => pairOf(source, destination));
-    // An answer goes straight to the sender's address, so a port that was reached in any other way is one that its service has bound.
+    // An answer goes to the address that the copy came from, so a port that was reached in any other way is one that its service has bound.
     const bound = new Set(
-      datagrams.flatMap(({ destination, port, via }) => (via ? `${nameOf(destination)} ${port}` : [])),
+      datagrams.flatMap((one) => (isToSourceAddress(one, specs) ? [] : `${nameOf(one.destination)} ${one.port}`)),
     );
     return connections.map((one) => {
       const { source, destination, port } = one;
@@ -98,7 +99,7 @@ export class RecordedTraffic {
     const destination = this.#peerOf(
       isToHost ? { ...flow.destination, kind: 'node', name: '', service: '' } : flow.destination,
     );
-    if (!isCopy(flow) && !this.#wanted.has(source.service) && !this.#wanted.has(destination.service)) return;
+    if (!involves({ source, destination }, this.#wanted) && !isCopy(flow) && !isRouted(flow)) return;
     const key = [
       source.service,
       source.address,
@@ -108,7 +109,7 @@ export class RecordedTraffic {
       protocol,
       port,
       isOverlay,
-      isCopy(flow),
+      via,
     ].join(' ');
     const counts = { connections: 0, lastSeenMs: 0, wasAnswered: false, wasRefused: false };
     const total = this.#connections.get(key) ?? {
@@ -140,6 +141,15 @@ export class RecordedTraffic {
     this.jobSources.add(source);
     return { ...peer, service: source };
   }
+}
+
+/**
+ * Whether a connection went to an address from which its destination's own packets may have come. A Compose service sends from its virtual
+ * IP while it has one task, which it may have had at any time in the history.
+ */
+function isToSourceAddress({ destination, via }: Connection, specs: Specs): boolean {
+  const spec = specs.get(destination.service);
+  return via === '' || (via === 'vip' && spec !== undefined && optionsOf(spec).compose === true);
 }
 
 function ephemeralPortsOf(spec: ServiceSpec | undefined): PortRange {
@@ -198,6 +208,20 @@ export function judgeRecorded(connection: Connection, specs: Specs): PolicyVerdi
     source: { ...partyOf(source), sharedBy },
     destination: partyOf(destination),
   });
+}
+
+/** Names the cause if a connection stops as soon as any service on its network enforces a policy, whatever the rules are. */
+export function sideEffectOn(connection: Connection, { spec: { name }, singleInterface }: Network): string | undefined {
+  if (isRouted(connection)) return `any policy on network ${name}, where no container may then act as a router`;
+  if (isCopy(connection) && singleInterface !== true) return `any policy on network ${name}, whose layout is swarm`;
+  return undefined;
+}
+
+export function involves(
+  { source, destination }: Pick<Flow, 'source' | 'destination'>,
+  services: ReadonlySet<string>,
+): boolean {
+  return services.has(source.service) || services.has(destination.service);
 }
 
 /** Formats a connection, such as `shop_web -> shop_db:5432/tcp`. */

@@ -57,6 +57,9 @@ export function failureCount({
 /** Whether a flow counts the copies of multicast or broadcast datagrams that reached one container. Its receiver's node reports it. */
 export const isCopy = ({ via }: Pick<Flow, 'via'>): boolean => via === 'multicast' || via === 'broadcast';
 
+/** Whether a container routes a flow, and so sends packets into an overlay from another address than its own. Its node reports the flow. */
+export const isRouted = ({ via }: Pick<Flow, 'via'>): boolean => via === 'routed';
+
 /** The kind of group that an address in canonical form stands for, if any. A subnet's broadcast address is not recognized. */
 export function groupKindOf(address: string): 'multicast' | 'broadcast' | undefined {
   if (address === '255.255.255.255') return 'broadcast';

@@ -26,7 +26,7 @@ export interface FlowInput {
   'network'?: (string);
   /**
    * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), `multicast`, `broadcast`,
-   * or empty for directly.
+   * `routed` (one end is a router, which sends from other addresses than its own), or empty for directly.
    */
   'via'?: (string);
   /**
@@ -77,7 +77,7 @@ export interface Flow {
   'network': (string);
   /**
    * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), `multicast`, `broadcast`,
-   * or empty for directly.
+   * `routed` (one end is a router, which sends from other addresses than its own), or empty for directly.
    */
   'via': (string);
   /**
