@@ -88,6 +88,8 @@ async function compare(rounds: number): Promise<void> {
       await lab.serve(serverNamespace, port + 1, '', ['0.0.0.0']);
       await eventually(() => ask(clientNamespace, address, port + 1));
     }
+    // The agents are not on the data path. Emulated, their periodic work takes the guest's one CPU for seconds, from either side.
+    for (const host of lab.hosts) await host.kill();
     const results = new Results(sides);
     for (const side of interleaved(sides, rounds)) {
       const { requestUs, connectionUs, gbits } = measureLatency({ ...side, listenPort: port, port });
@@ -100,6 +102,8 @@ async function compare(rounds: number): Promise<void> {
     }
     console.log(await shell(lab.router, 'uname -sr'));
     results.print();
+    // They remove their namespaces when the lab stops.
+    for (const host of lab.hosts) await host.start();
   } finally {
     await lab.stop();
   }
