@@ -1,10 +1,11 @@
 import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
 import { optionsOf, type Task } from '../../proto/model/index.ts';
-import { hookNumberOf, isMigration } from '../../proto/model/services/pre-start.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import { hookNumberOf, rolesOfRemainingHooks } from '../../proto/model/services/pre-start.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
 import { withMountsOf } from './siblings.ts';
+import type { TaskPorts } from './task-ports.ts';
 
 export type HookRuntime = Pick<Runtime, 'create' | 'start' | 'wait' | 'remove' | 'find' | 'logs' | 'execCollect'>;
 
@@ -44,7 +45,10 @@ export function stopMsMaxOf({ spec: { container } }: Task): number {
 
 interface InitPorts {
   readonly runtime: HookRuntime;
+  readonly log: TaskPorts['log'];
   readonly prepare: (task: Task) => Promise<ContainerConfig>;
+  /** Called when the last of the hooks that the replicas share has succeeded. */
+  readonly onSharedPassed: () => void;
   readonly signal: AbortSignal;
 }
 
@@ -53,23 +57,30 @@ interface InitPorts {
  * started yet.
  */
 export async function runInitContainers(task: Task, main: Container, ports: InitPorts): Promise<void> {
+  const roles = rolesOfRemainingHooks(task);
+  const isShared = (role: string | undefined): boolean => role === 'once' || role === 'single';
   for (const [index, hook] of task.spec.container.preStart.entries()) {
+    // The previous agent may have stopped between the shared hooks and the start of the container.
+    if (isShared(roles[index]) && task.status.sharedHooksPassed === true) continue;
     // Name only the hook's program, because its arguments may hold a password.
     const program = hook.command[0]?.split(/\s/, 1)[0] ?? hook.image;
     const name = `pre_start hook ${hookNumberOf(task, index)}${program === '' ? '' : ` (${program})`}`;
     const { exitCode, output } = await runInitContainer(taskOfHook(task, hook), main, ports).catch((error: unknown) => {
       throw error instanceof AppError ? new AppError(error.code, `${name} failed: ${error.message}`, error) : error;
     });
-    if (exitCode === 0) continue;
-    const failure = hookFailure(name, exitCode, output);
-    throw isMigration(task, index) ? new MigrationFailure(task, failure) : failure;
+    if (exitCode !== 0) {
+      const failure = hookFailure(name, exitCode, output);
+      throw roles[index] === 'once' ? new MigrationFailure(task, failure) : failure;
+    }
+    if (index === roles.findLastIndex(isShared)) ports.onSharedPassed();
   }
 }
 
+/** Once the hook has exited, its exit code is returned whatever else fails, because that code decides whether the hook runs again. */
 async function runInitContainer(
   task: Task,
   main: Container,
-  { runtime, prepare, signal }: InitPorts,
+  { runtime, log, prepare, signal }: InitPorts,
 ): Promise<{ readonly exitCode: number; readonly output: string }> {
   const { layerId: _, ...config } = await prepare(task);
   const { id } = await runtime.create({
@@ -83,16 +94,24 @@ async function runInitContainer(
   try {
     await runtime.start(id);
     const { exitCode } = await runtime.wait(id, 'not-running', signal);
-    let output = '';
-    if (exitCode !== 0)
-      for await (const { data } of runtime.logs(id, { tail: outputLinesMax })) output += data.toString();
-    return { exitCode, output };
+    return { exitCode, output: exitCode === 0 ? '' : await lastOutput(runtime, id) };
   } finally {
-    await runtime.remove(id, { force: true });
+    await runtime.remove(id, { force: true }).catch((error: unknown) => {
+      log.warn({ err: error, task: task.id }, 'cannot remove the container of a pre_start hook');
+    });
   }
 }
 
-/** Removes the container of a `pre_start` hook that a crash of the agent interrupted. */
+async function lastOutput(runtime: HookRuntime, id: string): Promise<string> {
+  try {
+    const records = await Array.fromAsync(runtime.logs(id, { tail: outputLinesMax }));
+    return records.map(({ data }) => data.toString()).join('');
+  } catch (error) {
+    return `its output cannot be read: ${toAppError(error).message}`;
+  }
+}
+
+/** Removes the container of a `pre_start` hook that a crash of the agent or a failed removal has left. */
 export async function removeInitContainer(task: Task, mainName: string, runtime: HookRuntime): Promise<void> {
   const leftover = task.spec.container.preStart.length > 0 ? runtime.find(`${mainName}${initSuffix}`) : undefined;
   if (leftover !== undefined) await runtime.remove(leftover.id, { force: true });

@@ -6,6 +6,7 @@ import { isJob, isWanted, type Service, type Task } from '../../proto/model/inde
 import {
   awaitsHooks,
   blocksSpec,
+  declaresManyTasks,
   hasHookRole,
   hasPassedHooks,
   hasSharedHooks,
@@ -46,9 +47,11 @@ export function planSharedHooks(slots: readonly Slot[], all: readonly Slot[], se
     due = due.filter((task) => !isSameVersion(task));
     if (busy.some(isSameVersion)) continue;
     const { passed = [], failed = [] } = Object.groupBy(slots, (slot) => outcomeOf(slot, isSameVersion));
-    const skipping = own.filter((task) => passed.some(({ runners }) => !runners.includes(task)));
+    // The only replica of a service runs the hooks in each new task, so its own slot does not count.
+    const isSingle = !declaresManyTasks(service.spec);
+    const skipping = own.filter((task) => passed.some(({ runners }) => !isSingle || !runners.includes(task)));
     for (const { id } of skipping) plan.add({ type: 'decideHooks', taskId: id, role: 'skipped' });
-    const isBlocked = slots.some(({ ended }) => ended.some((task) => blocksSpec(task, service) && isSameVersion(task)));
+    const isBlocked = all.some(({ ended }) => ended.some((task) => blocksSpec(task, service) && isSameVersion(task)));
     if (skipping.length > 0 || isBlocked) continue;
     chosen ??=
       slots.length === 1 ? own.find(isAssigned) : choose(own, needsVerdicts(service, plan) ? [] : failed, service);

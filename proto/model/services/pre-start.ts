@@ -85,9 +85,9 @@ export function hasHookRole({ labels }: { readonly labels: Labels }, role: HookR
   return rolesOf(labels).includes(role);
 }
 
-/** Whether a task runs the hook with this index as a migration. Such a task skips no hook. */
-export function isMigration({ labels }: Task, index: number): boolean {
-  return rolesOf(labels)[index] === 'once';
+/** The roles of the hooks that remain after `withoutSkippedHooks`, in the same order. */
+export function rolesOfRemainingHooks({ labels }: Task): string[] {
+  return rolesOf(labels).filter((role) => role !== 'skipped');
 }
 
 /** Whether a task's migration has exited with an error. As in Compose, only a user's command runs it again. */
@@ -100,9 +100,12 @@ export function blocksSpec(task: Task, { specVersion }: Service): boolean {
   return task.specVersion === specVersion && hasFailedMigration(task);
 }
 
-/** Whether a task's own container has started, which it does only after its hooks have succeeded. */
+/**
+ * Whether a task has got past the shared hooks. Format version 5 does not record that, but a task's own container starts only after its
+ * hooks have succeeded.
+ */
 export function hasPassedHooks({ status }: Task): boolean {
-  return status.pid !== 0 || status.exitCode !== undefined || status.state === 'RUNNING';
+  return status.sharedHooksPassed ?? (status.pid !== 0 || status.exitCode !== undefined || status.state === 'RUNNING');
 }
 
 /** The task as its agent gets it. An agent of any release runs all hooks in the task's spec. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { mayRecover } from '../../../manager/orchestrator/recovery.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
-import { preStartLabel } from '../../../proto/model/services/pre-start.ts';
+import { hasFailedMigration, preStartLabel } from '../../../proto/model/services/pre-start.ts';
 import { isHook } from '../agent/containers.ts';
 import { startCliCluster } from './cli-cluster.ts';
 
@@ -360,3 +360,27 @@ for (const version of [5, formatVersion])
     await run('service scale shop_web=3');
     assert.equal(hooks(), 'own own');
   });
+
+for (const before of [undefined, 'v0'])
+  test(`a hook that has succeeded is not repeated if its task cannot start, after version ${before}`, async (t) => {
+    const { cluster, deploy, hooks, images, database } = await start(t);
+    const web = { restart: 'always', scale: 3 };
+    if (before !== undefined) await deploy({ ...web, image: before });
+    await deploy({ ...web, pre_start: [hook('a'), hook('fails', { per_replica: true })] }, 0, '--detach ');
+    await cluster.clock.advance(60_000);
+    assert.doesNotMatch(images(), /v1/);
+    database.isBroken = false;
+    await cluster.clock.advance(90_000);
+    assert.deepEqual(hooks().match(/\ba\b/g), ['a']);
+    if (before === undefined) assert.equal(images(), 'v1 v1 v1');
+  });
+
+test('draining the node of a failed hook does not run the hook on another node', async (t) => {
+  const { cluster, run, deploy, hooks } = await start(t);
+  await deploy({ pre_start: [hook('fails')], restart: 'always', deploy: { mode: 'global' } }, 1);
+  const view = cluster.store.view();
+  const failed = view.list('TASK').find(hasFailedMigration) ?? assert.fail();
+  await run(`node update --availability drain ${view.get('NODE', failed.nodeId)?.description.hostname}`);
+  await cluster.clock.advance(60_000);
+  assert.equal(hooks(), 'fails');
+});

@@ -52,6 +52,10 @@ export interface TaskStatusInput {
    * Set with OBSTACLE_PAUSED if the container is not paused but stopped, and `tallship.on-stop: hold` keeps its task.
    */
   'held'?: (boolean);
+  /**
+   * Set once the task has run the `pre_start` hooks that its service's replicas share, and all of them have succeeded.
+   */
+  'sharedHooksPassed'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
@@ -99,5 +103,9 @@ export interface TaskStatus {
    * Set with OBSTACLE_PAUSED if the container is not paused but stopped, and `tallship.on-stop: hold` keeps its task.
    */
   'held'?: (boolean);
+  /**
+   * Set once the task has run the `pre_start` hooks that its service's replicas share, and all of them have succeeded.
+   */
+  'sharedHooksPassed'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatus);
 }
