@@ -53,11 +53,12 @@ export function allocationProblems(before: View, after: View): string[] {
 export function blockingProblems(before: View, after: View): string[] {
   const runs: Runs = (service) => expectedTasks(after, service) > 0;
   const failed = after.list('NETWORK').filter(({ id, error }) => error !== '' && after.servicesUsing(id).some(runs));
-  // A task that has survived a failed update keeps its fixed address, even if another service's spec asks for it.
-  const running = ({ id }: Service): NetworkWish[] =>
+  // A task that has survived a failed update keeps its fixed address unless it is replaced, even if another service's spec asks for it.
+  const running = (service: Service): NetworkWish[] =>
     before
-      .tasksOfService(id)
-      .flatMap((task) => (isWanted(task) && task.status.state === 'RUNNING' ? task.spec.networks : []));
+      .tasksOfService(service.id)
+      .filter((task) => isWanted(task) && task.status.state === 'RUNNING' && isUpToDate(task, service))
+      .flatMap(({ spec }) => spec.networks);
   return [...subnetProblems(before, failed), ...portAndAddressProblems(before, after, runs, running)];
 }
 

@@ -369,6 +369,21 @@ test('a rollback keeps the fixed address that its old task still has, although a
   assert.deepEqual([serving(), site.service('r_app').spec.task.container.image], [before, 'app']);
 });
 
+test('a rollback is refused if it would replace the task whose fixed address another service waits for', async (t) => {
+  const site = await Site.start(t, { ipam: narrow });
+  const serving = (): string[] =>
+    site.cli.cluster.tasks(site.service('r_app').id).flatMap((task) => (isServing(task) ? task.id : []));
+  for (const image of ['app', 'app2']) await site.accept(deployGuest(site, 'r', { ...fixed, image }));
+  await site.cli.cluster.clock.advance(30_000);
+  const before = serving();
+  assert.equal((await deployGuest(site, 'r', { image: 'unpullable' })).isAccepted, false);
+  await site.accept(deployGuest(site, 'g', fixed, '--detach '));
+  await site.pass();
+  const { isAccepted, text } = await site.run('stack rollback --timeout 60s r 1');
+  assert.match(text, /10\.77\.0\.6 of network s_default is used by service g_app/);
+  assert.deepEqual([isAccepted, serving()], [false, before]);
+});
+
 test('an automatic rollback to a fixed address that is taken ends the deploy, and says why', async (t) => {
   const site = await Site.start(t, { ipam: { ...wide, ip_range: '10.77.0.16/28' } });
   const deploy = (app: object, image: string, flags = ''): Promise<Result> =>
