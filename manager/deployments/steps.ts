@@ -136,7 +136,8 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     verify,
     ...release,
     ...prunedLast,
-    ...(handsOver && !options.detach ? [{ ...verify, settleMs: takeOverMs }] : []),
+    // Until the pruned services are gone, a port or an address that a service lacks may still be freed, and a route has not moved.
+    ...(prunedLast.length > 0 && !options.detach ? [{ ...verify, settleMs: handsOver ? takeOverMs : 0 }] : []),
     { ...recordStep('healthy'), ids: omitted.map(({ id }) => id) },
     ...removalSteps(stored, prunedIds),
     ...pruneSteps(desired.prune ? extrasOf(plan.networks) : []),
@@ -261,6 +262,9 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     },
     ...(options.detach ? [recordStep('unverified')] : []),
   ];
+  // Only once the lingering services are gone is it final whether a server lacks a port or an address.
+  const servers = specs.filter(({ name }) => !allJobs.includes(name));
+  const verifyServers = { ...verifyStep(servers, judged, optionalServices), settleMs: 0 };
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
@@ -278,7 +282,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     ]),
     { ...verifyStep(specs, judged, optionalServices, jobs), settleMs },
     ...release,
-    ...(lingering.length > 0 ? [{ action: 'STEP_RESTORE' as const, completedJobs }] : []),
+    ...(lingering.length > 0 ? [{ action: 'STEP_RESTORE' as const, completedJobs }, verifyServers] : []),
     recordStep('healthy'),
     ...removalSteps(stored, addedIds),
   ];

@@ -79,6 +79,16 @@ test('a deploy that prunes only a network fails if a new port stays unallocated'
   );
 });
 
+test('a deploy that prunes a service needs a new port too, and can get one that the service frees', async (t) => {
+  const { run } = await start(t, { hog: { image: 'web', ports: ['30001-32767:30001-32767'] } });
+  const deploy = (services: object): Promise<string> =>
+    run('stack deploy --no-resolve-image --prune -c - shop', JSON.stringify({ services }));
+  const web = { image: 'web' };
+  assert.match(await deploy({ web, old: { ...web, ports: ['80'] } }), /^0 /);
+  assert.match(await deploy({ web: { ...web, ports: ['80'] }, other: web }), /^0 /);
+  assertFails(await deploy({ web: { ...web, ports: ['80', '81'] } }), 'all ports from 30000 to 32767 are in use');
+});
+
 test('the advice for a full network names a fixed address that must move', async (t) => {
   const db = { image: 'web', networks: { default: { ipv4_address: '10.77.0.6' } } };
   const { run } = await start(t, { db, hog: { image: 'web' } });
