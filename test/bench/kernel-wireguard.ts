@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { runOrThrow } from '../../agent/host/index.ts';
-import { TestLab, ask, eventually } from '../../agent/network/testing/lab.ts';
+import { TestLab, ask, eventually, type TestHost } from '../../agent/network/testing/lab.ts';
 import { testNetwork, testNode, testRequest, testState, testTask } from '../../agent/network/testing/policies.ts';
 import { FlowTable } from '../../agent/telemetry/flow-table.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
@@ -81,6 +81,7 @@ async function encryptedOverlay({ hosts }: TestLab): Promise<Side> {
 
 async function compare(rounds: number): Promise<void> {
   const lab = new TestLab();
+  const stopped: TestHost[] = [];
   try {
     await lab.start(2);
     const sides = [await encryptedOverlay(lab), await plainTunnel(lab)];
@@ -89,7 +90,10 @@ async function compare(rounds: number): Promise<void> {
       await eventually(() => ask(clientNamespace, address, port + 1));
     }
     // The agents are not on the data path. Emulated, their periodic work takes the guest's one CPU for seconds, from either side.
-    for (const host of lab.hosts) await host.kill();
+    for (const host of lab.hosts) {
+      await host.kill();
+      stopped.push(host);
+    }
     const results = new Results(sides);
     for (const side of interleaved(sides, rounds)) {
       const { requestUs, connectionUs, gbits } = measureLatency({ ...side, listenPort: port, port });
@@ -102,9 +106,9 @@ async function compare(rounds: number): Promise<void> {
     }
     console.log(await shell(lab.router, 'uname -sr'));
     results.print();
-    // They remove their namespaces when the lab stops.
-    for (const host of lab.hosts) await host.start();
   } finally {
+    // Only a running agent removes its namespaces when the lab stops.
+    for (const host of stopped) await host.start();
     await lab.stop();
   }
 }

@@ -159,9 +159,13 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
   const size = { hostCount, managerCount: hostCount < 3 ? 1 : 3 };
   if (chosen.includes('together')) {
     const release = { name: 'release', ...size, programs: await releasePrograms(baseline) };
-    return withSystem('Tallship', { name: 'up', ...size }, (own) =>
-      withSystem('Tallship', release, (peer) => compareTogether([own, peer], tasks, rounds)),
+    await withSystem('Tallship', { name: 'up', ...size }, (own) =>
+      withSystem('Tallship', release, async (peer) => {
+        if (image === 'present') await Promise.all([own, peer].map(pullEverywhere));
+        await compareTogether([own, peer], tasks, rounds);
+      }),
     );
+    if (chosen.length === 1) return;
   }
   const wanted = chosen.length === 0 ? parts : chosen;
   const own: Side = { name: 'working tree', kind: 'Tallship', rounds: [] };
