@@ -150,7 +150,8 @@ export class FlowNames {
       const source = this.#member(endpoint, peer) ?? this.#formerMember(endpoint, peer);
       if (source === undefined) continue;
       const destination = this.container(container, sourceAddress(innerOf(record), peer));
-      return { source, destination, protocol, port, network: endpoint.networkName, via: 'routed' };
+      const network = endpoint.networkName;
+      return { source, destination, protocol, port, network, via: 'routed', routedNetwork: network };
     }
     return undefined;
   }
@@ -159,7 +160,7 @@ export class FlowNames {
   #routedOut({ sandbox: { endpoints } }: LocalContainer, flow: NamedFlow): NamedFlow {
     const { endpoint } =
       endpoints.find((one) => endpoints.length === 1 || one.endpoint.networkName === flow.network) ?? {};
-    return endpoint && this.#isOverlay(endpoint) ? { ...flow, network: endpoint.networkName, via: 'routed' } : flow;
+    return endpoint && this.#isOverlay(endpoint) ? { ...flow, routedNetwork: endpoint.networkName } : flow;
   }
 
   #outbound(container: LocalContainer, key: FlowKey): NamedFlow {

@@ -322,8 +322,13 @@ test('any policy on a network stops a gateway without NAT, as the preview says',
   await sh(box(far), `ip route add 10.8.0.0/24 via ${vpn.ipv4}`);
   await collect();
   assert.equal(await ask(roaming, far.ipv4, 22), 'far 10.8.0.2');
+  const recorded = await collect();
+  assert.deepEqual(
+    recorded.filter(({ source }) => source.service === 'mc_vpn').map(({ via, routedNetwork }) => [via, routedNetwork]),
+    [['', 'net1']],
+  );
   const labels = { mc_deaf: { [from]: 'none' } };
-  assert.deepEqual(preview(labels, [network], connectionsOf(await collect(), {}, ['mc_deaf'])), [
+  assert.deepEqual(preview(labels, [network], connectionsOf(recorded, {}, ['mc_deaf'])), [
     'mc_vpn -> mc_far:22/tcp: any policy on network net1, where no container may then act as a router',
   ]);
   await deploy(labels);

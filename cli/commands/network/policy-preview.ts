@@ -4,7 +4,7 @@ import type { Network } from '../../../proto/gen/tallship/v1/Network.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { nameRules } from '../../../proto/model/network/policy.ts';
-import { historyMs, isCopy, isRouted } from '../../../proto/model/health/telemetry.ts';
+import { historyMs } from '../../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note, printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -36,7 +36,7 @@ const listedMax = 20;
 
 /**
  * Prints and returns the recorded flows that changed network policies would block. The history is read only if a deployed service's policy
- * changes, and missing history only causes a warning.
+ * changes or an existing network gets its first enforced policy. Missing history only causes a warning.
  */
 export async function previewPolicies(
   context: Context,
@@ -49,10 +49,13 @@ export async function previewPolicies(
     const [{ policy }, old] = [optionsOf(spec), before.get(spec.name)];
     return policy !== undefined && old !== undefined && !isEqual(policy, optionsOf(old).policy);
   });
-  if (changed.length === 0) return [];
+  if (changed.length === 0 && !specs.some(enforces)) return [];
+  const control = await context.control();
+  const after = new Map(specs.map((spec) => [spec.name, spec]));
+  const networks = await control.list('NETWORK');
+  if (changed.length === 0 && newlyEnforced(networks, before, after).length === 0) return [];
   const traffic = new RecordedTraffic(new Set(changed.map(({ name }) => name)), new Set(before.keys()));
   const gaps = new FlowGaps();
-  const control = await context.control();
   const sinceMs = io.clock.now() - historyMs;
   const timeout = timeoutSignal(io.clock, readMsMax);
   try {
@@ -66,10 +69,8 @@ export async function previewPolicies(
     note(io, `warning: the new network policy was not checked against all recorded flows: ${cause}`);
   }
   for (const line of gaps.take()) note(io, `warning: flows are incomplete: ${line}`);
-  const after = new Map(specs.map((spec) => [spec.name, spec]));
   const nodes = new Map((await control.list('NODE')).map((node) => [node.id, node]));
   const connections = traffic.list(before).map((one) => withMeshClients(one, nodes));
-  const networks = connections.some((one) => isCopy(one) || isRouted(one)) ? await control.list('NETWORK') : [];
   const blocked = blockedFlows(connections, before, after, networks);
   if (traffic.endMs === 0) return blocked;
   const since = `since ${localTime(Math.max(sinceMs, traffic.startMs))}`;
@@ -113,13 +114,10 @@ export function blockedFlows(
   networks: readonly Network[],
 ): BlockedFlow[] {
   const after = new Map([...before, ...changed]);
-  const newlyEnforced = new Map(
-    networks.filter((one) => isEnforced(one, after) && !isEnforced(one, before)).map((one) => [one.spec.name, one]),
-  );
+  const enforced = newlyEnforced(networks, before, after);
   const found = new Map<string, BlockedFlow>();
   for (const connection of connections.filter(hasWorked)) {
-    const network = newlyEnforced.get(connection.network);
-    const sideEffect = network && sideEffectOn(connection, network);
+    const [sideEffect] = enforced.flatMap((network) => sideEffectOn(connection, network) ?? []);
     const cause = sideEffect ? { rule: sideEffect, audit: false } : stricterRule(connection, before, after);
     if (cause === undefined) continue;
     const [flow, { rule, audit }] = [describeConnection(connection), cause];
@@ -151,8 +149,13 @@ function stricterRule(
   return undefined;
 }
 
-function isEnforced({ id, spec: { name } }: Network, specs: Specs): boolean {
-  const enforces = (spec: ServiceSpec): boolean =>
-    spec.task.networks.some(({ network }) => [id, name].includes(network)) && optionsOf(spec).policy?.audit === false;
-  return specs.values().some(enforces);
+/** The networks on which a service of `after` enforces a policy, while none of `before` does. */
+function newlyEnforced(networks: readonly Network[], before: Specs, after: Specs): Network[] {
+  const isEnforced = ({ id, spec: { name } }: Network, specs: Specs): boolean =>
+    specs
+      .values()
+      .some((spec) => spec.task.networks.some(({ network }) => [id, name].includes(network)) && enforces(spec));
+  return networks.filter((one) => isEnforced(one, after) && !isEnforced(one, before));
 }
+
+const enforces = (spec: ServiceSpec): boolean => optionsOf(spec).policy?.audit === false;

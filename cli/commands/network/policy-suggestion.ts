@@ -149,9 +149,7 @@ const networkOf = (id: string, { networks }: SuggestionInput): Network | undefin
 
 /** Describes the traffic that any enforced policy on a network would stop, if there is some. */
 function lossOn(network: Network, connections: readonly Connection[]): string | undefined {
-  const stopped = connections.filter(
-    (one) => one.network === network.spec.name && hasWorked(one) && sideEffectOn(one, network) !== undefined,
-  );
+  const stopped = connections.filter((one) => hasWorked(one) && sideEffectOn(one, network) !== undefined);
   const [first] = stopped;
   const names = [...new Set(stopped.map(describeConnection))].toSorted();
   return first && `${listSome(names, listedMax)} would be blocked by ${sideEffectOn(first, network)}`;

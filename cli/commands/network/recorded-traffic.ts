@@ -4,14 +4,17 @@ import type { PolicyParty, PolicyVerdict } from '../../../proto/model/network/po
 import type { Network } from '../../../proto/gen/tallship/v1/Network.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { optionsOf, type Node } from '../../../proto/model/index.ts';
-import { isCopy, isRouted, type Flow, type FlowPeer, type NodeReport } from '../../../proto/model/health/telemetry.ts';
+import { isCopy, type Flow, type FlowPeer, type NodeReport } from '../../../proto/model/health/telemetry.ts';
 
 type PortRange = readonly [first: number, last: number];
 /** Service specs by name. */
 export type Specs = ReadonlyMap<string, ServiceSpec>;
 
 /** The flows between two addresses to one port, added up over time. A peer's `service` is the name by which rules match it. */
-export interface Connection extends Pick<Flow, 'source' | 'destination' | 'protocol' | 'port' | 'network' | 'via'> {
+export interface Connection extends Pick<
+  Flow,
+  'source' | 'destination' | 'protocol' | 'port' | 'network' | 'via' | 'routedNetwork'
+> {
   readonly isOverlay: boolean;
   /** If the source is a routing mesh address, the addresses of the nodes from which the connection may really have come. */
   readonly sharedBy?: PolicyParty['sharedBy'];
@@ -88,7 +91,7 @@ export class RecordedTraffic {
   }
 
   #addFlow(flow: Flow, endMs: number): void {
-    const { protocol, port, network, via, connections, refused } = flow;
+    const { protocol, port, network, via, routedNetwork, connections, refused } = flow;
     // Older agents report IGMP. No connection depends on it, and only a rule for every protocol would allow it.
     if (protocol === igmp) return;
     const isOverlay = network !== '';
@@ -99,7 +102,7 @@ export class RecordedTraffic {
     const destination = this.#peerOf(
       isToHost ? { ...flow.destination, kind: 'node', name: '', service: '' } : flow.destination,
     );
-    if (!involves({ source, destination }, this.#wanted) && !isCopy(flow) && !isRouted(flow)) return;
+    if (!involves({ source, destination }, this.#wanted) && !isCopy(flow) && routedNetwork === undefined) return;
     const key = [
       source.service,
       source.address,
@@ -123,6 +126,7 @@ export class RecordedTraffic {
       ...counts,
     };
     this.#connections.set(key, total);
+    if (routedNetwork !== undefined) total.routedNetwork = routedNetwork;
     total.connections += connections;
     total.lastSeenMs = Math.max(total.lastSeenMs, endMs);
     // A flow was answered if it received more bytes than its refusals account for. Comparing counts of connections and refusals is less
@@ -210,10 +214,12 @@ export function judgeRecorded(connection: Connection, specs: Specs): PolicyVerdi
   });
 }
 
-/** Names the cause if a connection stops as soon as any service on its network enforces a policy, whatever the rules are. */
+/** Names the cause if a connection stops as soon as any service on a network enforces a policy, whatever the rules are. */
 export function sideEffectOn(connection: Connection, { spec: { name }, singleInterface }: Network): string | undefined {
-  if (isRouted(connection)) return `any policy on network ${name}, where no container may then act as a router`;
-  if (isCopy(connection) && singleInterface !== true) return `any policy on network ${name}, whose layout is swarm`;
+  if (connection.routedNetwork === name)
+    return `any policy on network ${name}, where no container may then act as a router`;
+  if (isCopy(connection) && connection.network === name && singleInterface !== true)
+    return `any policy on network ${name}, whose layout is swarm`;
   return undefined;
 }
 

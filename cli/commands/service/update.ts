@@ -56,7 +56,7 @@ export function updateCommand(context: Context): Command {
       const { service } = written;
       for (const warning of unmatched) note(context.io, `warning: ${warning}`);
       print(context.io, service.spec.name);
-      if (before !== undefined && !isEqual(optionsOf(before).policy, optionsOf(service.spec).policy))
+      if (before !== undefined && optionsOf(service.spec).policy !== undefined)
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
       if (flags.rollback) await followRollback(context, written, flags);

@@ -57,9 +57,6 @@ export function failureCount({
 /** Whether a flow counts the copies of multicast or broadcast datagrams that reached one container. Its receiver's node reports it. */
 export const isCopy = ({ via }: Pick<Flow, 'via'>): boolean => via === 'multicast' || via === 'broadcast';
 
-/** Whether a container routes a flow, and so sends packets into an overlay from another address than its own. Its node reports the flow. */
-export const isRouted = ({ via }: Pick<Flow, 'via'>): boolean => via === 'routed';
-
 /** The kind of group that an address in canonical form stands for, if any. A subnet's broadcast address is not recognized. */
 export function groupKindOf(address: string): 'multicast' | 'broadcast' | undefined {
   if (address === '255.255.255.255') return 'broadcast';
@@ -78,6 +75,7 @@ export class FlowTotals {
     const total = known ?? { ...flow };
     if (known === undefined) this.#flows.set(key, total);
     else for (const counter of counters) total[counter] += flow[counter];
+    if (flow.routedNetwork !== undefined) total.routedNetwork = flow.routedNetwork;
     if (known?.denial && flow.denial)
       known.denial = { ...flow.denial, attempts: known.denial.attempts + flow.denial.attempts };
     return total;

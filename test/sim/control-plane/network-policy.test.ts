@@ -462,6 +462,11 @@ describe('network policies', { concurrency: 4 }, () => {
     await deploy(stack({}));
     await deploy(stack({}));
     assert.equal(history.reads, 0);
+    history.report = { flows: [flow('web', 'db', 22, { routedNetwork: 'shop_default' })] };
+    assert.match(
+      await deploy({ ...stack({}), added: service({ [from]: 'none' }) }, '--dry-run'),
+      /! shop_web -> shop_db:22\/tcp: blocked by any policy on network shop_default/,
+    );
     const denial = { rule: 'allow-from of shop_db', attempts: 2 };
     const counted = { connections: 0, bytesReceived: 0 };
     history.report = {

@@ -26,7 +26,7 @@ export interface FlowInput {
   'network'?: (string);
   /**
    * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), `multicast`, `broadcast`,
-   * `routed` (one end is a router, which sends from other addresses than its own), or empty for directly.
+   * `routed` (as the router for another address), or empty for directly.
    */
   'via'?: (string);
   /**
@@ -50,6 +50,11 @@ export interface FlowInput {
    * Packets sent on established TCP connections in an interval in which nothing came back.
    */
   'stalled'?: (number | string | Long);
+  /**
+   * The name of an overlay network into which one end, acting as a router, sends the flow's packets from other addresses than its own.
+   * That end's node reports the flow.
+   */
+  'routedNetwork'?: (string);
   /**
    * Marks a record from the node that applied a network policy. Its other counters are 0, because the attempts are also in an ordinary flow.
    */
@@ -77,7 +82,7 @@ export interface Flow {
   'network': (string);
   /**
    * How the destination was addressed: `vip`, `published` (a published port, including the routing mesh), `multicast`, `broadcast`,
-   * `routed` (one end is a router, which sends from other addresses than its own), or empty for directly.
+   * `routed` (as the router for another address), or empty for directly.
    */
   'via': (string);
   /**
@@ -101,6 +106,11 @@ export interface Flow {
    * Packets sent on established TCP connections in an interval in which nothing came back.
    */
   'stalled': (number);
+  /**
+   * The name of an overlay network into which one end, acting as a router, sends the flow's packets from other addresses than its own.
+   * That end's node reports the flow.
+   */
+  'routedNetwork'?: (string);
   /**
    * Marks a record from the node that applied a network policy. Its other counters are 0, because the attempts are also in an ordinary flow.
    */
