@@ -83,7 +83,8 @@ export class DeploymentUpdate {
       case 'pass':
         if (decision.hasRouteDown) this.#set({ hasRouteDown: true });
         if (decision.progress.length > 0) this.#setStatus({ progress: [...decision.progress] });
-        this.#warn(decision.warnings);
+        // A wait that is repeated after a prune finds the same warnings.
+        this.#warn(decision.warnings.filter((one) => !this.#deployment.status.warnings.includes(one)));
         return this.#next();
       case 'explainWait':
         return this.#setStatus({ progress: [decision.line] });

@@ -29,10 +29,13 @@ export function isGivenUp(view: View, name: string): boolean {
 }
 
 /** The failed services that a rollback must run again, because its remaining steps wait for them. */
-export function retriedServices(view: View, { steps }: Deployment): string[] {
+export function retriedServices(view: View, { steps, failedServices }: Deployment): string[] {
   const awaited = steps.flatMap(({ conditions }) => conditions.filter(({ id, unchanged }) => id === '' && !unchanged));
   return [...new Set(awaited.map(({ name }) => name))].filter(
-    (name) => isGivenUp(view, name) && !steps.some(({ completedJobs }) => completedJobs.includes(name)),
+    (name) =>
+      !failedServices.includes(name) &&
+      isGivenUp(view, name) &&
+      !steps.some(({ completedJobs }) => completedJobs.includes(name)),
   );
 }
 

@@ -137,7 +137,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     ...release,
     ...prunedLast,
     // Until the pruned services are gone, a port or an address that a service lacks may still be freed, and a route has not moved.
-    ...(prunedLast.length > 0 && !options.detach ? [{ ...verify, settleMs: handsOver ? takeOverMs : 0 }] : []),
+    ...(prunedLast.length > 0 ? [{ ...verify, settleMs: handsOver && !options.detach ? takeOverMs : 0 }] : []),
     { ...recordStep('healthy'), ids: omitted.map(({ id }) => id) },
     ...removalSteps(stored, prunedIds),
     ...pruneSteps(desired.prune ? extrasOf(plan.networks) : []),

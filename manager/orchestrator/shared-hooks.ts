@@ -1,6 +1,6 @@
 /**
- * Decides which task runs the `pre_start` hooks that a service's replicas share. As in Compose, a task runs them unless another replica of
- * its version has got past them. They run within that task, so they have its volumes, addresses and network policy.
+ * Decides which task runs the `pre_start` hooks that a service's replicas share. As in Compose, a task runs them unless a replica of its
+ * version has got past them. They run within that task, so they have its volumes, addresses and network policy.
  */
 import { isJob, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import {

@@ -89,6 +89,16 @@ test('a deploy that prunes a service needs a new port too, and can get one that 
   assertFails(await deploy({ web: { ...web, ports: ['80', '81'] } }), 'all ports from 30000 to 32767 are in use');
 });
 
+test('a detached deploy that prunes a service last fails if a new port stays unallocated', async (t) => {
+  const { run } = await start(t, { hog: { image: 'web', ports: ['30000-32767:30000-32767'] } });
+  const deploy = (services: object, flags = ''): Promise<string> =>
+    run(`stack deploy --no-resolve-image --prune ${flags}-c - shop`, JSON.stringify({ services }));
+  const web = { image: 'web' };
+  assert.match(await deploy({ web, app: web, old: web }), /^0 /);
+  assert.match(await deploy({ web: { ...web, ports: ['80'] }, app: { image: 'web2' } }, '--detach '), /^0 /);
+  assertFails(await run('stack wait shop'), 'all ports from 30000 to 32767 are in use');
+});
+
 test('the advice for a full network names a fixed address that must move', async (t) => {
   const db = { image: 'web', networks: { default: { ipv4_address: '10.77.0.6' } } };
   const { run } = await start(t, { db, hog: { image: 'web' } });
