@@ -15,7 +15,7 @@ import {
 import { decode } from '../../proto/rpc/index.ts';
 import type { LookupCounter } from '../dns/index.ts';
 import type { HostNetwork } from '../network/index.ts';
-import type { Runtime } from '../runtime/index.ts';
+import type { Container, Runtime } from '../runtime/index.ts';
 import type { Bus } from '../session/index.ts';
 import { FlowCollector, removeFlowTables } from './flow-collector.ts';
 import { auditedHost, HostAuditor } from './host-auditor.ts';
@@ -49,6 +49,12 @@ const backlogBytesMax: Readonly<Record<ReportKind, number>> = { flow: 2 * 1024 *
 const nodesPerStep = 200;
 const stepsMax = 3;
 
+/** The service whose task a container belongs to. The container of a `pre_start` hook lacks the labels that its task's own container has. */
+function serviceOfContainer(containers: readonly Container[], containerId: string): string {
+  const taskId = containers.find(({ id }) => id === containerId)?.config.taskId;
+  return serviceNameOf(containers.find((one) => one.config.taskId === taskId && serviceNameOf(one) !== ''));
+}
+
 /** Publishes this node's flows, path health and resource usage. */
 export class NodeTelemetry {
   /** The total number of dropped records in all flow reports so far. */
@@ -64,8 +70,7 @@ export class NodeTelemetry {
 
   constructor(nodeId: string, bus: Bus, options: TelemetryOptions) {
     const { flows, network, runtime, clock, log, managers = () => [] } = options;
-    const serviceOf = (containerId: string): string =>
-      serviceNameOf(runtime.list().find(({ id }) => id === containerId));
+    const serviceOf = (containerId: string): string => serviceOfContainer(runtime.list(), containerId);
     this.#nodeId = nodeId;
     this.#bus = bus;
     this.#options = options;

@@ -10,7 +10,10 @@ import { findProgram } from '../../proto/testing/requirements.ts';
 import { converged, eventually, fetchOn, inTask, killAgent, listTasks, onHost } from './cluster.ts';
 import { openOwnCluster, tolerateStalls, tryTsctl, tsctl, type Cluster } from './cluster.ts';
 
-/** The tests build on each other. A request to `web` goes on to `api`, from there to `db` and to a server outside the cluster. */
+/**
+ * The tests build on each other. A request to `web` goes on to `api`, from there to `db` and to a server outside the cluster. Only a hook
+ * of `api` uses `idle`.
+ */
 const services = { web: 'h1', api: 'h2', db: 'h1', idle: 'h2' };
 const domain = findProgram('haproxy') ? 'shop.test' : undefined;
 const published = (host: string): string => `${lab.mainAddress(host)}:8472`;
@@ -37,6 +40,7 @@ function composeFile(image: string): string {
       init: true,
       command: ['sh', '-c', start],
       environment: { CGI: cgi },
+      pre_start: name === 'api' ? [{ command: ['sh', '-c', 'until wget -qO- idle:81; do sleep 1; done'] }] : [],
       healthcheck: { test: 'nc 127.0.0.1 81 </dev/null', interval: '10s', start_interval: '200ms', start_period: '1m' },
       ports: name === 'web' ? ['8472:80'] : [],
       deploy: { labels, placement: { constraints: [`node.hostname == ${host}`] }, update_config: { monitor: '1s' } },
@@ -86,7 +90,10 @@ async function openConnections(): Promise<string[]> {
   return (await Promise.all(lists)).flat().toSorted();
 }
 
-const needed = ['web api:80/4', 'web api:80/6', 'api db:80/4', 'api db:80/6', `api ${outside}/4`].toSorted();
+const needed = ['web api:80', 'api db:80', 'api idle:81']
+  .flatMap((one) => [`${one}/4`, `${one}/6`])
+  .concat(`api ${outside}/4`)
+  .toSorted();
 
 describe('a policy from recorded traffic', () => {
   before(async () => {
@@ -111,9 +118,9 @@ describe('a policy from recorded traffic', () => {
     await eventually('the flows are recorded', async () => {
       const override = await tsctl(cluster, ['network', 'policy', 'suggest', 'shop']);
       assert.deepEqual(parse(override).services, {
-        api: rules('web:80', `db:80, ${outside}`),
+        api: rules('web:80', `db:80, idle:81, ${outside}`),
         db: rules('api:80', 'none'),
-        idle: rules('none', 'none'),
+        idle: rules('api:81', 'none'),
         web: rules('external:80', 'api:80'),
       });
       writeFileSync(join(directory, 'policy.yaml'), override);
