@@ -82,9 +82,10 @@ describe('the Fix pages repair real incidents', { skip: skipWithoutShop }, () =>
     });
   });
 
-  it('troubleshooting.md', async () => {
-    const mail = servicesWithMistakes.slice(0, servicesWithMistakes.indexOf('  report:'));
-    await deployFile(shopFile.replace('services:\n', mail), '--detach');
+  it('troubleshooting.md', async (context) => {
+    // A deploy of this service would fail within seconds, and the status would then begin with that deploy.
+    await inProject(cluster, 'tsctl service create --detach --name shop_mail --reserve-memory 512G example/files:1');
+    context.after(() => inProject(cluster, 'tsctl service rm shop_mail'));
     await followPage(cluster, 'troubleshooting.md', diagnosis);
   });
 
