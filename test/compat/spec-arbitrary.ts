@@ -39,6 +39,8 @@ const descriptorOf = (name: string): unknown => definitions[`tallship.v1.${name}
 export function arbitraryMessage(name: string): fc.Arbitrary<object> {
   const { field: fields, nestedType: maps } = message.parse(descriptorOf(name));
   const entries = fields.map((each) => {
+    // The codec lists each port of a range.
+    if (name === 'PublishedPort' && each.name === 'count') return [each.name, fc.integer({ min: 2, max: 4 })];
     const mapValue = maps.find((map) => map.name === each.typeName)?.field[1];
     if (mapValue !== undefined) return [each.name, fc.dictionary(text, arbitraryValue(mapValue), { maxKeys: 2 })];
     return [
