@@ -1,3 +1,4 @@
+import type { Log } from '../../proto/base/index.ts';
 import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
 import { optionsOf, type Task } from '../../proto/model/index.ts';
 import { hookNumberOf, rolesOfRemainingHooks } from '../../proto/model/services/pre-start.ts';
@@ -5,7 +6,6 @@ import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
 import { withMountsOf } from './siblings.ts';
-import type { TaskPorts } from './task-ports.ts';
 
 export type HookRuntime = Pick<Runtime, 'create' | 'start' | 'wait' | 'remove' | 'find' | 'logs' | 'execCollect'>;
 
@@ -45,7 +45,7 @@ export function stopMsMaxOf({ spec: { container } }: Task): number {
 
 interface InitPorts {
   readonly runtime: HookRuntime;
-  readonly log: TaskPorts['log'];
+  readonly log: Pick<Log, 'warn'>;
   readonly prepare: (task: Task) => Promise<ContainerConfig>;
   /** Called when the last of the hooks that the replicas share has succeeded. */
   readonly onSharedPassed: () => void;

@@ -364,20 +364,15 @@ export class TaskRunner {
   }
 
   async #startContainer(prepared: Container): Promise<Container> {
-    const { runtime, log } = this.#ports;
     const signal = AbortSignal.any([this.#shutdown.signal, this.#detached.signal]);
     await this.#admit(prepared, (error) => this.#set('TASK_READY', { error }), signal);
     const container = await this.#withReadyOwners(prepared, signal);
     this.#set('STARTING', { containerId: container.id, message: 'starting' });
     // Apply a pending reload, because the secrets or configs may have changed while the container was being created.
     if (needsReload(this.#task)) await this.reload();
-    await runInitContainers(this.#task, container, {
-      runtime,
-      log,
-      signal,
-      prepare: (task) => this.#prepare(task, signal),
-      onSharedPassed: () => this.#set('STARTING', { sharedHooksPassed: true }),
-    });
+    const prepare = (task: Task): Promise<ContainerConfig> => this.#prepare(task, signal);
+    const onSharedPassed = (): void => this.#set('STARTING', { sharedHooksPassed: true });
+    await runInitContainers(this.#task, container, { ...this.#ports, signal, prepare, onSharedPassed });
     return this.#runPostStart(await this.#launch(await this.#withReadyOwners(container, signal)), signal);
   }
 
