@@ -214,7 +214,7 @@ export function judgeRecorded(connection: Connection, specs: Specs): PolicyVerdi
   });
 }
 
-/** Names the cause if a connection stops as soon as any service on a network enforces a policy, whatever the rules are. */
+/** Names the cause if a connection stops as soon as any service on the given network enforces a policy, whatever the rules are. */
 export function sideEffectOn(connection: Connection, { spec: { name }, singleInterface }: Network): string | undefined {
   if (connection.routedNetwork === name)
     return `any policy on network ${name}, where no container may then act as a router`;

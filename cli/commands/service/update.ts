@@ -56,7 +56,7 @@ export function updateCommand(context: Context): Command {
       const { service } = written;
       for (const warning of unmatched) note(context.io, `warning: ${warning}`);
       print(context.io, service.spec.name);
-      if (before !== undefined && optionsOf(service.spec).policy !== undefined)
+      if (before !== undefined && changesPolicy(before, service.spec))
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
       if (flags.rollback) await followRollback(context, written, flags);
@@ -68,6 +68,13 @@ export function updateCommand(context: Context): Command {
       if (failures !== undefined && routes.some(isDown))
         throw new AppError('failedPrecondition', `a domain of ${service.spec.name} is down: ${failures}`);
     });
+}
+
+/** Whether an update gives a service a new network policy, or applies its policy to other networks. */
+function changesPolicy(before: ServiceSpec, after: ServiceSpec): boolean {
+  const { policy } = optionsOf(after);
+  if (policy === undefined) return false;
+  return !isEqual(policy, optionsOf(before).policy) || !isEqual(after.task.networks, before.task.networks);
 }
 
 /** A service as a command has stored it, and the stored spec that the command replaced. */
