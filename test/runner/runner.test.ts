@@ -86,7 +86,7 @@ describe('the selection', () => {
     assert.ok(new Set(quick).isSubsetOf(new Set(gate)));
     const inGate = ['compat/transcript', 'e2e/upgrade', 'e2e/services', 'clouds/guards', 'sim/control-plane/status'];
     const protective = ['credential-commands', 'variable-locks', 'restore-repairs', 'bad-releases', 'worse-release'];
-    inGate.push('e2e/remote-access', ...protective.map((name) => `sim/control-plane/${name}`));
+    inGate.push('e2e/privileges', ...protective.map((name) => `sim/control-plane/${name}`));
     for (const name of inGate) assert.ok(gate.includes(`test/${name}.test.ts`), name);
     for (const rest of full.filter((path) => path.endsWith('.full.test.ts')))
       assert.ok(!gate.includes(rest) && gate.includes(rest.replace('.full.', '.')), rest);

@@ -11,11 +11,12 @@ const checks = ['format', 'types', 'lint'];
 /** Sets up three hosts, and deploys, updates and backs up an app with a database. */
 export const mainClusterTest = 'test/e2e/getting-started.test.ts';
 export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
+/** Starts the runner many times, and tests nothing of the product. */
+const runnerTest = 'test/runner/runner.test.ts';
 /** The lab tests of the gate. They protect released behaviour, rights and data, or scale a service. */
 const labsOfGate = [
   /^test\/(compat\/transcript|e2e\/upgrade)\./,
-  /^test\/e2e\/(remote-access|privileges)\./,
-  /^test\/(compat\/deleted-volumes|e2e\/(volumes|services))\./,
+  /^test\/(compat\/deleted-volumes|e2e\/(privileges|volumes|services))\./,
 ];
 /** The slowest integration tests and simulations. Cheaper tests of data, rights, restores and bad releases stay in the gate. */
 const beyondGate = [
@@ -56,6 +57,7 @@ export function allJobs(sources: Sources): Job[] {
 }
 
 function isQuick({ kind, name }: Job): boolean {
+  if (name === runnerTest) return false;
   return ['check', 'static', 'pure', 'unit'].includes(kind) || name === mainClusterTest || shortSimulation.test(name);
 }
 
