@@ -38,6 +38,16 @@ test('hosts on different subnets reach each other by name until they are cut', a
   assert.equal(await reaches('h1', 'h2'), true);
 });
 
+test("a gateway's MAC address stays the same while hosts are powered off and on", async () => {
+  const address = (): Promise<string> =>
+    exec(lab, 'router', ['sh', '-c', "ip -o link show net1 | grep -o 'link/ether [^ ]*'"]);
+  const first = await address();
+  await powerOff(lab, 'h1');
+  const whileOff = await address();
+  await powerOn(lab, 'h1', 'bare');
+  assert.deepEqual([whileOff, await address()], [first, first]);
+});
+
 test('a power cut ends every process and keeps only the disk', async () => {
   const group = (
     await exec(lab, 'h1', ['sh', '-c', 'ls -d /sys/fs/cgroup/host /sys/fs/cgroup/*/host 2>/dev/null | head -n 1'])

@@ -38,7 +38,11 @@ async function setUpRouter(init: number): Promise<void> {
     ['net/ipv6/conf/all/forwarding', '1'],
     ['net/ipv6/conf/default/accept_dad', '0'],
   ]);
-  const bridges = plan.interfaces.map((nic) => `link add ${nic.device} type bridge mcast_snooping 0`);
+  // Give each bridge a fixed MAC address. Otherwise it takes the lowest address among its ports, so powering a host on or off can
+  // invalidate the other hosts' ARP entries for their gateway.
+  const bridges = plan.interfaces.map(
+    (nic, index) => `link add ${nic.device} address 02:00:00:00:91:0${index + 1} type bridge mcast_snooping 0`,
+  );
   await ipBatch(init, ['link set lo up', ...bridges, ...addressLines(plan)]);
   // Keep bridged frames between hosts of one subnet out of the router's iptables.
   await setKernel(init, [
