@@ -5,7 +5,7 @@ import { updateStates } from '../proto/model/services/update-state.ts';
 import { addBackupMetrics } from './backups/index.ts';
 import { listCredentials } from './ca/index.ts';
 import { addCertificateMetrics } from './certificates/index.ts';
-import type { RaftNode, RaftStatus } from './raft/index.ts';
+import { isReachable, type RaftNode, type RaftStatus } from './raft/index.ts';
 import type { ChangeEvent, Store, View } from './store/index.ts';
 import { addReplicationMetrics } from './volumes/settings/index.ts';
 
@@ -92,9 +92,7 @@ function addRollouts(scrape: Scrape, services: readonly Service[]): void {
   });
 }
 
-function addNodes(scrape: Scrape, view: View, { leader, members }: RaftStatus): void {
-  const isReachable = (id: number): boolean =>
-    id === leader?.raftId || members.some(({ raftId, progress }) => raftId === id && progress?.reachable);
+function addNodes(scrape: Scrape, view: View, raft: RaftStatus): void {
   scrape.table(
     view.list('NODE'),
     ({ id, description, spec }) => ({
@@ -111,7 +109,7 @@ function addNodes(scrape: Scrape, view: View, { leader, members }: RaftStatus): 
       ],
       node_manager_reachable: [
         "Whether the leader reaches the node's manager",
-        ({ manager }) => manager && isReachable(manager.raftId),
+        ({ manager }) => manager && isReachable(raft, manager.raftId),
       ],
     },
   );

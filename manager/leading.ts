@@ -128,6 +128,7 @@ export function startLeading({
     reports,
     stats: stats ?? { subscribe: () => () => {} },
     pastStats,
+    raft,
     isHostAlive,
     openRepository: () => backups.open(),
     proxies: dispatcher.ingress,

@@ -5,6 +5,7 @@ import { runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { RaftNode } from '../raft/index.ts';
 import { servedRoutes } from '../routes/index.ts';
 import { clusterVersion, type Batch, type Store, type Transaction, type View } from '../store/index.ts';
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
@@ -38,6 +39,8 @@ export interface DetectorOptions {
   readonly stats: DetectorOptions['reports'];
   /** Reads the earlier reports of `stats`, from which a new leader learns each service's past. */
   readonly pastStats?: PastReports | undefined;
+  /** Knows which managers the leader reaches. */
+  readonly raft?: Pick<RaftNode, 'status'> | undefined;
   /** Probes the host of a node that is down. */
   readonly isHostAlive?: ((address: string) => Promise<boolean>) | undefined;
   /** Opens the backup repository, and rejects if that fails. */
@@ -119,7 +122,8 @@ export class Detector {
     const { openRepository: open } = options;
     const repositoryProbe = open && new RepositoryProbe({ store, clock, log, open, onChange: () => this.judgeAll() });
     this.#repositoryProbe = repositoryProbe;
-    this.#checks = createChecks({ proxyReports, pastStats: options.pastStats, hostProbes, repositoryProbe });
+    const { pastStats, raft } = options;
+    this.#checks = createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft });
     this.#checksByKind = new Map(this.#checks.map((check) => [check.kind, check]));
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),

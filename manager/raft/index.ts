@@ -12,4 +12,5 @@ export type {
   StateMachine,
 } from './types.ts';
 export { openRaft } from './open.ts';
+export { isReachable } from './status.ts';
 export { recoverRaft, type Recovery } from './membership/recover.ts';

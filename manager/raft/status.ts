@@ -41,17 +41,23 @@ export function describeStatus(sources: StatusSources): RaftStatus {
   };
 }
 
-function describeMember(member: Member, { core, isReachable, silentMs }: StatusSources): RaftMemberStatus {
+function describeMember(member: Member, sources: StatusSources): RaftMemberStatus {
+  const { core, silentMs } = sources;
   const { voters, votersOutgoing } = core.confState;
   const progress = core.members.find(({ id }) => id === member.raftId);
   return {
     ...member,
     voter: voters.includes(member.raftId) || votersOutgoing.includes(member.raftId),
     silentMs: silentMs(member.raftId),
-    progress: progress && describeProgress(progress, isReachable(member.raftId)),
+    progress: progress && describeProgress(progress, sources.isReachable(member.raftId)),
   };
 }
 
 function describeProgress({ state, match }: MemberStatus, reachable: boolean): RaftMemberStatus['progress'] {
   return { state, match, reachable };
+}
+
+/** Whether the leader hears from a member. The store does not hold this fact, and only the leader's status has it. */
+export function isReachable({ leader, members }: RaftStatus, raftId: number): boolean {
+  return raftId === leader?.raftId || members.find((member) => member.raftId === raftId)?.progress?.reachable === true;
 }

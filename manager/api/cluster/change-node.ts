@@ -4,7 +4,7 @@ import { problemsOfRootRotation } from '../../../proto/model/cluster/root-rotati
 import { AppError } from '../../../proto/rpc/index.ts';
 import { missingNatsServer, noNatsServerCapability } from '../../../proto/rpc/nats-server.ts';
 import { requireManagerVersion } from '../../ca/index.ts';
-import type { RaftMemberStatus, RaftStatus } from '../../raft/index.ts';
+import { isReachable, type RaftMemberStatus, type RaftStatus } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { updateEncryption } from '../network/data-path-encryption.ts';
 import { unsentSourcesOf } from './departure.ts';
@@ -51,7 +51,7 @@ function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: 
         : `wait until ${joining.map(nameOf).join(' or ')} has joined: tsctl node ls`;
     throw new AppError('failedPrecondition', `${name} is the last voting manager; ${advice}`);
   }
-  const reachable = staying.filter((member) => isReachable(member, raft));
+  const reachable = staying.filter(({ raftId }) => isReachable(raft, raftId));
   if (!force && reachable.length * 2 <= staying.length) {
     throw new AppError(
       'failedPrecondition',
@@ -64,10 +64,6 @@ function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: 
   if (cluster !== undefined) tx.touch('CLUSTER', cluster.id);
 }
 
-function isReachable({ raftId, progress }: RaftMemberStatus, raft: RaftStatus): boolean {
-  return raftId === raft.raftId || progress?.reachable === true;
-}
-
 function nameOf({ id, description }: Node): string {
   return description.hostname === '' ? id : description.hostname;
 }
@@ -77,7 +73,8 @@ export function removeNode(tx: Transaction, node: Node, { force }: ObjectChange<
   const name = nameOf(node);
   const isManager = node.spec.role === 'MANAGER' || node.manager !== undefined;
   const isMember = ({ nodeId }: RaftMemberStatus): boolean => nodeId === node.id;
-  const isUp = node.status.state === 'READY' || raft.members.filter(isMember).some((own) => isReachable(own, raft));
+  const isUp =
+    node.status.state === 'READY' || raft.members.filter(isMember).some(({ raftId }) => isReachable(raft, raftId));
   const former = isUp ? formerNodesHint(tx, node) : '';
   if (isManager && (isUp || !force)) {
     const demote = `demote it first: tsctl node demote ${name}`;

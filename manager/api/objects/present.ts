@@ -6,7 +6,7 @@ import {
   type StoredObject,
 } from '../../../proto/model/index.ts';
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
-import type { RaftStatus } from '../../raft/index.ts';
+import { isReachable, type RaftStatus } from '../../raft/index.ts';
 
 const nothing = Buffer.alloc(0);
 
@@ -67,7 +67,6 @@ function withRaftStatus(node: Node, raft: RaftStatus): Node {
   if (node.manager === undefined) return node;
   const { raftId } = node.manager;
   const leader = raft.leader?.raftId === raftId;
-  const progress = raft.members.find((member) => member.raftId === raftId)?.progress;
-  const isReachable = leader || progress?.reachable === true;
-  return { ...node, manager: { ...node.manager, leader, reachability: isReachable ? 'REACHABLE' : 'UNREACHABLE' } };
+  const reachability = isReachable(raft, raftId) ? 'REACHABLE' : 'UNREACHABLE';
+  return { ...node, manager: { ...node.manager, leader, reachability } };
 }

@@ -1,3 +1,4 @@
+import type { RaftNode } from '../../raft/index.ts';
 import type { Check } from '../check.ts';
 import type { HostProbes } from '../host-probes.ts';
 import { withNetworkChecks } from '../network/index.ts';
@@ -35,17 +36,18 @@ export interface CheckSources {
   readonly pastStats: PastReports | undefined;
   readonly hostProbes: HostProbes;
   readonly repositoryProbe: RepositoryProbe | undefined;
+  readonly raft?: Pick<RaftNode, 'status'> | undefined;
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
-export function createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe }: CheckSources): Check[] {
+export function createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft }: CheckSources): Check[] {
   const denials = new Denials();
   const erring = new Set<string>();
   const ofDomains = domainFailing(proxyReports, denials, erring);
   const ofData = (check: Check): Check => withRestoreAdvice(check, repositoryProbe);
   const checks: Check[] = [
     withHostAdvice(nodeDown, hostProbes),
-    managerUnreachable,
+    managerUnreachable(raft),
     managerNotVoting,
     new LinkCheck('link-down'),
     new LinkCheck('link-degraded'),

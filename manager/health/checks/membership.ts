@@ -26,7 +26,7 @@ export const managerNotVoting: Check = {
     const node = memberOf(view, nodeId);
     if (node?.spec.role !== 'MANAGER') return { state: 'removed', cause: 'the node is no longer a manager' };
     if (!lacksVote(node)) return { state: 'ok', cause: 'the manager votes' };
-    if (node.status.state !== 'READY' || node.manager?.reachability === 'UNREACHABLE') return covered;
+    if (node.status.state !== 'READY') return covered;
     const object = nameOf(node);
     const state =
       node.manager === undefined ? 'has not joined the other managers' : 'has not caught up with the leader';
@@ -36,6 +36,7 @@ export const managerNotVoting: Check = {
       cause: `it ${state}, so it does not count toward the quorum`,
       command: tsctl('doctor'),
       nodeIds: [nodeId],
+      causedBy: [`manager-unreachable/${nodeId}`],
     };
     return { state: 'failing', description, listDelayMs: promotionMs };
   },

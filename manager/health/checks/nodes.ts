@@ -1,5 +1,6 @@
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { isReachable, type RaftNode } from '../../raft/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
 import { nodeDisk, poolDisk, type Disk } from '../disks.ts';
@@ -44,27 +45,37 @@ export const nodeDown: Check = {
   },
 };
 
-export const managerUnreachable: Check = {
-  ...ofNodes,
-  kind: 'manager-unreachable',
-  delayMs: nodeFlapMs,
-  judge(view, nodeId) {
-    const node = memberOf(view, nodeId);
-    if (node === undefined) return nodeRemoved;
-    if (node.manager?.reachability !== 'UNREACHABLE') return { state: 'ok', cause: 'the leader reaches it again' };
-    if (node.status.state !== 'READY') return covered;
-    const object = nameOf(node);
-    const description = {
-      object,
-      title: `the manager on node ${object} is unreachable`,
-      cause:
-        'its agent is connected, but its manager does not answer the leader, so it does not count toward the quorum',
-      command: tsctl('doctor'),
-      nodeIds: [nodeId],
-    };
-    return { state: 'failing', description };
-  },
-};
+/** How often the other managers are judged, because Raft has no event for a member that falls silent. */
+const reachabilityPeriodMs = 2000;
+
+export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): Check {
+  return {
+    ...ofNodes,
+    kind: 'manager-unreachable',
+    delayMs: nodeFlapMs,
+    judge(view, nodeId, { nowMs }) {
+      const node = memberOf(view, nodeId);
+      if (node === undefined) return nodeRemoved;
+      if (node.manager === undefined) return { state: 'removed', cause: 'the node is no longer a manager' };
+      if (raft === undefined) return unknown;
+      const [status, { raftId }] = [raft.status(), node.manager];
+      const again = raftId !== status.raftId && { expiresAtMs: nowMs + reachabilityPeriodMs };
+      if (isReachable(status, raftId)) return { state: 'ok', cause: 'the leader reaches it again', ...again };
+      if (node.status.state !== 'READY') return { ...covered, ...again };
+      const object = nameOf(node);
+      const description = {
+        object,
+        title: `the manager on node ${object} is unreachable`,
+        cause:
+          'its agent is connected, but its manager does not answer the leader, so it does not count toward the quorum',
+        command: tsctl('doctor'),
+        nodeIds: [nodeId],
+      };
+      // A dead host's manager falls silent before its node counts as down, and that is the entry of `node-down`.
+      return { state: 'failing', description, listDelayMs: nodeFlapMs(view), ...again };
+    },
+  };
+}
 
 /** A file system counts as full if less than both this share and this amount is free. */
 const full = { freeShare: 0.01, freeBytes: 64 * 1024 ** 2 } as const;

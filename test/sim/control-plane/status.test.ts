@@ -185,15 +185,6 @@ const faults: Record<string, readonly [plant: (site: Site) => unknown, listed: R
       ),
     /^volume-unavailable: volume data is unavailable: .+$/,
   ],
-  'an unreachable manager': [
-    ({ change, first }) =>
-      change((tx) =>
-        tx.patch('NODE', first, {
-          manager: { raftId: 2, address: '', voter: true, leader: false, reachability: 'UNREACHABLE' },
-        }),
-      ),
-    /^manager-unreachable: the manager on node node1 is unreachable: .+$/,
-  ],
 };
 
 for (const [name, [plant, listed]] of Object.entries(faults))

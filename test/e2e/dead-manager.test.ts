@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { after, before, it } from 'node:test';
+import * as lab from '../../deploy/lab/index.ts';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import { allReady, eventually, listNodes, onHost, openOwnCluster, tolerateStalls, tryTsctl } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
+
+const directory = '/var/lib/tallship/manager';
+let cluster: Cluster;
+let follower: string;
+
+async function problems(): Promise<OpenProblem[]> {
+  return JSON.parse((await tryTsctl(cluster, ['status', '-o', 'json'])).stdout);
+}
+
+before(async () => {
+  cluster = await openOwnCluster('dead-manager', { hostCount: 3, managerCount: 3 });
+  await tolerateStalls(cluster);
+  await allReady(cluster);
+  const followers = (await listNodes(cluster)).filter(({ manager }) => manager?.leader === false);
+  follower = followers.map(({ description }) => description.hostname).find((name) => name !== 'h1') ?? assert.fail();
+});
+after(() => lab.down(cluster.lab));
+
+it('a manager that cannot start is a problem until it runs again', async () => {
+  const script = `mount --bind ${directory} ${directory}; mount -o remount,bind,ro ${directory}
+    kill -KILL $(cat /run/tallship/manager.json.pid)`;
+  await onHost(cluster, follower, ['sh', '-ec', script]);
+  await eventually('a problem is listed', async () => (await problems()).length > 0);
+  const listed = await problems();
+  assert.deepEqual(
+    listed.map(({ kind, object }) => `${kind} ${object}`),
+    [`manager-unreachable ${follower}`],
+  );
+  assert.equal((await tryTsctl(cluster, ['status'])).code, 1);
+  const advised = await tryTsctl(cluster, listed[0]?.command.split(' ').slice(1) ?? []);
+  assert.match(advised.stdout, new RegExp(`error +.*the manager on .*${follower}`));
+  await onHost(cluster, follower, ['mount', '-o', 'remount,bind,rw', directory]);
+  await eventually('the problem has ended', async () => (await tryTsctl(cluster, ['status'])).code === 0);
+});
+
+it('the manager of a host that has lost power has no entry of its own', async () => {
+  await lab.powerOff(cluster.lab, follower);
+  const kinds = new Set<string>();
+  await eventually('the node is down', async () => {
+    for (const { kind } of await problems()) kinds.add(kind);
+    return kinds.has('node-down');
+  });
+  assert.ok(!kinds.has('manager-unreachable'));
+});
