@@ -4,6 +4,7 @@ import type {
   ListProblemsResponseInput,
 } from '../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import { quorumAdvice, quorumLostKind } from '../../proto/model/health/quorum.ts';
+import { commandOf } from '../../proto/model/health/remedy.ts';
 import { AppError, connect, toAppError } from '../../proto/rpc/index.ts';
 import type { MembershipParts } from './membership.ts';
 import { route, type AgentRoute } from './route.ts';
@@ -77,7 +78,8 @@ export function describeSilence(
     cause:
       'the managers may be down, or only cut off from this host and still running. Any service with tasks on other hosts may be affected. ' +
       `The containers on this host keep running, unless they are fenced. ${quorumAdvice.text}`,
-    command: quorumAdvice.command,
+    command: commandOf(quorumAdvice.remedy),
+    remedy: quorumAdvice.remedy,
     sinceMs: Math.round(disconnectedAtMs ?? nowMs),
   };
   return { problems: [problem], gap: `other problems cannot be checked without a leader, and ${age}` };

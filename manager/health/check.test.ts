@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { asText } from './check.ts';
 
-const causeOf = (cause: string): string => asText({ object: 'web', title: 'fails', cause, command: 'tsctl ps' }).cause;
+const causeOf = (cause: string): string =>
+  asText({ object: 'web', title: 'fails', cause, remedy: suggest('status') }).cause;
 
 test('a cause that is too long is never cut inside a command', () => {
   const finding = 'x'.repeat(370);

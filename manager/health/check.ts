@@ -1,6 +1,7 @@
 import { oneLine } from '../../proto/base/text/one-line.ts';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { RootCause } from '../../proto/gen/tallship/v1/RootCause.ts';
+import { commandOf, type Remedy } from '../../proto/model/health/remedy.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
@@ -8,14 +9,16 @@ import type { Disk } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
 
 export { tsctl } from '../../proto/base/text/command-line.ts';
+export { commandOf, suggest, suggestOn, type Remedy } from '../../proto/model/health/remedy.ts';
 
-type Text = Pick<Notification, 'object' | 'title' | 'cause' | 'command' | 'wait'>;
+type Text = Pick<Notification, 'object' | 'title' | 'cause' | 'wait'>;
 
 /**
- * What a check says about a failing subject. `command` is the command that repairs the fault, or else the one that shows its cause, with
- * every name filled in. If the cluster repairs the fault by itself, `wait` says what it is doing, and `command` shows the progress.
+ * What a check says about a failing subject. `remedy` is the command that repairs the fault, or else the one that shows its cause, with
+ * every name filled in. If the cluster repairs the fault by itself, `wait` says what it is doing, and `remedy` shows the progress.
  */
 export interface Description extends Text {
+  readonly remedy: Remedy;
   /** Whether something is down. */
   readonly isCritical?: boolean;
   /** Whether nothing is harmed yet, but time or one failure will do it. A risk leaves the exit code of `tsctl status` at 0. */
@@ -60,7 +63,7 @@ export interface Description extends Text {
   /** The tasks that show the fault. If `logSource` is a service, the line is quoted from these tasks. */
   readonly suspectTaskIds?: readonly string[];
   /** For an application that hangs, and so seldom logs anything: the command that replaces `service logs` if no dependency is the cause. */
-  readonly insteadOfLog?: string;
+  readonly insteadOfLog?: Remedy;
 }
 
 /** A health check's current result for one subject, such as a node or a service. */
@@ -159,12 +162,13 @@ export function endWithAdvice(cause: string, advice: string | undefined): string
   return `${withoutCutCommand(oneLine(cause, Math.max(lengthMax.cause - advice.length - 2, lengthMax.cause / 2)))}; ${advice}`;
 }
 
-export function asText({ object, title, cause, command, wait }: Text): Text {
+/** Renders the released strings of an entry or a notification. */
+export function asText({ object, title, cause, remedy, wait }: Description): Text & { readonly command: string } {
   return {
     object: oneLine(object, lengthMax.object),
     title: oneLine(title, lengthMax.title),
     cause: withoutCutCommand(oneLine(cause, lengthMax.cause)),
-    command: oneLine(command, lengthMax.command),
+    command: oneLine(commandOf(remedy), lengthMax.command),
     ...(wait !== undefined && { wait: oneLine(wait, lengthMax.wait) }),
   };
 }
@@ -200,9 +204,9 @@ export function durationText(durationMs: number): string {
 }
 
 /** The command for as many of the names as fit into an entry. The remaining names appear after the user has run it. */
-export function commandForSome(names: readonly string[], commandFor: (some: readonly string[]) => string): string {
+export function remedyForSome(names: readonly string[], remedyFor: (some: readonly string[]) => Remedy): Remedy {
   const last = names.findLastIndex(
-    (_, at) => at === 0 || commandFor(names.slice(0, at + 1)).length <= commandLengthMax,
+    (_, at) => at === 0 || commandOf(remedyFor(names.slice(0, at + 1))).length <= commandLengthMax,
   );
-  return commandFor(names.slice(0, last + 1));
+  return remedyFor(names.slice(0, last + 1));
 }

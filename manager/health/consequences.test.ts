@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupConfigId } from '../../proto/model/backups/backups.ts';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { setNode, startWithNodes } from '../notifications/testing/nodes.ts';
 import { createMemoryStore } from '../store/index.ts';
 import { unknown, type Check, type Description } from './check.ts';
@@ -11,7 +12,7 @@ test('a cause is listed as severe as its worst consequence', () => {
   const check: Check = { kind: 'tasks-failing', subjects: () => [], affected: () => [], judge: () => unknown };
   const list = new ProblemList();
   const severitiesWith = (object: string, fields: Partial<Description>): string[] => {
-    const description = { object, title: '', cause: '', command: '', ...fields };
+    const description = { object, title: '', cause: '', remedy: suggest('status'), ...fields };
     list.record(view, { id: `tasks-failing/${object}`, check, verdict: { state: 'failing', description } }, 0);
     return list.list(view, [check], { stack: '', nowMs: 0 }).problems.map(({ severity }) => severity);
   };

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { backupConfigId } from '../../proto/model/backups/backups.ts';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { ingressCapability } from '../../proto/model/routes/ingress-nodes.ts';
 import { renderRequest } from '../notifications/render.ts';
 import { setNode, startWithNodes } from '../notifications/testing/nodes.ts';
 import { acknowledge, recordFindings, type FailingFinding } from './record-findings.ts';
 
 function findingOf(isCritical: boolean): FailingFinding {
-  const description = { object: 'web', title: '', cause: '', command: '', isCritical };
+  const description = { object: 'web', title: '', cause: '', remedy: suggest('status'), isCritical };
   return { id: 'k/web', kind: 'k', verdict: { state: 'failing', description }, sinceMs: 0 };
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { startWithNodes } from '../notifications/testing/nodes.ts';
 import { covered, type Check, type Verdict } from './check.ts';
 import { ProblemList } from './problem-list.ts';
@@ -14,7 +15,14 @@ const checks = (['crash-loop', 'restarting'] as const).map((kind): Check => ({
 }));
 
 function failing(service: string): Verdict {
-  const description = { object: service, title: '', cause: '', command: '', serviceIds: [service], isCritical: true };
+  const description = {
+    object: service,
+    title: '',
+    cause: '',
+    remedy: suggest('status'),
+    serviceIds: [service],
+    isCritical: true,
+  };
   return { state: 'failing', description };
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { createMemoryStore, type View } from '../store/index.ts';
 import { logScopeOf } from './log-scope.ts';
 
@@ -45,7 +46,7 @@ test("a task's entry leaves out what the task logged long before its fault, unle
 
 test("a service's entry for a hang leaves out what was logged before the entry began", async () => {
   const view = await start();
-  const insteadOfLog = 'tsctl network trace http://shop.test';
+  const insteadOfLog = suggest('network trace');
   assert.equal(logScopeOf(view, { logSource: 'web', insteadOfLog }, nowMs)?.sinceMs, nowMs);
   assert.equal(logScopeOf(view, { logSource: 'web' }, nowMs)?.sinceMs, nowMs - 60_000);
 });

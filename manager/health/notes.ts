@@ -3,8 +3,8 @@ import { ingressSettingsId } from '../../proto/model/routes/ingress-settings.ts'
 import { coversRoute } from '../../proto/model/routes/maintenance.ts';
 import { activeRoutes, ownerOf } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
-import { tsctl } from './check.ts';
-import { startCommand } from './checks/causes.ts';
+import { commandOf, tsctl } from './check.ts';
+import { startRemedy } from './checks/causes.ts';
 import { outageText } from './checks/services.ts';
 
 /** One reminder for each domain in maintenance: in the cluster, or in one stack. */
@@ -20,8 +20,9 @@ export function maintenanceNotes(view: View, stack: string): string[] {
 /** One reminder for each service that a user has stopped, and whose domains are down for that reason. */
 export function stoppedNotes(view: View, isShown: (stack: string) => boolean = () => true): string[] {
   return view.routedServices().flatMap((service) => {
-    const command = service.stopped === true && isShown(ownerOf(service.spec)) && startCommand(view, service);
-    const outage = command ? outageText(view, service) : '';
-    return outage === '' ? [] : [`service ${service.spec.name} is stopped${outage}; start it with \`${command}\``];
+    const remedy = service.stopped === true && isShown(ownerOf(service.spec)) && startRemedy(view, service);
+    const outage = remedy ? outageText(view, service) : '';
+    if (!remedy || outage === '') return [];
+    return [`service ${service.spec.name} is stopped${outage}; start it with \`${commandOf(remedy)}\``];
   });
 }

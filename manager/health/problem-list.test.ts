@@ -8,7 +8,7 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Check } from './check.ts';
 import { withCauses } from './checks/causes.ts';
 import { diskLow, poolLow } from './checks/nodes.ts';
-import { logsCommand } from './checks/services.ts';
+import { logsRemedy } from './checks/services.ts';
 import { ProblemList } from './problem-list.ts';
 import { bindFilling, poolFilling } from './risks/space.ts';
 
@@ -30,7 +30,7 @@ const failing = withCauses({
   affected: () => [],
   judge: (_, id) => ({
     state: 'failing',
-    description: { object: id, title: id, cause: '', command: logsCommand(id), serviceIds: [id] },
+    description: { object: id, title: id, cause: '', remedy: logsRemedy(id), serviceIds: [id] },
   }),
 });
 

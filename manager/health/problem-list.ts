@@ -38,6 +38,7 @@ export interface Listed {
   readonly risks: OpenProblem[];
   readonly acknowledged: OpenProblem[];
   readonly unchecked: string[];
+  readonly pending: OpenProblem[];
 }
 
 interface Entry {
@@ -213,6 +214,7 @@ export class ProblemList {
       risks: [],
       acknowledged: [],
       unchecked: [...new Set(this.#unchecked.values())],
+      pending: stack === '' ? [] : this.#pending(view, stack, nowMs),
     };
     const open = new Map<string, Entry & { readonly problem: OpenProblem }>();
     for (const [id, entry] of this.#due(checks, nowMs)) {
@@ -242,6 +244,14 @@ export class ProblemList {
   /** The root cause of each listed entry that has one. An acknowledged entry counts too, because it still explains its consequences. */
   roots(view: View, checks: readonly Check[], nowMs: number): Map<string, Root> {
     return rootsOf(view, new Map(this.#due(checks, nowMs)));
+  }
+
+  #pending(view: View, stack: string, nowMs: number): OpenProblem[] {
+    return [...this.#entries].flatMap(([id, entry]) => {
+      const { description } = entry.verdict;
+      const isOwn = description.isRisk !== true && stacksOf(view, description).includes(stack);
+      return isOwn && !this.has(id, nowMs) ? describe(view, id, entry, stack) : [];
+    });
   }
 
   #due(checks: readonly Check[], nowMs: number): [string, Entry][] {
@@ -325,6 +335,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
     kind: check.kind,
     severity,
     ...text,
+    remedy: description.remedy,
     ...scope,
     sinceMs,
     ...(logSource !== undefined && { logSource }),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../proto/base/index.ts';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { createMemoryStore } from '../store/index.ts';
 import { tsctl, type Description } from '../health/check.ts';
@@ -11,7 +12,7 @@ import { startReceiver, type Received } from './testing/receiver.ts';
 import { sendWebhook } from './webhook.ts';
 
 const { signal } = new AbortController();
-const plain = { object: 'h2', title: 'node h2 is down', cause: 'no heartbeat', command: 'tsctl node ps h2' };
+const plain = { object: 'h2', title: 'node h2 is down', cause: 'no heartbeat', remedy: suggest('node ps', 'h2') };
 
 /** The two requests of a problem that lasts 200 seconds, with `ID` in place of its ID. */
 async function requestsOf(type: string, description: Description, name = 'shop'): Promise<Received[]> {
@@ -36,7 +37,15 @@ async function requestsOf(type: string, description: Description, name = 'shop')
 
 test('JSON has every field, and the ID is also a header', async () => {
   const [start, end] = await requestsOf('json', plain);
-  const common = { ...plain, problemId: 'ID', kind: 'node-down', cluster: { id: 'c1', name: 'shop' } };
+  const common = {
+    object: plain.object,
+    title: plain.title,
+    cause: plain.cause,
+    command: 'tsctl node ps h2',
+    problemId: 'ID',
+    kind: 'node-down',
+    cluster: { id: 'c1', name: 'shop' },
+  };
   const startedAt = '2026-01-02T10:00:00.000Z';
   assert.deepEqual(JSON.parse(start?.body ?? ''), {
     ...common,
@@ -119,7 +128,7 @@ test("users' text adds no header to an ntfy request, and stays within its limits
   const long = '🐳'.repeat(5000);
   const [start] = await requestsOf(
     'ntfy',
-    { object: long, title: long, cause: long, command: long },
+    { object: long, title: long, cause: long, remedy: suggest('node ps', long) },
     'ä\r\nEmail: a@b',
   );
   const [, encoded = ''] = /^=\?UTF-8\?B\?([\w+/=]+)\?=$/.exec(String(start?.headers['title'])) ?? [];

@@ -2,6 +2,7 @@ import type { ListProblemsResponseInput } from '../../proto/gen/tallship/v1/List
 import { needsLease } from '../../proto/model/cluster/outage.ts';
 import { dataMountsOf } from '../../proto/model/data/data-mounts.ts';
 import { quorumAdvice, quorumLostKind } from '../../proto/model/health/quorum.ts';
+import { commandOf } from '../../proto/model/health/remedy.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { isGlobal, isJob, type Service, type Task } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
@@ -52,7 +53,8 @@ export function describeLoss(view: View, loss: QuorumLoss, context: LossContext)
     object: 'cluster',
     title,
     cause: sentences.filter(Boolean).join('. '),
-    command: quorumAdvice.command,
+    command: commandOf(quorumAdvice.remedy),
+    remedy: quorumAdvice.remedy,
     stack,
     serviceIds: effects.serviceIds,
     nodeIds: [...loss.silentIds, ...workerIds],

@@ -1,6 +1,7 @@
 import { Reconciler, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { LeaderlessPeriod } from '../../proto/gen/tallship/v1/LeaderlessPeriod.ts';
 import { quorumLostKind } from '../../proto/model/health/quorum.ts';
+import { suggest } from '../../proto/model/health/remedy.ts';
 import { durationText, listeners, recordFindings, timeText, type Finding } from '../health/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { hostnames } from './describe-loss.ts';
@@ -61,7 +62,7 @@ function findOutage(
         : `the managers on ${all} elected no leader`;
   const cause = `from ${timeText(atMs)} to ${timeText(endMs)}, ${who}; in that time, the cluster repaired nothing and sent no alerts`;
   const title = `the managers had no quorum for ${durationText(durationMs)}`;
-  const description = { object: 'cluster', title, cause, command: 'tsctl status', isCritical: true };
+  const description = { object: 'cluster', title, cause, remedy: suggest('status'), isCritical: true };
   const verdict = { state: 'failing', description, occurrence: { id: String(atMs), atMs, end: cause } } as const;
   return { id: `${quorumLostKind}/cluster`, kind: quorumLostKind, verdict, sinceMs: atMs };
 }

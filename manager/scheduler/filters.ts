@@ -1,4 +1,5 @@
 import { missingFeature } from '../../proto/gate/feature-gate.ts';
+import { isSick } from '../../proto/model/health/conditions.ts';
 import { lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import type { Reason } from '../../proto/model/services/constraint.ts';
 import { appliesPolicies, whyNoPolicies } from '../../proto/model/network/policy-problems.ts';
@@ -31,12 +32,13 @@ export function permanentRejection(node: Node, requirements: Requirements): Reas
     lackingReadiness(node) ??
     lackingPlacement(node, requirements) ??
     lackingCapability(node, requirements) ??
-    lackingDisk(node)
+    lackingHealth(node)
   );
 }
 
-function lackingDisk({ description }: Node): Reason | undefined {
-  if (description.diskPressure === undefined) return undefined;
+function lackingHealth(node: Node): Reason | undefined {
+  if (isSick(node)) return { one: 'is sick', many: 'are sick' };
+  if (node.description.diskPressure === undefined) return undefined;
   return { one: 'is under disk pressure', many: 'are under disk pressure' };
 }
 

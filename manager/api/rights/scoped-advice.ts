@@ -1,23 +1,28 @@
 /** Adapts the advice of the health list, which is written for admins, to a credential that is limited to stacks. */
-import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
 import type { View } from '../../store/index.ts';
 import { replacementRefusals } from './request-refusals.ts';
 
-/** Leaves the undoing of a rotation to an admin if the scope does not allow it, as for a granted secret, and suggests a look at the tasks. */
+/** Returns the entry with a command that the scope allows. The remedy keeps only its kind, because names are concealed only in sentences. */
 export function withAllowedAdvice(view: View, scope: CredentialScope, entry: OpenProblemInput): OpenProblemInput {
-  const [command, noun, name = ''] = /^tsctl (secret|config) rotate --rollback (\S+)$/.exec(entry.command ?? '') ?? [];
-  if (command === undefined) return entry;
-  const kind = noun === 'secret' ? 'SECRET' : 'CONFIG';
+  const allowed = withAllowedRotation(view, scope, entry);
+  const { kind = '', losesData = false } = { ...allowed.remedy };
+  return { ...allowed, remedy: { kind, losesData } };
+}
+
+/** Leaves the undoing of a rotation to an admin if the scope does not allow it, as for a granted secret, and suggests a look at the tasks. */
+function withAllowedRotation(view: View, scope: CredentialScope, entry: OpenProblemInput): OpenProblemInput {
+  const { kind: remedyKind, args = [] } = { ...entry.remedy };
+  if (remedyKind !== 'secret rotate' && remedyKind !== 'config rotate') return entry;
+  const [kind, name] = [remedyKind === 'secret rotate' ? 'SECRET' : 'CONFIG', args.at(-1) ?? ''] as const;
   const stored = view.byName(kind, name);
   if (stored === undefined || replacementRefusals(view, scope, kind, stored).length === 0) return entry;
   const service = view.get('SERVICE', entry.serviceIds?.[0] ?? '');
-  return {
-    ...entry,
-    cause: `${entry.cause}; only an admin can undo the rotation of ${noun} ${name}`,
-    command: service
-      ? tsctl('service', 'ps', '--no-trunc', service.spec.name)
-      : tsctl('stack', 'ps', entry.stack ?? ''),
-  };
+  const remedy = service
+    ? suggest('service ps', '--no-trunc', service.spec.name)
+    : suggest('stack ps', entry.stack ?? '');
+  const cause = `${entry.cause}; only an admin can undo the rotation of ${kind.toLowerCase()} ${name}`;
+  return { ...entry, cause, command: commandOf(remedy), remedy };
 }

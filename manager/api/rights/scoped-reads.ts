@@ -88,6 +88,7 @@ export const scopedReads: Rules = {
         problems: narrow(list.problems),
         risks: narrow(list.risks),
         acknowledged: narrow(list.acknowledged),
+        pending: narrow(list.pending),
         unchecked: list.unchecked ?? [],
         gap: list.gap ?? '',
         notes: isForAll ? notesOf(view, scope) : (list.notes ?? []),

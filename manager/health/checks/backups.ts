@@ -15,7 +15,7 @@ import { rehearsalProblem, removalProblem } from '../../../proto/model/backups/r
 import type { Node } from '../../../proto/model/index.ts';
 import { hasStackData, isOfStack } from '../../backups/index.ts';
 import type { View } from '../../store/index.ts';
-import { nameOf, tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import { nameOf, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
 import { deletedDataAdvice, isDeleted, lostRepositoryHost } from './data-advice.ts';
 import { fullDirectoryAdvice } from './full-directory.ts';
 
@@ -52,15 +52,15 @@ function adviceOf(
   config: BackupConfig,
   runs: readonly BackupRun[],
   nowMs: number,
-): Pick<Description, 'command' | 'wait'> {
+): Pick<Description, 'remedy' | 'wait'> {
   const { verification, ...unverified } = config;
   // Suggest a backup before another verification, because a backup uploads again what the repository has lost.
   const hasRunSince = runs.some((run) => isWhole(run) && run.finishedAtMs >= (verification?.finishedAtMs ?? 0));
   if ((hasRunSince || verification?.isLasting === true) && backupProblem(unverified, runs, nowMs) === undefined)
-    return { command: tsctl('backup', 'verify', '--read-data', `${verification?.readPercent ?? 100}%`) };
+    return { remedy: suggest('backup verify', '--read-data', `${verification?.readPercent ?? 100}%`) };
   return runs.every(isFinished)
-    ? { command: tsctl('backup', 'run') }
-    : { command: tsctl('backup', 'ls'), wait: 'another backup is running' };
+    ? { remedy: suggest('backup run') }
+    : { remedy: suggest('backup ls'), wait: 'another backup is running' };
 }
 
 /** What to do about damage that a complete backup has not repaired. A removal is suggested only while the last backup is intact. */
@@ -80,7 +80,7 @@ function lastingDamageAdvice(
   if (ids.length === 0) return {};
   return {
     cause: `${cause}; removing a damaged backup also deletes its intact volumes${owner}`,
-    command: tsctl('backup', 'rm', ...ids.slice(0, removalsMax)),
+    remedy: suggest('backup rm', ...ids.slice(0, removalsMax)),
   };
 }
 
@@ -120,14 +120,14 @@ function describe(
   const host = lostRepositoryHost(view);
   if (host !== undefined) {
     const wait = `no backup works until ${nameOf(host)}, which has the backup directory, is back`;
-    return { ...entry, command: tsctl('backup', 'ls'), wait };
+    return { ...entry, remedy: suggest('backup ls'), wait };
   }
   const [loss] = explaining;
   if (loss !== undefined) return { ...entry, ...deletedDataAdvice(view, loss.node, loss.source) };
   // While data is missing, another backup would fail too, and could displace an older one. The items show each failure instead.
   const isDataMissing = failedItemsOf(lastOf(view.list('BACKUP_RUN'))).some((item) => lossOf(view, item) !== undefined);
   const usual =
-    isDataMissing && hasFailed(last) ? { command: tsctl('backup', 'ls', last.id) } : adviceOf(config, runs, nowMs);
+    isDataMissing && hasFailed(last) ? { remedy: suggest('backup ls', last.id) } : adviceOf(config, runs, nowMs);
   return {
     ...entry,
     ...(fullDirectoryAdvice(view, config, cause) ?? { ...usual, ...lastingDamageAdvice(config, runs, cause) }),
@@ -189,18 +189,18 @@ export const rehearsalFailed: Check = {
   affected: ({ kind }) => (kind === 'BACKUP_CONFIG' ? [backupConfigId] : []),
   judge(view, id) {
     const { paused, rehearsal, lastRehearsal, rehearsalCopy } = { ...view.get('BACKUP_CONFIG', id) };
-    const failing = (cause: string, advice: Pick<Description, 'command' | 'wait'>): Verdict => ({
+    const failing = (cause: string, advice: Pick<Description, 'remedy' | 'wait'>): Verdict => ({
       state: 'failing',
       description: { object: id, title: 'the rehearsal of a restore failed', cause, ...advice },
     });
     const leftover = removalProblem(rehearsalCopy);
     if (leftover !== undefined)
-      return failing(leftover, { command: tsctl('node', 'ls'), wait: 'the removal is tried again every few minutes' });
+      return failing(leftover, { remedy: suggest('node ls'), wait: 'the removal is tried again every few minutes' });
     if (paused !== '' || lastRehearsal === undefined) return { state: 'removed', cause: 'rehearsals are off' };
     const cause = rehearsalProblem(lastRehearsal);
     if (cause === undefined) return { state: 'ok', cause: 'a rehearsal has passed' };
     return failing(cause, {
-      command: tsctl('backup', 'rehearse'),
+      remedy: suggest('backup rehearse'),
       ...(rehearsal && { wait: 'another rehearsal is running' }),
     });
   },

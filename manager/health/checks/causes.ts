@@ -5,8 +5,8 @@ import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type ChangeEvent, type View } from '../../store/index.ts';
-import { nameOf, tsctl, type Check, type Description } from '../check.ts';
-import { failureAdvice, isCrashing, logsCommand } from './services.ts';
+import { nameOf, suggest, type Check, type Description, type Remedy } from '../check.ts';
+import { failureAdvice, isCrashing } from './services.ts';
 
 /** Adds causes to the verdicts of a check whose subjects are services. */
 export function withCauses(check: Check): Check {
@@ -24,14 +24,14 @@ export function withCauses(check: Check): Check {
       failing.add(id);
       const description = withDependencies(view, service, verdict.description);
       const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service), ...missingData(view, id)];
-      const isInLog = description.command === logsCommand(service.spec.name);
+      const isInLog = description.remedy.kind === 'service logs';
       // A full disk can explain only a failure of the application itself, for which the advice is to read the log.
       const ofLog = isInLog && {
         logSource: id,
         writerIds: [id, ...neededServices(view, service).map((one) => one.id)],
       };
-      const command = (isInLog ? description.insteadOfLog : undefined) ?? description.command;
-      return { ...verdict, description: { ...ofLog, ...description, command, causedBy } };
+      const remedy = (isInLog ? description.insteadOfLog : undefined) ?? description.remedy;
+      return { ...verdict, description: { ...ofLog, ...description, remedy, causedBy } };
     },
   };
 }
@@ -73,7 +73,7 @@ function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {
 
 function withDependencies(view: View, service: Service, description: Description): Description {
   // A dependency can explain only a failure of the application itself, for which the advice is to read the log.
-  if (description.command !== logsCommand(service.spec.name)) return description;
+  if (description.remedy.kind !== 'service logs') return description;
   const needed = neededServices(view, service);
   const down = needed.filter(({ id }) => !view.tasksOfService(id).some(isServing));
   const causes = down.flatMap(({ id }) => [`crash-loop/${id}`, `restarting/${id}`, `tasks-failing/${id}`]);
@@ -83,13 +83,13 @@ function withDependencies(view: View, service: Service, description: Description
     const cause = `${description.cause}; it needs ${cramped.name}, whose node ${nameOf(cramped.node)} is low on disk space`;
     return { ...description, cause, causedBy: [...causedBy, `disk-low/${cramped.node.id}`] };
   }
-  const stopped = down.find((one) => startCommand(view, one) !== undefined);
-  const command = stopped && startCommand(view, stopped);
-  if (stopped === undefined || command === undefined) return { ...description, causedBy };
+  const stopped = down.find((one) => startRemedy(view, one) !== undefined);
+  const remedy = stopped && startRemedy(view, stopped);
+  if (stopped === undefined || remedy === undefined) return { ...description, causedBy };
   const cause = `${description.cause}; it needs ${stopped.spec.name}, which is stopped`;
   const successor = successorOf(stopped, view.lookup('SERVICE', 'stack', stackOf(service.spec) ?? ''));
   return successor === undefined
-    ? { ...description, causedBy, cause, command }
+    ? { ...description, causedBy, cause, remedy }
     : { ...description, causedBy, cause: `${cause}, and which ${successor.spec.name} may have replaced` };
 }
 
@@ -126,18 +126,18 @@ export function intendedReplicas(view: View, { spec, previousSpec }: Service): n
 }
 
 /** The command that brings back the replicas of a service that was scaled to 0. */
-export function scaleCommand(view: View, service: Service): string {
-  return tsctl('service', 'scale', `${service.spec.name}=${Math.max(1, intendedReplicas(view, service))}`);
+export function scaleRemedy(view: View, service: Service): Remedy {
+  return suggest('service scale', `${service.spec.name}=${Math.max(1, intendedReplicas(view, service))}`);
 }
 
 /** The command that starts a service which a user has stopped or scaled to 0. There is none during a deployment, which would refuse it. */
-export function startCommand(view: View, service: Service): string | undefined {
+export function startRemedy(view: View, service: Service): Remedy | undefined {
   const { spec, stopped, awaitedDeployment } = service;
   const stack = stackOf(spec) ?? '';
   if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return undefined;
   if (stopped === true)
-    return awaitedDeployment === undefined ? tsctl('stack', 'start', '-p', stack, spec.name) : undefined;
-  return !isGlobal(spec.mode) && spec.replicas === 0 ? scaleCommand(view, service) : undefined;
+    return awaitedDeployment === undefined ? suggest('stack start', '-p', stack, spec.name) : undefined;
+  return !isGlobal(spec.mode) && spec.replicas === 0 ? scaleRemedy(view, service) : undefined;
 }
 
 /** The IDs of the problems that report the failure of the update, deploy or rollback which gave the service its current spec. */

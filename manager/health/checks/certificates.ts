@@ -9,7 +9,7 @@ import {
 } from '../../../proto/model/routes/certificates.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { timeText, tsctl, unknown, type Check } from '../check.ts';
+import { suggest, timeText, unknown, type Check } from '../check.ts';
 
 /** Detects domains whose certificate cannot be obtained or renewed. Its subjects are domain names. */
 export const certificateFailed: Check = {
@@ -28,9 +28,9 @@ export const certificateFailed: Check = {
         ? { state: 'ok', cause: 'the domain has a valid certificate' }
         : unknown;
     const title = `the certificate of ${host} cannot be ${source === '' ? 'obtained' : 'renewed'}`;
-    const command = tsctl('ingress', 'cert', 'renew', host);
+    const remedy = suggest('ingress cert renew', host);
     const scope = { serviceIds: view.routedServices(host).map(({ id }) => id), isCritical: source === '' };
-    return { state: 'failing', description: { object: host, title, cause: error, command, ...scope } };
+    return { state: 'failing', description: { object: host, title, cause: error, remedy, ...scope } };
   },
 };
 
@@ -62,11 +62,11 @@ export const certificateExpiring: Check = {
     const cause = isOwn
       ? 'it is your own, so it is not renewed for you; get a new one, save it as fullchain.pem and its key as privkey.pem, and add it'
       : 'it has not been renewed in time';
-    const command = isOwn
-      ? tsctl('ingress', 'cert', 'add', '--name', object, '--key', 'privkey.pem', 'fullchain.pem')
-      : tsctl('ingress', 'cert', 'renew', object);
+    const remedy = isOwn
+      ? suggest('ingress cert add', '--name', object, '--key', 'privkey.pem', 'fullchain.pem')
+      : suggest('ingress cert renew', object);
     const causedBy = [`certificate-failed/${object}`];
-    const description = { object, title, cause, command, causedBy, serviceIds, isCritical: hasExpired };
+    const description = { object, title, cause, remedy, causedBy, serviceIds, isCritical: hasExpired };
     if (!hasExpired) return { state: 'failing', description, expiresAtMs };
     // The entry's age counts from the expiry, and targets that were warned hear of the expiry at once.
     const wasWarned = view.get('PROBLEM', `${certificateExpiring.kind}/${id}`) !== undefined;

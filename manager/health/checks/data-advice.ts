@@ -7,26 +7,26 @@ import type { Node, Task } from '../../../proto/model/index.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
 import { entryOn, isMissing } from '../../volumes/index.ts';
-import { nameOf, tsctl, type Description } from '../check.ts';
+import { nameOf, suggest, type Description, type Remedy } from '../check.ts';
 
 /**
  * The command for data whose node is lost and which has no standby copy. A restore drops the writes since the backup, and the host may yet
  * return, so the command only shows what a restore would do. Without a backup, it shows where the data is.
  */
-export function lostDataCommand(view: View, source: string): string {
-  if (!canRestore(view, source)) return tsctl('volume', 'ls', '--cluster');
+export function lostDataRemedy(view: View, source: string): Remedy {
+  if (!canRestore(view, source)) return suggest('volume ls', '--cluster');
   const services = view.get('VOLUME', source)?.claims.flatMap(({ service }) => view.byName('SERVICE', service) ?? []);
-  return tsctl('backup', 'restore', '--dry-run', ...restoreStepsOf(source, services ?? [], view.list('NODE')).restore);
+  return suggest('backup restore --dry-run', ...restoreStepsOf(source, services ?? [], view.list('NODE')).restore);
 }
 
 /** The command for a service whose data is on `holder`, while its constraints allow only nodes that are down, as after `restore --to`. */
-function releaseCommand(view: View, task: Task, holder: Node): string | undefined {
+function releaseRemedy(view: View, task: Task, holder: Node): Remedy | undefined {
   const service = view.get('SERVICE', task.serviceId);
   const nodes = view.list('NODE');
   if (service === undefined || hasSuitableNode([service], nodes)) return undefined;
   const isTied = nodes.some((node) => node.status.state === 'DOWN' && releaseOf(service, node) === undefined);
   const words = isTied ? releaseOf(service, holder) : undefined;
-  return words && tsctl(...words);
+  return words && suggest('service update', ...words.slice(2));
 }
 
 /** The node that has the backup directory, if that node is down. */
@@ -77,13 +77,13 @@ export function isDeleted(view: View, node: Node, source: string): boolean {
 }
 
 /** The next step for data that was deleted from `node`. */
-export function deletedDataAdvice(view: View, node: Node, source: string): Pick<Description, 'command' | 'wait'> {
+export function deletedDataAdvice(view: View, node: Node, source: string): Pick<Description, 'remedy' | 'wait'> {
   const restore = view.list('RESTORE').find((one) => isUnderway(one) && itemsAround(one, source).length > 0);
-  if (restore !== undefined) return { command: tsctl('operation', 'wait', restore.id), wait: 'a restore is running' };
+  if (restore !== undefined) return { remedy: suggest('operation wait', restore.id), wait: 'a restore is running' };
   return {
-    command: isRestorableLoss(view, node, source)
-      ? tsctl('backup', 'restore', source)
-      : tsctl('volume', 'ls', '--cluster'),
+    remedy: isRestorableLoss(view, node, source)
+      ? suggest('backup restore', source)
+      : suggest('volume ls', '--cluster'),
   };
 }
 
@@ -92,21 +92,21 @@ function hasStandby(view: View, source: string): boolean {
 }
 
 /** The command for a task whose data was deleted, or is on a node that is down, drained or paused. Undefined if the task has no such data. */
-export function strandedCommand(view: View, task: Task): string | undefined {
+export function strandedRemedy(view: View, task: Task): Remedy | undefined {
   for (const { source } of dataMountsOf(task)) {
     const node = holderOf(view, task, source);
     if (node?.status.state === 'DOWN') {
       // `volume-unavailable` has the advice for a volume with a standby copy.
-      return hasStandby(view, source) ? tsctl('volume', 'ls', '--cluster') : lostDataCommand(view, source);
+      return hasStandby(view, source) ? suggest('volume ls', '--cluster') : lostDataRemedy(view, source);
     }
-    if (node !== undefined && isRestorableLoss(view, node, source)) return tsctl('backup', 'restore', source);
-    const release = node && releaseCommand(view, task, node);
+    if (node !== undefined && isRestorableLoss(view, node, source)) return suggest('backup restore', source);
+    const release = node && releaseRemedy(view, task, node);
     if (release !== undefined) return release;
     if (node === undefined || node.spec.availability === 'ACTIVE') continue;
     // Do not undo a drain that is still moving the data away.
     if (view.list('VOLUME_MOVE').some((move) => move.sources.includes(source) && move.failedAtMs === undefined))
       continue;
-    return tsctl('node', 'update', '--availability', 'active', nameOf(node));
+    return suggest('node update', '--availability', 'active', nameOf(node));
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
-import { traceCommand } from '../../../proto/model/health/task-advice.ts';
+import { traceRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEqual, isGlobal, type Node, type Service } from '../../../proto/model/index.ts';
@@ -22,13 +22,13 @@ import {
   type RouteFault,
 } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, tsctl, type Check, type Verdict } from '../check.ts';
-import { scaleCommand } from './causes.ts';
+import { covered, flapMs, nameOf, suggest, type Check, type Remedy, type Verdict } from '../check.ts';
+import { scaleRemedy } from './causes.ts';
 import type { Denials } from './denials.ts';
-import { hangCommand } from './hang-advice.ts';
+import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
-import { faultOf, isCrashing, logsCommand, routesText } from './services.ts';
+import { faultOf, isCrashing, logsRemedy, routesText } from './services.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
 const anyNode = 'any';
@@ -94,22 +94,22 @@ export function proxyFailed(reports: ProxyReports): Check {
     },
     judge(view, id) {
       const settings = ingressSettingsOf(view);
-      const verdict = (object: string, title: string, cause: string, command: string): Verdict => {
+      const verdict = (object: string, title: string, cause: string, remedy: Remedy): Verdict => {
         const scope = { serviceIds: routedIds(view), nodeIds: id === anyNode ? [] : [id], isCritical: true };
         if (scope.serviceIds.length === 0) return { state: 'removed', cause: 'no service has a domain' };
-        return { state: 'failing', description: { object, title, cause, command, ...scope } };
+        return { state: 'failing', description: { object, title, cause, remedy, ...scope } };
       };
       if (id === anyNode)
         return view.list('NODE').some((node) => isIngressNode(node, settings))
           ? { state: 'ok', cause: 'there is an ingress node again' }
-          : verdict('ingress', 'no node serves the domains', noIngressNode, tsctl('ingress', 'configure'));
+          : verdict('ingress', 'no node serves the domains', noIngressNode, suggest('ingress configure'));
       const node = memberOf(view, id);
       if (node === undefined || !isIngressNode(node, settings))
         return { state: 'removed', cause: 'the node no longer serves domains' };
       if (node.status.state === 'DOWN') return covered;
       const cause = proxyErrorOf(node, reports.get(id));
       if (cause === '') return { state: 'ok', cause: 'the proxy works again' };
-      return verdict(nameOf(node), `the proxy of node ${nameOf(node)} fails`, cause, tsctl('doctor', nameOf(node)));
+      return verdict(nameOf(node), `the proxy of node ${nameOf(node)} fails`, cause, suggest('doctor', nameOf(node)));
     },
   };
 }
@@ -158,15 +158,15 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
       const affected = faults.filter(({ health }) => health === fault.health).map(({ route }) => route);
       const health = isStandby(view, service, fault.route) ? 'standby' : fault.health;
       if (fault.nodeIds === undefined)
-        return failing(service, affected, { ...fault, health }, tsctl('ingress', 'inspect', formatRoute(fault.route)));
+        return failing(service, affected, { ...fault, health }, suggest('ingress inspect', formatRoute(fault.route)));
       // List a task's fault without a delay, because the proxy has already confirmed it.
-      const confirmed = (error: string, command: string): Failing => ({
-        ...failing(service, affected, { ...fault, error }, command),
+      const confirmed = (error: string, remedy: Remedy): Failing => ({
+        ...failing(service, affected, { ...fault, error }, remedy),
         listDelayMs: 0,
       });
       const hanging = (error: string): Failing => {
-        const { description, ...verdict } = confirmed(error, hangCommand(view, service, fault));
-        return { ...verdict, description: { ...description, insteadOfLog: traceCommand(service, fault.route) } };
+        const { description, ...verdict } = confirmed(error, hangRemedy(view, service, fault));
+        return { ...verdict, description: { ...description, insteadOfLog: traceRemedy(service, fault.route) } };
       };
       if (fault.hungNodeId !== undefined) {
         const node = view.get('NODE', fault.hungNodeId);
@@ -174,21 +174,21 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         return hanging(`${fault.error}; ${finding}`);
       }
       const port = fault.kind === 'ROUTE_FAULT_REFUSED' ? portAdvice(view, service) : undefined;
-      if (port !== undefined) return confirmed(`${fault.error}; ${port.finding}`, port.command);
+      if (port !== undefined) return confirmed(`${fault.error}; ${port.finding}`, port.remedy);
       if (fault.isUnreachable === true || fault.kind === 'ROUTE_FAULT_LABELS')
-        return confirmed(fault.error, traceCommand(service, fault.route));
+        return confirmed(fault.error, traceRemedy(service, fault.route));
       const denial = denials.get(id, nowMs);
       if (denial === undefined) {
         const hangs = fault.kind === 'ROUTE_FAULT_STALLED';
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
         if (!hangs && fault.health === 'degraded' && erring.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
-        const verdict = hangs ? hanging(fault.error) : confirmed(fault.error, logsCommand(name));
+        const verdict = hangs ? hanging(fault.error) : confirmed(fault.error, logsRemedy(name));
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
         const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;
         return mayBeDown ? { ...verdict, listDelayMs: proxyLagMs } : verdict;
       }
-      const flows = tsctl('network', 'flows', '--filter', 'status=denied', '--filter', `source=${name}`);
+      const flows = suggest('network flows', '--filter', 'status=denied', '--filter', `source=${name}`);
       return { ...confirmed(`${fault.error}; ${denial.text}`, flows), expiresAtMs: denial.expiresAtMs };
     },
   };
@@ -208,10 +208,10 @@ function judgeOutage(
 ): Verdict {
   if (isCrashing(view, service) || faultOf(view, service, nowMs) !== undefined) return covered;
   const { name, mode, replicas } = service.spec;
-  const verdict = (command: string): Failing => failing(service, fault.routes, fault, command);
-  if (!isGlobal(mode) && replicas === 0) return verdict(scaleCommand(view, service));
+  const verdict = (remedy: Remedy): Failing => failing(service, fault.routes, fault, remedy);
+  if (!isGlobal(mode) && replicas === 0) return verdict(scaleRemedy(view, service));
   const isStarting = view.tasksOfService(service.id).some(isActive);
-  return { ...verdict(tsctl('service', 'ps', '--no-trunc', name)), ...(isStarting && slowStart) };
+  return { ...verdict(suggest('service ps', '--no-trunc', name)), ...(isStarting && slowStart) };
 }
 
 type Failing = Extract<Verdict, { state: 'failing' }>;
@@ -233,14 +233,14 @@ function failing(
     taskIds = [],
     links = [],
   }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
-  command: string,
+  remedy: Remedy,
 ): Failing {
   const title = `${routesText(routes)} ${states[health]}`;
   const description = {
     object: spec.name,
     title,
     cause: error,
-    command,
+    remedy,
     serviceIds: [id],
     nodeIds,
     suspectTaskIds: taskIds,

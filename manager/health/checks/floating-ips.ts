@@ -1,4 +1,4 @@
-import { flapMs, nameOf, tsctl, type Check, type Verdict } from '../check.ts';
+import { flapMs, nameOf, suggest, type Check, type Verdict } from '../check.ts';
 
 export const floatingIpDown: Check = {
   kind: 'floating-ip-down',
@@ -11,7 +11,7 @@ export const floatingIpDown: Check = {
     const causedBy = ip.lease === undefined ? [] : [`node-down/${ip.lease.nodeId}`];
     const failing = (title: string, cause: string): Verdict => ({
       state: 'failing',
-      description: { object: address, title, cause, command: tsctl('ingress', 'ip', 'ls'), isCritical: true, causedBy },
+      description: { object: address, title, cause, remedy: suggest('ingress ip ls'), isCritical: true, causedBy },
     });
     if (ip.lease === undefined || ip.lease.durationMs === 0)
       return failing(`no node holds floating IP ${address}`, ip.releaseReason || 'no node has taken it');

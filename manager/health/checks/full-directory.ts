@@ -1,7 +1,7 @@
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import type { BackupConfig } from '../../../proto/model/backups/backups.ts';
 import type { View } from '../../store/index.ts';
-import { nameOf, tsctl, type Description } from '../check.ts';
+import { nameOf, suggest, tsctl, type Description } from '../check.ts';
 
 /** Whether restic found no space in the directory at `path`, as opposed to its cache or its temporary files. */
 function isFull(path: string, cause: string): boolean {
@@ -16,7 +16,7 @@ export function fullDirectoryAdvice(
   view: View,
   { target }: BackupConfig,
   cause: string,
-): Pick<Description, 'cause' | 'command'> | undefined {
+): Pick<Description, 'cause' | 'remedy'> | undefined {
   if (target?.directory === undefined) return undefined;
   const { path, nodeId } = target.directory;
   // A directory without a node is mounted on all nodes.
@@ -26,6 +26,6 @@ export function fullDirectoryAdvice(
     // The advice comes first, because a long cause is cut off.
     cause: `the disk of the backup directory was full, so free space on ${nameOf(node)} or enlarge the disk, and then run \`${tsctl('backup', 'run')}\`; ${cause}`,
     // The remote shell reads the path a second time, so it needs quotes of its own.
-    command: tsctl('machine', 'ssh', nameOf(node), 'df', '-h', quoteForShell(path)),
+    remedy: suggest('machine ssh', nameOf(node), 'df', '-h', quoteForShell(path)),
   };
 }

@@ -4,25 +4,21 @@ import { isActive, isServing } from '../../../proto/model/services/task-status.t
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { RouteFault } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { tsctl } from '../check.ts';
-import { logsCommand } from './services.ts';
+import { suggest, type Remedy } from '../check.ts';
+import { logsRemedy } from './services.ts';
 
 /**
  * The command for a task that accepts requests and never answers. Such a task seldom logs anything, and a restart repairs it. The restart
  * is suggested only if other tasks show that the same version works, and if it can neither spread a release nor interrupt a writer of data.
  */
-export function hangCommand(
-  view: View,
-  service: Service,
-  { hasSoundTasks }: Pick<RouteFault, 'hasSoundTasks'>,
-): string {
+export function hangRemedy(view: View, service: Service, { hasSoundTasks }: Pick<RouteFault, 'hasSoundTasks'>): Remedy {
   const { name } = service.spec;
   const stack = stackOf(service.spec);
   const tasks = view.tasksOfService(service.id).filter((task) => isActive(task) && task.desiredState === 'RUNNING');
   const isSettled = tasks.every((task) => isServing(task) && isUpToDate(task, service));
   const isDeploying = view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack);
   const writes = tasks.some((task) => writableMountsOf(task).length > 0);
-  if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return logsCommand(name);
+  if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return logsRemedy(name);
   // Any other order, and `stack restart` too, may stop the sound tasks before their successors serve.
-  return service.spec.update.order === 'START_FIRST' ? tsctl('service', 'update', '--force', name) : logsCommand(name);
+  return service.spec.update.order === 'START_FIRST' ? suggest('service update', '--force', name) : logsRemedy(name);
 }

@@ -3,7 +3,7 @@ import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdo
 import type { Node } from '../../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
-import { nameOf, tsctl, type Check, type Description } from '../check.ts';
+import { commandOf, nameOf, suggest, tsctl, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes, type SignOfLife } from '../host-probes.ts';
 
 /** How soon an entry is judged again to pick up the result of a host's first probe. */
@@ -16,26 +16,26 @@ interface HostAdvice {
   /** What the entry of the node itself adds to its cause. */
   readonly finding?: string;
   /** The step that brings the node back. It is absent if the user has to act outside the cluster. */
-  readonly step?: Pick<Description, 'command' | 'wait'>;
+  readonly step?: Pick<Description, 'remedy' | 'wait'>;
 }
 
 export function hostAdviceOf(node: Node, sign: SignOfLife): HostAdvice {
   const name = nameOf(node);
   if (isExpectedBack(node)) {
     const wait = `${name} may be rebooting, and rejoins by itself; if it is not back within ${rebootMsMax / 60_000} minutes, start it`;
-    return { step: { command: tsctl('node', 'ls'), wait } };
+    return { step: { remedy: suggest('node ls'), wait } };
   }
   switch (sign) {
     case 'agent':
       return {
         finding:
           'its agent still runs, but has no session with the leader; check that it can reach port 2377 of the managers',
-        step: { command: tsctl('doctor', name) },
+        step: { remedy: suggest('doctor', name) },
       };
     case 'host':
       return {
         finding: `the host answers, so its agent has probably stopped; its containers still run, but cannot look up names, so requests that need another service fail there; if a restart does not help, \`${tsctl('doctor', name)}\` says why`,
-        step: { command: tsctl('machine', 'ssh', name, 'sudo', 'systemctl', 'restart', 'tsagent') },
+        step: { remedy: suggest('machine ssh', name, 'sudo', 'systemctl', 'restart', 'tsagent') },
       };
     case 'nothing':
       return {
@@ -58,10 +58,10 @@ function withReplacement(advice: HostAdvice, view: View, node: Node, nowMs: numb
     );
   if (advice.step !== undefined || isAwaited || clusterVersion(view) < 5) return advice;
   const isAmbiguous = view.nodesWithHostname(node.description.hostname).length > 1;
-  const command = tsctl('machine', 'replace', isAmbiguous ? node.id : nameOf(node));
+  const remedy = suggest('machine replace', isAmbiguous ? node.id : nameOf(node));
   if (nowMs - node.updatedAtMs < lostMs)
-    return { finding: `${advice.finding}; if it is lost for good, run \`${command}\`` };
-  return { finding: `${advice.finding}; if it is lost for good, replace it`, step: { command } };
+    return { finding: `${advice.finding}; if it is lost for good, run \`${commandOf(remedy)}\`` };
+  return { finding: `${advice.finding}; if it is lost for good, replace it`, step: { remedy } };
 }
 
 /**

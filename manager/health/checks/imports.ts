@@ -1,10 +1,9 @@
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import type { DockerCopy } from '../../../proto/gen/tallship/v1/DockerCopy.ts';
 import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
-import { undoImportCommand } from '../../../proto/model/data/import-steps.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
-import { commandForSome, flapMs, tsctl, type Check, type Description } from '../check.ts';
+import { flapMs, remedyForSome, suggest, type Check, type Description, type Remedy } from '../check.ts';
 import { nodeCheck } from '../network/audit-checks.ts';
 
 /** An import whose client has gone away after the deploy. Its subject is a stack's name. */
@@ -30,7 +29,7 @@ export const importUnfinished: Check = {
         object: stack,
         title: `the import of stack ${stack} has not finished`,
         cause: `its published ports and domains stay closed; repeat the import in the project's directory, or return to Docker${address === 'localhost' ? ', on the Docker host' : ''}`,
-        command: undoImportCommand(stack, address),
+        remedy: suggest('stack import --undo', '-p', stack, address),
         serviceIds: services.map(({ id }) => id),
       },
     };
@@ -60,13 +59,13 @@ function describeCopies(copies: readonly DockerCopy[], node: string): Descriptio
   const names = copies.flatMap(({ containers }) => containers.map(quoteForShell));
   // A container that Compose has recreated has its restart policy back, and would start again after a reboot. `docker update` prints the
   // names that it was given.
-  const stop = (some: readonly string[]): string =>
-    tsctl('machine', 'ssh', node, `sudo docker stop $(sudo docker update --restart no ${some.join(' ')})`);
+  const stop = (some: readonly string[]): Remedy =>
+    suggest('machine ssh', node, `sudo docker stop $(sudo docker update --restart no ${some.join(' ')})`);
   return {
     object: node,
     ...(first !== undefined && second === undefined && { stack: first.stack }),
     title: `Docker on ${node} runs a second copy of ${copies.map(({ stack }) => `stack ${stack}`).join(' and ')}`,
     cause: `its containers were started after the import; what they write to Docker's volumes never reaches the cluster, and they can corrupt a directory that the stack uses too; stop them, and whatever starts them`,
-    command: commandForSome(names, stop),
+    remedy: remedyForSome(names, stop),
   };
 }

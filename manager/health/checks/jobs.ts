@@ -4,7 +4,7 @@ import type { JobSchedule } from '../../../proto/gen/tallship/v1/JobSchedule.ts'
 import { isGlobal, isWanted, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
-import { covered, durationText, flapMs, timeText, tsctl, type Check, type Verdict } from '../check.ts';
+import { commandOf, covered, durationText, flapMs, suggest, timeText, type Check, type Verdict } from '../check.ts';
 import { failureAdvice, faultOf, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
 /** A run that is shorter than this is never late, because starting a container can take that long. */
@@ -101,25 +101,23 @@ function describeHang(job: Job, { startMs }: Run, usualMs: number | undefined, p
   const { service, schedule, tasks, nowMs } = job;
   const { name } = service.spec;
   const missed = countTimes(schedule, startMs, nowMs);
-  const restart = tsctl('service', 'run', '--restart', '--detach', name);
+  const restart = suggest('service run', '--restart', '--detach', name);
   // Ending a run loses its work, so suggest that only if the run is clearly stuck, and the run before it did not need the same.
   const mayRestart = (usualMs !== undefined || missed >= missedMax) && previous?.state !== 'incomplete';
   const isStarted = tasks.some((task) => isActive(task) && ['STARTING', 'RUNNING'].includes(task.status.state));
-  const inspect = isStarted
-    ? tsctl('service', 'logs', '--tail', '50', name)
-    : tsctl('service', 'ps', '--no-trunc', name);
+  const inspect = isStarted ? suggest('service logs', '--tail', '50', name) : suggest('service ps', '--no-trunc', name);
   const count = missed === 1 ? '1 run was' : `${missed}${missed >= missedMax ? ' or more' : ''} runs were`;
   const facts = [
     `the run that began at ${timeText(startMs)} has not ${isStarted ? 'ended' : 'started its container'}`,
     ...(usualMs === undefined ? [] : [`earlier runs took at most ${durationText(usualMs)}`]),
     ...(missed === 0 ? [] : [`${count} missed, because runs never overlap`]),
-    ...(mayRestart || !isStarted ? [] : [`if it is stuck, end it with \`${restart}\``]),
+    ...(mayRestart || !isStarted ? [] : [`if it is stuck, end it with \`${commandOf(restart)}\``]),
   ];
   const description = {
     object: name,
     title: `job ${name} hangs`,
     cause: facts.join('; '),
-    command: mayRestart && isStarted ? restart : inspect,
+    remedy: mayRestart && isStarted ? restart : inspect,
     grade: 1,
     serviceIds: [service.id],
   };
@@ -148,7 +146,7 @@ function judgePace({ service, schedule, isOpen }: Job, completed: readonly Run[]
     object: name,
     title: `job ${name} misses runs`,
     cause: `its runs take up to ${longest}, which is longer than its schedule allows; make the job faster, or run it less often`,
-    command: tsctl('service', 'ps', name),
+    remedy: suggest('service ps', name),
     serviceIds: [service.id],
   };
   return { state: 'failing', description };
@@ -162,15 +160,17 @@ export const judgeFailedRuns = ofScheduledJob((job) => {
   if (failure === undefined) return { state: 'ok', cause: 'its runs succeed again' };
   const { task, untilMs } = failure;
   const { id, spec, waits } = job.service;
-  const run = tsctl('service', 'run', spec.name);
+  const run = suggest('service run', spec.name);
   const reason = `a run failed at ${timeText(task.status.atMs)}: ${task.status.error || task.status.message}`;
   const isIdle = untilMs === undefined && !job.tasks.some(isActive);
-  const next = waits ? 'the job has been changed since' : `once that is corrected, repeat it with \`${run}\``;
+  const next = waits
+    ? 'the job has been changed since'
+    : `once that is corrected, repeat it with \`${commandOf(run)}\``;
   const description = {
     object: spec.name,
     title: `job ${spec.name} ${untilMs === undefined ? 'has failed' : 'fails in some of its runs'}`,
     cause: isIdle ? `${reason}; ${next}` : reason,
-    ...(isIdle && waits ? { command: run } : failureAdvice(job.service, task)),
+    ...(isIdle && waits ? { remedy: run } : failureAdvice(job.service, task)),
     serviceIds: [id],
   };
   return { state: 'failing', description, ...(untilMs !== undefined && { expiresAtMs: untilMs }) };

@@ -1,6 +1,6 @@
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { covered, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { covered, nameOf, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
 import { memberOf } from './nodes.ts';
 
 /**
@@ -107,7 +107,7 @@ export class LinkCheck implements Check {
       object: names.join(','),
       title: `the link between ${names.join(' and ')} is ${isDown ? 'down' : 'degraded'}`,
       cause,
-      command: tsctl('network', 'trace', ...names),
+      remedy: suggest('network trace', ...names),
       nodeIds: [a.id, b.id],
       isCritical: isDown,
     };

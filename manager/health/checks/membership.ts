@@ -4,7 +4,7 @@ import { unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.
 import { lacksVote } from '../../../proto/model/health/node-fault.ts';
 import { hasInactiveEncryption, isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { covered, flapMs, nameOf, tsctl, type Check } from '../check.ts';
+import { covered, flapMs, nameOf, suggest, type Check } from '../check.ts';
 import { memberOf } from './nodes.ts';
 
 /** How long a new manager may take to start and catch up with the leader. */
@@ -34,7 +34,7 @@ export const managerNotVoting: Check = {
       object,
       title: `the manager on node ${object} is not voting`,
       cause: `it ${state}, so it does not count toward the quorum`,
-      command: tsctl('doctor'),
+      remedy: suggest('doctor'),
       nodeIds: [nodeId],
       causedBy: [`manager-unreachable/${nodeId}`],
     };
@@ -56,7 +56,7 @@ export const upgradeUnfinished: Check = {
       object: 'cluster',
       title: `the upgrade is ${isTrial ? 'on trial' : 'not finished'} on ${listSome(nodes.map(nameOf).toSorted(), 3)}`,
       cause: 'features that store new data are off; `tsctl machine upgrade --rollback` returns to the previous release',
-      command: tsctl('machine', 'upgrade', ...(isTrial ? ['--finish'] : [])),
+      remedy: suggest('machine upgrade', ...(isTrial ? ['--finish'] : [])),
       isRisk: true,
     };
     return { state: 'failing', description, listDelayMs: 0 };
@@ -85,7 +85,7 @@ export const versionsMixed: Check = {
       object: 'cluster',
       title: 'the nodes run different versions',
       cause: `${versions.join('; ')}; the older nodes lack the features and fixes of the newest version`,
-      command: tsctl('machine', 'upgrade'),
+      remedy: suggest('machine upgrade'),
       isRisk: true,
     };
     return { state: 'failing', description, listDelayMs: upgradeMs };
@@ -114,7 +114,7 @@ export const networkUnencrypted: Check = {
       title: `network ${network.spec.name} is not encrypted`,
       cause:
         'it was created by a version that ignored the option `encrypted`; create it again, or encrypt all networks',
-      command: tsctl('cluster', 'update', '--data-path-encryption', 'on'),
+      remedy: suggest('cluster update', '--data-path-encryption', 'on'),
       isRisk: true,
       ...(stack !== undefined && { stack }),
     };

@@ -2,7 +2,7 @@ import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdo
 import type { Node } from '../../../proto/model/index.ts';
 import { isReachable, type RaftNode } from '../../raft/index.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { covered, flapMs, nameOf, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
 import { nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
@@ -35,9 +35,9 @@ export const nodeDown: Check = {
     if (node.status.state !== 'DOWN') return unknown;
     const object = nameOf(node);
     const cause = node.status.message || 'it sends no heartbeats';
-    const command = tsctl('node', 'ps', object);
+    const remedy = suggest('node ps', object);
     const title = `node ${object} is down`;
-    const description = { object, title, cause, command, nodeIds: [nodeId] };
+    const description = { object, title, cause, remedy, nodeIds: [nodeId] };
     // A host that was shut down has handed its work over. Whatever it could not hand over is a problem of its own.
     if (isExpectedBack(node))
       return { state: 'failing', description: { ...description, isRisk: true }, delayMs: rebootMsMax + flapMs };
@@ -68,7 +68,7 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
         title: `the manager on node ${object} is unreachable`,
         cause:
           'its agent is connected, but its manager does not answer the leader, so it does not count toward the quorum',
-        command: tsctl('doctor'),
+        remedy: suggest('doctor'),
         nodeIds: [nodeId],
       };
       // A dead host's manager falls silent before its node counts as down, and that is the entry of `node-down`.

@@ -1,5 +1,5 @@
 import type { NotifyTarget } from '../../../proto/gen/tallship/v1/NotifyTarget.ts';
-import { flapMs, tsctl, type Check, type Description } from '../check.ts';
+import { flapMs, suggest, type Check, type Description } from '../check.ts';
 import { notifyFailingKind } from '../message-queue.ts';
 
 export const notifyFailing: Check = {
@@ -26,7 +26,7 @@ function describeFailure({ id, spec, error, queue, setAside }: NotifyTarget): De
     object: id,
     title: `${spec.type === 'heartbeat' ? 'heartbeats' : 'alerts'} do not reach notification target ${id}`,
     cause: `${error}${waiting}; repair the receiver or correct the target's settings, and then test it`,
-    command: tsctl('cluster', 'notify', 'test', id),
+    remedy: suggest('cluster notify test', id),
   };
 }
 
@@ -40,7 +40,7 @@ function describeRefusals({ id, setAside }: NotifyTarget): Description | undefin
     object: id,
     title: `notification target ${id} refuses some alerts`,
     cause: `${messagesText(open.length)} set aside, and other messages are delivered; "${latest.message.title}" got ${latest.error}`,
-    command: tsctl('cluster', 'notify', 'show', '--set-aside'),
+    remedy: suggest('cluster notify show', '--set-aside'),
   };
 }
 

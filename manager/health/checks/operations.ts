@@ -8,7 +8,7 @@ import { failureListedMs } from '../../../proto/model/data/operations.ts';
 import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { tsctl, type Check, type Verdict } from '../check.ts';
+import { suggest, tsctl, type Check, type Remedy, type Verdict } from '../check.ts';
 import { lostRepositoryHost } from './data-advice.ts';
 
 const over: Verdict = { state: 'removed', cause: 'it was repeated, or is a day old' };
@@ -33,12 +33,12 @@ export const moveFailed: Check = {
     const { copies = [], anonymous } = { ...view.get('VOLUME', source) };
     const isSplit = copies.filter(({ state }) => state !== 'COPY_STALE').length > 1;
     const absentIds = [move.fromId, move.toId].filter((nodeId) => view.get('NODE', nodeId)?.status.state !== 'READY');
-    const retry = tsctl('volume', 'move', ...(isSplit ? ['--from', from] : []), source, to);
+    const retry = suggest('volume move', ...(isSplit ? ['--from', from] : []), source, to);
     const description = {
       object: source,
       title: `the move of ${describeSource(source, anonymous)} to ${to} failed`,
       cause: `${error}; the data stays on ${from}`,
-      command: absentIds.length === 0 ? retry : tsctl('node', 'ls'),
+      remedy: absentIds.length === 0 ? retry : suggest('node ls'),
       causedBy: absentIds.map((nodeId) => `node-down/${nodeId}`),
       serviceIds: members.map(({ serviceId }) => serviceId),
       volumes: sources,
@@ -69,8 +69,8 @@ export const restoreFailed: Check = {
       title: `the restore of ${subject} failed`,
       cause: `${error}; if the data needs no restore any more, an admin can run \`${dismiss}\``,
       ...(retry === undefined
-        ? { command: nextCommand(view, restore) }
-        : { command: tsctl('operation', 'wait', retry.id), wait: 'a later restore is running' }),
+        ? { remedy: nextRemedy(view, restore) }
+        : { remedy: suggest('operation wait', retry.id), wait: 'a later restore is running' }),
       causedBy: [`backup-unreachable/${backupConfigId}`],
       serviceIds: [...new Set(names)].flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
       volumes: items.map(({ data }) => data.source),
@@ -101,17 +101,17 @@ function isRepaired(view: View, { status, startedAtMs, updatedAtMs, readyNodeIds
  * Suggests repeating a restore that has changed nothing, which asks for confirmation first. After the switch, the restored data may have
  * newer writes, so the command only shows why the services did not start.
  */
-function nextCommand(view: View, { id, status }: Restore): string {
+function nextRemedy(view: View, { id, status }: Restore): Remedy {
   const { subject, backupId, isSwitched, stoppedServices } = status;
   if (isSwitched) {
     const names = stoppedServices.filter((name) => view.byName('SERVICE', name) !== undefined);
-    return names.length === 0 ? tsctl('operation', 'wait', id) : tsctl('service', 'ps', '--no-trunc', ...names);
+    return names.length === 0 ? suggest('operation wait', id) : suggest('service ps', '--no-trunc', ...names);
   }
-  if (lostRepositoryHost(view) !== undefined) return tsctl('node', 'ls');
+  if (lostRepositoryHost(view) !== undefined) return suggest('node ls');
   const [, noun, name = '', copy] = /^(volume|stack) (\S+)(?: as (\S+))?$/.exec(subject) ?? [];
-  if (noun === undefined || view.get('BACKUP_RUN', backupId) === undefined) return tsctl('backup', 'ls');
+  if (noun === undefined || view.get('BACKUP_RUN', backupId) === undefined) return suggest('backup ls');
   const target = [...(copy === undefined ? [] : ['--as', copy]), ...(noun === 'stack' ? ['--stack'] : []), name];
-  return tsctl('backup', 'restore', '--backup', backupId, ...target);
+  return suggest('backup restore', '--backup', backupId, ...target);
 }
 
 function restoreIds(view: View): string[] {

@@ -17,16 +17,16 @@ import {
   unreadableDatabases,
 } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
-import { endWithAdvice, tsctl, type Description } from '../check.ts';
+import { endWithAdvice, suggest, type Description, type Remedy } from '../check.ts';
 
-type Advice = Pick<Description, 'cause' | 'command' | 'wait'>;
+type Advice = Pick<Description, 'cause' | 'remedy' | 'wait'>;
 
 /** The advice has no command if nothing repairs the stack safely. The caller then suggests the command that shows the cause. */
 export function deployAdvice(view: View, deployment: Deployment, cause: string): Partial<Advice> & { cause: string } {
   const { stack, rollback, workingRevision } = deployment.status;
   const later = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
   if (later?.status.state === 'DEPLOYMENT_RUNNING')
-    return { cause, command: tsctl('stack', 'wait', stack), wait: 'a later deploy or rollback is running' };
+    return { cause, remedy: suggest('stack wait', stack), wait: 'a later deploy or rollback is running' };
   // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
   const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
   const isOutdated = later?.id !== deployment.id || view.lookup('SERVICE', 'stack', stack).some(isChanged);
@@ -34,14 +34,14 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   const canRestore = !isOutdated && saved !== undefined && needsCheckpoint(view, deployment, saved);
   if (rollback !== undefined && rollback.error === undefined) {
     const logged = loggingService(view, deployment)?.spec.name;
-    const history = tsctl('stack', 'history', '--no-trunc', stack);
+    const history = suggest('stack history', '--no-trunc', stack);
     // The restore is not the entry's command, because the old version has started, and may have been taking writes for days.
     const wayBack = canRestore
       ? `if the previous version fails on the data, run \`${rollbackWithData(stack, rollback.revision)}\`, which sets the later writes aside${olderWayBack(view, saved)}`
       : undefined;
     return {
       cause: endWithAdvice(cause, wayBack),
-      command: logged === undefined ? history : tsctl('service', 'logs', '--tail', '50', logged),
+      remedy: logged === undefined ? history : suggest('service logs', '--tail', '50', logged),
     };
   }
   const job = lateJob(view, deployment)?.spec.name;
@@ -49,7 +49,7 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
     const what = rollback === undefined ? 'the deploy' : 'the rollback';
     return {
       cause: `${what} timed out while it waited for job ${job}, which has completed since; deploy again to finish the release`,
-      command: tsctl('service', 'logs', '--tail', '50', job),
+      remedy: suggest('service logs', '--tail', '50', job),
     };
   }
   const target = view.get('REVISION', `${stack}/${workingRevision}`);
@@ -58,13 +58,13 @@ export function deployAdvice(view: View, deployment: Deployment, cause: string):
   if (rollback?.restored && pausedOnPull(rollback.error?.message ?? ''))
     return {
       cause: `${cause}; once the registry serves the image, repeat the rollback`,
-      command: tsctl('stack', 'rollback', stack, String(rollback.revision)),
+      remedy: suggest('stack rollback', stack, String(rollback.revision)),
     };
   if (canRestore) return checkpointAdvice(view, saved, cause);
   if (rollback !== undefined || target === undefined) return { cause };
   const hazard = dataChanger(view, deployment, target);
   return hazard === undefined
-    ? { cause, command: tsctl('stack', 'rollback', stack, String(workingRevision)) }
+    ? { cause, remedy: suggest('stack rollback', stack, String(workingRevision)) }
     : { cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
 }
 
@@ -83,7 +83,7 @@ function checkpointAdvice(view: View, target: Revision, cause: string): Advice {
       cause,
       `${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside${olderWayBack(view, target)}`,
     ),
-    command: rollbackWithData(stack, revision),
+    remedy: suggest('stack rollback --with-data', stack, String(revision)),
   };
 }
 
@@ -134,22 +134,22 @@ function loggingService(
 
 export function updateAdvice(view: View, service: Service, cause: string): Advice {
   const { spec, previousSpec, update } = service;
-  const inspect = { cause, command: tsctl('service', 'ps', '--no-trunc', spec.name) };
+  const inspect = { cause, remedy: suggest('service ps', '--no-trunc', spec.name) };
   const undo = undoRotation(view, service);
-  if (undo !== undefined) return { cause, command: undo };
+  if (undo !== undefined) return { cause, remedy: undo };
   const saved = checkpointBefore(view, service);
   if (saved !== undefined) return checkpointAdvice(view, saved, cause);
   if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined) return inspect;
   return mayHaveChangedData(view, service, previousSpec.task.container)
     ? { ...inspect, cause: `${cause}; ${describeRollbackHazard(spec.name)}` }
-    : { cause, command: tsctl('service', 'rollback', spec.name) };
+    : { cause, remedy: suggest('service rollback', spec.name) };
 }
 
 /**
  * The command that undoes the rotation on which a service's update has failed, if there is one. A rollback of the service would leave the
  * new content under the name, where the next deploy would find it.
  */
-function undoRotation(view: View, { spec, previousSpec, update }: Service): string | undefined {
+function undoRotation(view: View, { spec, previousSpec, update }: Service): Remedy | undefined {
   const working = update.state === 'UPDATE_PAUSED' ? previousSpec : spec;
   for (const [kind, noun] of [
     ['SECRET', 'secret'],
@@ -158,7 +158,7 @@ function undoRotation(view: View, { spec, previousSpec, update }: Service): stri
     for (const { source } of working?.task.container[`${noun}s`] ?? []) {
       const rotation = view.get(kind, source)?.rotation;
       if (rotation !== undefined && view.byName(kind, rotation.name)?.rotation?.number === rotation.number + 1)
-        return tsctl(noun, 'rotate', '--rollback', rotation.name);
+        return suggest(`${noun} rotate`, '--rollback', rotation.name);
     }
   return undefined;
 }

@@ -18,7 +18,7 @@ import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
-import { covered, durationText, flapMs, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { covered, durationText, flapMs, suggest, unknown, type Check, type Description } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { Repairs, stateAfterRepair } from '../repairs.ts';
 import { RequestHistory, type PastReports } from '../request-history.ts';
@@ -323,9 +323,9 @@ function isWithin(untilMs: number | undefined, nowMs: number): boolean {
 function calmAdvice(
   { spec }: Service,
   finding = 'the latest requests were answered as usual',
-): Pick<Description, 'command' | 'wait'> {
+): Pick<Description, 'remedy' | 'wait'> {
   const wait = `${finding}; the entry ends if that lasts`;
-  return { command: tsctl('service', 'stats', '--since', '1h', spec.name), wait };
+  return { remedy: suggest('service stats', '--since', '1h', spec.name), wait };
 }
 
 function describe(
@@ -356,10 +356,10 @@ function describe(
     object: spec.name,
     title: `${routesText(routes)} ${state}`,
     cause: `${counts.errors} of ${counts.requests} requests (${percent(counts)}) in the last ${durationText(durationMs)} ${what}${usual}${hint}`,
-    command:
+    remedy:
       slowMs === undefined
-        ? tsctl('service', 'logs', '--tail', '50', spec.name)
-        : tsctl('service', 'stats', '--since', '1h', spec.name),
+        ? suggest('service logs', '--tail', '50', spec.name)
+        : suggest('service stats', '--since', '1h', spec.name),
     serviceIds: [id],
     grade: errorShare(counts) >= 0.5 ? 1 : 0,
     causedBy: ['crash-loop', 'restarting', 'tasks-failing', 'domain-failing'].map((cause) => `${cause}/${id}`),

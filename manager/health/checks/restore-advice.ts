@@ -1,7 +1,7 @@
 /** Keeps the entries from offering a restore while `backup-unreachable` says that none can work. */
 import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { restoreDeferred } from '../../../proto/model/data/recovery-advice.ts';
-import { delayMsOf, tsctl, type Check, type Description } from '../check.ts';
+import { delayMsOf, suggest, type Check, type Description, type Remedy } from '../check.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupUnreachable } from '../risks/backups.ts';
 
@@ -11,15 +11,15 @@ const recheckMs = 5000;
 const doubtMs = 30_000;
 const restoreInDoubt = 'the backup repository is being tested, because a backup or a restore has failed';
 
-const isRestore = (command: string): boolean => command.startsWith(tsctl('backup', 'restore'));
-const offersRestore = (one: Description): boolean => isRestore(one.command) || one.withoutRestore !== undefined;
+const isRestore = ({ kind }: Remedy): boolean => kind === 'backup restore' || kind === 'backup restore --dry-run';
+const offersRestore = (one: Description): boolean => isRestore(one.remedy) || one.withoutRestore !== undefined;
 
 function deferRestore(description: Description, reason: string): Description {
-  const { cause, command, forStack } = description;
+  const { cause, remedy, forStack } = description;
   return {
     ...description,
     cause: offersRestore(description) ? `${description.withoutRestore ?? cause}; ${reason}` : cause,
-    command: isRestore(command) ? tsctl('backup', 'ls') : command,
+    remedy: isRestore(remedy) ? suggest('backup ls') : remedy,
     ...(forStack !== undefined && {
       forStack(view, stack) {
         const share = forStack(view, stack);

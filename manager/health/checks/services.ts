@@ -1,6 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
-import { hungCheckCommand, wrongPortCommand } from '../../../proto/model/health/task-advice.ts';
+import { hungCheckRemedy, wrongPortRemedy } from '../../../proto/model/health/task-advice.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isGlobal, isJob, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
@@ -15,7 +15,16 @@ import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
 import { deployAdvice, updateAdvice } from './release-advice.ts';
-import { covered, flapMs, tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import {
+  covered,
+  flapMs,
+  suggest,
+  unknown,
+  type Check,
+  type Description,
+  type Remedy,
+  type Verdict,
+} from '../check.ts';
 
 export const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
 
@@ -72,33 +81,33 @@ function failedToStart({ status: { state, containerId, exitCode } }: Task): bool
   return state === 'REJECTED' || (state === 'FAILED' && containerId === '' && exitCode === undefined);
 }
 
-export function logsCommand(service: string): string {
-  return tsctl('service', 'logs', '--tail', '50', service);
+export function logsRemedy(service: string): Remedy {
+  return suggest('service logs', '--tail', '50', service);
 }
 
 /**
  * The command to suggest for a failed task. That is usually `service logs`, but a task that never started has no log, and a task that was killed for
  * lack of memory could not write the cause to its log.
  */
-export function failureCommand({ spec }: Service, task: Task | undefined): string {
+export function failureRemedy({ spec }: Service, task: Task | undefined): Remedy {
   const { name } = spec;
-  if (task !== undefined && failedToStart(task)) return tsctl('service', 'ps', '--no-trunc', name);
-  if (task === undefined || !ranOutOfMemory(task.status)) return logsCommand(name);
+  if (task !== undefined && failedToStart(task)) return suggest('service ps', '--no-trunc', name);
+  if (task === undefined || !ranOutOfMemory(task.status)) return logsRemedy(name);
   const { memoryBytes } = task.spec.limits;
-  if (memoryBytes === 0) return tsctl('node', 'stats');
-  if (memoryBytes !== spec.task.limits.memoryBytes) return tsctl('service', 'ps', '--no-trunc', name);
-  return tsctl('service', 'update', '--limit-memory', `${2 * Math.ceil(memoryBytes / 2 ** 20)}M`, name);
+  if (memoryBytes === 0) return suggest('node stats');
+  if (memoryBytes !== spec.task.limits.memoryBytes) return suggest('service ps', '--no-trunc', name);
+  return suggest('service update', '--limit-memory', `${2 * Math.ceil(memoryBytes / 2 ** 20)}M`, name);
 }
 
 /** `failureCommand`, and the task whose log has the cause. */
 export function failureAdvice(
   service: Service,
   task: Task | undefined,
-): Pick<Description, 'command' | 'logSource' | 'insteadOfLog'> {
-  const command = (task && wrongPortCommand(service, task)) ?? failureCommand(service, task);
-  if (task === undefined || command !== logsCommand(service.spec.name)) return { command };
-  const insteadOfLog = hungCheckCommand(service, task);
-  return { command, logSource: task.id, ...(insteadOfLog !== undefined && { insteadOfLog }) };
+): Pick<Description, 'remedy' | 'logSource' | 'insteadOfLog'> {
+  const remedy = (task && wrongPortRemedy(service, task)) ?? failureRemedy(service, task);
+  if (task === undefined || remedy.kind !== 'service logs') return { remedy };
+  const insteadOfLog = hungCheckRemedy(service, task);
+  return { remedy, logSource: task.id, ...(insteadOfLog !== undefined && { insteadOfLog }) };
 }
 
 export const crashLoop: Check = {
@@ -196,10 +205,10 @@ function judgeInterrupted(view: View, deployment: Deployment): Verdict {
     `another client's change to ${error?.serviceName} cancelled the deploy before it reached ${blamedServices.join(', ')}; ` +
     'deploy again to finish the release, which overwrites that change';
   const title = `the deploy of stack ${stack} was cancelled and left it partly updated`;
-  const command = tsctl('stack', 'history', '--no-trunc', stack);
+  const remedy = suggest('stack history', '--no-trunc', stack);
   return {
     state: 'failing',
-    description: { object: stack, title, command, ...deployAdvice(view, deployment, cause), stack, sinceMs },
+    description: { object: stack, title, remedy, ...deployAdvice(view, deployment, cause), stack, sinceMs },
   };
 }
 
@@ -267,17 +276,17 @@ function judgeCaughtUp(view: View, deployment: Deployment, late: readonly Servic
     const title = `the rollback of stack ${stack} failed`;
     return {
       state: 'failing',
-      description: { object: stack, title, cause, command: tsctl('stack', 'status', stack), stack, sinceMs },
+      description: { object: stack, title, cause, remedy: suggest('stack status', stack), stack, sinceMs },
     };
   }
   if (!hadMoreSteps) return { state: 'ok', cause: `the release went live after all: the update of ${names} completed` };
   const cause = `the update of ${names} has completed since, but the deploy stopped before its remaining steps; deploy again to finish the release`;
   const advice = deployAdvice(view, deployment, cause);
-  const command = tsctl('stack', 'history', '--no-trunc', stack);
+  const remedy = suggest('stack history', '--no-trunc', stack);
   const title = `the deploy of stack ${stack} failed`;
   return {
     state: 'failing',
-    description: { object: stack, title, cause, command, ...(advice.wait !== undefined && advice), stack, sinceMs },
+    description: { object: stack, title, cause, remedy, ...(advice.wait !== undefined && advice), stack, sinceMs },
   };
 }
 
@@ -307,27 +316,27 @@ function isRepaired({ update }: Service): boolean {
 function unreadyTaskOf(view: View, service: Service): Task | undefined {
   const { kind, task } = faultOf(view, service, 0) ?? {};
   if (kind !== 'unready' || task === undefined) return undefined;
-  return (wrongPortCommand(service, task) ?? hungCheckCommand(service, task)) === undefined ? undefined : task;
+  return (wrongPortRemedy(service, task) ?? hungCheckRemedy(service, task)) === undefined ? undefined : task;
 }
 
 /** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
-function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<Description, 'command' | 'logSource'> {
+function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<Description, 'remedy' | 'logSource'> {
   const { taskId = '', serviceName = '', code } = { ...(status.rollback?.error ?? status.error) };
   const named = serviceName || (blamedServices[0] ?? '');
   const service = servicesOf(view, status.stack).find(({ spec }) => spec.name === named);
   const logSource = taskId === '' ? {} : { logSource: taskId };
-  if (service === undefined) return { command: tsctl('stack', 'history', '--no-trunc', status.stack), ...logSource };
+  if (service === undefined) return { remedy: suggest('stack history', '--no-trunc', status.stack), ...logSource };
   const task = view.get('TASK', taskId);
   // Give the advice of the service's own entry, so that one incident has one command.
   const faulty = task !== undefined && hasFailed(task) ? task : unreadyTaskOf(view, service);
   if (faulty !== undefined) {
     const { insteadOfLog, ...advice } = failureAdvice(service, faulty);
-    return { ...advice, command: insteadOfLog ?? advice.command };
+    return { ...advice, remedy: insteadOfLog ?? advice.remedy };
   }
   const hasNoLog = view.tasksOfService(service.id).some((one) => isActive(one) && one.status.containerId === '');
   // A task that was only late, as when it waited for a node, has logged nothing about that. `stack wait` repeats the deploy's report.
-  if (!hasNoLog && taskId === '' && code === 'timeout') return { command: tsctl('stack', 'wait', status.stack) };
-  return { command: hasNoLog ? tsctl('service', 'ps', '--no-trunc', named) : logsCommand(named), ...logSource };
+  if (!hasNoLog && taskId === '' && code === 'timeout') return { remedy: suggest('stack wait', status.stack) };
+  return { remedy: hasNoLog ? suggest('service ps', '--no-trunc', named) : logsRemedy(named), ...logSource };
 }
 
 export const deployFailed: Check = {

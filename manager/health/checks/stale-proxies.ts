@@ -56,7 +56,7 @@ function describe(
   service: Service,
   node: Node,
   heardAtMs: number,
-): Omit<Description, 'command'> | undefined {
+): Omit<Description, 'remedy'> | undefined {
   const routes =
     domainOf(service)?.routes.filter((one) => needsTasks(view, one) && !isStandby(view, service, one)) ?? [];
   const tasks = view.tasksOfService(service.id);

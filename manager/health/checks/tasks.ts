@@ -5,8 +5,8 @@ import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
-import { mayOfferRestore, strandedCommand } from './data-advice.ts';
+import { covered, flapMs, suggest, type Check, type Description } from '../check.ts';
+import { mayOfferRestore, strandedRemedy } from './data-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import { allServices, failureAdvice, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
 
@@ -80,9 +80,9 @@ function causesOf(view: View, { kind, task }: SlotFault): string[] {
   ];
 }
 
-function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Description, 'command' | 'wait' | 'logSource'> {
+function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Description, 'remedy' | 'wait' | 'logSource'> {
   return fault.kind === 'unplaced' && obstacleOf(fault.task.status) === 'OBSTACLE_DATA_HELD'
-    ? { command: tsctl('operation', 'ls'), wait: 'the task starts once the operation on its data has ended' }
+    ? { remedy: suggest('operation ls'), wait: 'the task starts once the operation on its data has ended' }
     : repairOf(view, service, fault);
 }
 
@@ -90,11 +90,11 @@ function repairOf(
   view: View,
   service: Service,
   { kind, task, resume }: SlotFault,
-): Pick<Description, 'command' | 'logSource'> {
-  if (resume !== undefined) return { command: resume };
+): Pick<Description, 'remedy' | 'logSource'> {
+  if (resume !== undefined) return { remedy: resume };
   if (task.status.state === 'COMPLETE')
-    return { command: tsctl('service', 'update', '--force', service.spec.name), logSource: task.id };
+    return { remedy: suggest('service update', '--force', service.spec.name), logSource: task.id };
   return kind === 'unplaced' || kind === 'node-down'
-    ? { command: strandedCommand(view, task) ?? tsctl('service', 'ps', '--no-trunc', task.serviceName) }
+    ? { remedy: strandedRemedy(view, task) ?? suggest('service ps', '--no-trunc', task.serviceName) }
     : failureAdvice(service, task);
 }

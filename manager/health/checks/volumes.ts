@@ -7,6 +7,7 @@ import {
   durationText,
   flapMs,
   nameOf,
+  suggest,
   timeText,
   tsctl,
   unknown,
@@ -14,7 +15,7 @@ import {
   type Description,
   type Verdict,
 } from '../check.ts';
-import { lostDataCommand } from './data-advice.ts';
+import { lostDataRemedy } from './data-advice.ts';
 
 /** A copy is late when it is older than two replication intervals plus this margin. */
 const copySlackMs = 60_000;
@@ -26,7 +27,7 @@ const recoveryMs = 90_000;
 /** How long the first transfer of a copy may take before it counts as late, provided that it reports no error. */
 const firstCopyMsMax = 3_600_000;
 
-const listCommand = tsctl('volume', 'ls', '--cluster');
+const listRemedy = suggest('volume ls', '--cluster');
 const notReplicated = 'the volume was removed or is no longer replicated';
 
 const ofVolumes: Pick<Check, 'subjects' | 'affected'> = {
@@ -80,7 +81,7 @@ export const copyLate: Check = {
         object: name,
         title: `a copy of volume ${name} is late`,
         cause,
-        command: listCommand,
+        remedy: listRemedy,
         causedBy: lateCauses(view, name, { standbys, shortage }),
         serviceIds: usersOf(view, name),
         ...(snapshot === undefined &&
@@ -114,12 +115,12 @@ function recoveryOf(
   view: View,
   replication: Replication,
   { failover }: ReplicationOptions,
-): Pick<Description, 'command' | 'wait' | 'fact'> & { cause?: string } {
+): Pick<Description, 'remedy' | 'wait' | 'fact'> & { cause?: string } {
   const { id, promotion, failoverError, standbys } = replication;
-  if (promotion?.error === '') return { command: listCommand, wait: 'a standby copy is taking over' };
+  if (promotion?.error === '') return { remedy: listRemedy, wait: 'a standby copy is taking over' };
   if (promotableStandbys(replication).length === 0)
     return {
-      command: standbys.some(({ snapshot }) => snapshot !== undefined) ? listCommand : lostDataCommand(view, id),
+      remedy: standbys.some(({ snapshot }) => snapshot !== undefined) ? listRemedy : lostDataRemedy(view, id),
     };
   const owner = view.get('NODE', view.get('VOLUME', id)?.ownerNodeId ?? '');
   if (owner?.status.state === 'DOWN' && isAgentStopped(owner)) {
@@ -128,15 +129,15 @@ function recoveryOf(
     return {
       fact,
       cause: `${fact}; start the host, or if it is lost, run \`${tsctl('volume', 'promote', id)}\``,
-      command: listCommand,
+      remedy: listRemedy,
     };
   }
   return failover === 'auto' && failoverError === ''
     ? {
-        command: listCommand,
+        remedy: listRemedy,
         wait: 'the automatic failover starts once the lost node can no longer write to the volume',
       }
-    : { command: tsctl('volume', 'promote', id) };
+    : { remedy: suggest('volume promote', id) };
 }
 
 export const volumeUnavailable: Check = {
@@ -185,7 +186,7 @@ export const failover: Check = {
       object: name,
       title: `volume ${name} failed over from ${last.from} to ${last.to}`,
       cause: `${last.isAutomatic ? 'automatic' : 'manual'} failover; ${lost}${kept}`,
-      command: listCommand,
+      remedy: listRemedy,
       ...(shortage + error === '' && {
         wait: `the volume is in use on ${last.to}, and the cluster is replacing the lost copy`,
       }),

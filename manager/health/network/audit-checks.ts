@@ -7,10 +7,10 @@ import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, tsctl, type Check, type Description, type Verdict } from '../check.ts';
+import { covered, flapMs, nameOf, suggest, type Check, type Description, type Verdict } from '../check.ts';
 import type { ProxyReports } from '../checks/domains.ts';
 import { memberOf } from '../checks/nodes.ts';
-import { logsCommand, serviceOf, serviceRemoved } from '../checks/services.ts';
+import { logsRemedy, serviceOf, serviceRemoved } from '../checks/services.ts';
 import type { ProblemKind } from '../kinds.ts';
 
 /** How long an audit counts. Every flow report repeats the latest one. */
@@ -83,7 +83,7 @@ export function networkFault(): Check {
               ...hostFindings.filter(({ check }) => check === 'mtu').map(({ detail }) => `mtu: ${detail}`),
               listSome(networkFaults, 2),
             ].join('; '),
-            command: tsctl('network', 'check'),
+            remedy: suggest('network check'),
           },
   );
 }
@@ -100,7 +100,7 @@ export function kernelTableFull(): Check {
       return {
         title: `a kernel table of node ${node} is ${full.length > 0 ? 'full' : 'nearly full'}`,
         cause: `${usage.join(', ')}, and a full table drops packets; on ${node}, run \`sysctl -w ${settings}\``,
-        command: tsctl('doctor'),
+        remedy: suggest('doctor'),
         isRisk: full.length === 0,
       };
     },
@@ -123,7 +123,7 @@ export function hostUnfit(): Check {
         title: `node ${node} fails a check of its host`,
         cause: details.join('; '),
         failedChecks: found.map(({ check }) => check),
-        command: tsctl('doctor'),
+        remedy: suggest('doctor'),
         isRisk: true,
         grade: found.length + 10 * found.filter(({ status }) => status === 'error').length,
         causedBy: managers.map(({ id }) => `manager-unreachable/${id}`),
@@ -193,7 +193,7 @@ function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: 
     object: name,
     title: `service ${name} does not listen on a published port`,
     cause: problem.text,
-    command: logsCommand(name),
+    remedy: logsRemedy(name),
     serviceIds: [service.id],
     // If another published port works, the closed one is often spare, such as a debugger's.
     isRisk: publishedOf(service).some((port) => openPorts.includes(port)),
@@ -273,7 +273,7 @@ function describeBlocked(view: View, node: Node, { blockedPorts, fromId }: Probe
     isRisk: !isHarmful,
     title: `the proxy of node ${object} cannot be reached${isHarmful ? '' : ' from another node'}`,
     cause: `node ${from === undefined ? fromId : nameOf(from)} cannot connect to it${effect} allow inbound ${blockedPorts.join(',')}/tcp in the firewall of ${object}`,
-    command: tsctl('doctor'),
+    remedy: suggest('doctor'),
     serviceIds: view.routedServices().map(({ id }) => id),
     nodeIds: [node.id],
     causedBy: [`link-down/${[node.id, fromId].toSorted().join('/')}`, `kernel-table-full/${node.id}`],

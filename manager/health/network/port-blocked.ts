@@ -10,7 +10,7 @@ import { PortIndex } from '../../../proto/model/network/port-index.ts';
 import { portsAt, type PortRange } from '../../../proto/model/network/port-range.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, tsctl, type Check, type Description } from '../check.ts';
+import { covered, flapMs, nameOf, suggest, type Check, type Description } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { confirmMs, freshMs } from './audit-checks.ts';
 
@@ -190,10 +190,10 @@ function describe(view: View, service: Service, faults: readonly Fault[]): Descr
       (harm === undefined
         ? `${symptom}; whether visitors can is unknown, because a firewall may close ${port}/tcp only to the nodes`
         : `${symptom}, and ${harm}; a firewall may block ${port}/tcp`),
-    command:
+    remedy:
       ruledOut === undefined
-        ? tsctl('network', 'trace', from, `${host}:${port}`)
-        : tsctl('service', 'inspect', '--pretty', name),
+        ? suggest('network trace', from, `${host}:${port}`)
+        : suggest('service inspect', '--pretty', name),
     serviceIds: [service.id],
     nodeIds,
     isRisk: harm === undefined,

@@ -5,9 +5,9 @@ import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
-import { covered, flapMs, tsctl, type Check, type Description, type Verdict } from '../check.ts';
-import { startCommand } from '../checks/causes.ts';
-import { logsCommand, serviceOf, serviceRemoved } from '../checks/services.ts';
+import { covered, flapMs, suggest, type Check, type Description, type Remedy, type Verdict } from '../check.ts';
+import { startRemedy } from '../checks/causes.ts';
+import { logsRemedy, serviceOf, serviceRemoved } from '../checks/services.ts';
 import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
 import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';
 
@@ -119,19 +119,19 @@ function failing(
     const isBack = target !== undefined && hasRecovered(view, target, streak);
     const back = isBack && {
       wait: `${target.spec.name} has just become ready; the entry ends if it answers`,
-      command: failedFlowsCommand(source),
+      remedy: failedFlowsRemedy(source),
     };
     return { state: 'failing', description: { ...description, ...back }, expiresAtMs: Math.min(calmAtMs, endsAtMs) };
   }
   if (target !== undefined && !view.tasksOfService(target.id).some(isServing))
     return { state: 'failing', description, expiresAtMs: endsAtMs };
   const finding = streak.hasRecovered ? 'the latest connections were answered' : 'no recent attempt has failed';
-  const calm = { wait: `${finding}; the entry ends if that lasts`, command: failedFlowsCommand(source) };
+  const calm = { wait: `${finding}; the entry ends if that lasts`, remedy: failedFlowsRemedy(source) };
   return { state: 'failing', description: { ...description, ...calm }, delayMs: calmDelayMs, expiresAtMs: endsAtMs };
 }
 
-function failedFlowsCommand({ spec }: Service): string {
-  return tsctl('network', 'flows', '--filter', 'status=failed', '--filter', `source=${spec.name}`);
+function failedFlowsRemedy({ spec }: Service): Remedy {
+  return suggest('network flows', '--filter', 'status=failed', '--filter', `source=${spec.name}`);
 }
 
 /** Whether a container belongs to a version of its service that has stopped running, so that its failures say nothing about the present. */
@@ -235,7 +235,7 @@ function describeConnection(
   const nodeIds = [failed?.source.nodeId ?? '', failed?.destination.nodeId ?? ''].filter((id) => id !== '');
   const link = nodeIds.toSorted().join('/');
   const ofNodes = nodeIds.flatMap((id) => [`node-down/${id}`, `network-fault/${id}`, `kernel-table-full/${id}`]);
-  const denied = tsctl('network', 'flows', '--filter', 'status=denied', '--filter', `source=${name}`);
+  const denied = suggest('network flows', '--filter', 'status=denied', '--filter', `source=${name}`);
   return {
     object: name,
     title: `service ${name} cannot connect to ${protocol === 'tcp' ? address : `${address}/${protocol}`}`,
@@ -245,7 +245,7 @@ function describeConnection(
           ...adviceOf(view, { source, target, symptom, address }),
           causedBy: [...problemsOf(target), ...ofNodes, `link-down/${link}`, `link-degraded/${link}`],
         }
-      : { cause: `${symptom}; add a rule for them to that list, and deploy again`, command: denied }),
+      : { cause: `${symptom}; add a rule for them to that list, and deploy again`, remedy: denied }),
   };
 }
 
@@ -269,26 +269,26 @@ function problemsOf(target: Service | undefined): string[] {
 function adviceOf(
   view: View,
   { source, target, symptom, address }: Omit<Ends, 'client'> & { symptom: string; address: string },
-): Pick<Description, 'cause' | 'command'> {
+): Pick<Description, 'cause' | 'remedy'> {
   const runs = ({ id }: Service): boolean => view.tasksOfService(id).some(isServing);
   if (target !== undefined && !runs(target)) {
     const { name } = target.spec;
-    const start = startCommand(view, target);
+    const start = startRemedy(view, target);
     const successor =
       start === undefined
         ? undefined
         : successorOf(target, view.lookup('SERVICE', 'stack', stackOf(target.spec) ?? ''));
     if (successor !== undefined) {
       const cause = `${symptom}; ${name} is stopped, and ${successor.spec.name} may have replaced it`;
-      return { cause, command: logsCommand(source.spec.name) };
+      return { cause, remedy: logsRemedy(source.spec.name) };
     }
     const state = start === undefined ? 'has no task that is ready' : 'is stopped';
-    return { cause: `${symptom}; ${name} ${state}`, command: start ?? tsctl('service', 'ps', '--no-trunc', name) };
+    return { cause: `${symptom}; ${name} ${state}`, remedy: start ?? suggest('service ps', '--no-trunc', name) };
   }
   // A trace starts in a container, so it needs a running task.
   const { name } = source.spec;
   return {
     cause: symptom,
-    command: runs(source) ? tsctl('network', 'trace', name, address) : failedFlowsCommand(source),
+    remedy: runs(source) ? suggest('network trace', name, address) : failedFlowsRemedy(source),
   };
 }

@@ -3,15 +3,15 @@ import { describeSource, isEqual, type Node } from '../../../proto/model/index.t
 import { dataCopiesOfServices, turnedOff, type DataCopy } from '../../backups/index.ts';
 import { newestBackupOf, repositoryHostOf } from '../../protection/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { covered, flapMs, nameOf, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { allGroups, changedGroups, groupOf, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
 import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
 /** Only the user knows where backups can go, so the advice is the help, which has an example for each kind of repository. */
-const configureHelp = tsctl('backup', 'configure', '--help');
-const resume = tsctl('backup', 'configure', '--resume');
+const configureHelp = suggest('backup configure', '--help');
+const resume = suggest('backup configure', '--resume');
 
 /** Paused backups are a problem. Backups that a user has turned off are only a risk, because that is what the user asked for. */
 export const backupPaused: Check = {
@@ -25,9 +25,9 @@ export const backupPaused: Check = {
     const { target, paused = '' } = view.get('BACKUP_CONFIG', object) ?? {};
     if (target === undefined || paused === '') return { state: 'ok', cause: 'backups are on again' };
     if (paused === turnedOff)
-      return risk({ object, title: 'backups are off', cause: `they were ${paused}`, command: resume });
+      return risk({ object, title: 'backups are off', cause: `they were ${paused}`, remedy: resume });
     const cause = `${paused}, so no backup is made; resume them unless the original cluster still writes to the repository`;
-    return { state: 'failing', description: { object, title: 'backups are paused', cause, command: resume } };
+    return { state: 'failing', description: { object, title: 'backups are paused', cause, remedy: resume } };
   },
 };
 
@@ -45,7 +45,7 @@ export const backupUnprotected: Check = {
     const advice =
       'set up the bucket and its key as the backup reference describes, and configure the repository again';
     const cause = `${protection.reason}; ${advice}`;
-    return risk({ object, title: 'root on any node can destroy the backups', cause, command: configureHelp });
+    return risk({ object, title: 'root on any node can destroy the backups', cause, remedy: configureHelp });
   },
 };
 
@@ -74,7 +74,7 @@ export function backupUnreachable(probe: RepositoryProbe | undefined): Check {
       const { state, fault, isRunning, askAgainAtMs: expiresAtMs } = probe.stateOf(config, { isSuspect: isOpen });
       if (fault === undefined) return { ...(state === 'ok' ? reachable : unknown), expiresAtMs };
       const cause = `${fault.error}; until that is repaired, no backup can be made or restored; afterwards, make a backup`;
-      const description = { ...unreachable, cause, command: tsctl('backup', 'run'), sinceMs: fault.sinceMs };
+      const description = { ...unreachable, cause, remedy: suggest('backup run'), sinceMs: fault.sinceMs };
       // Count the delay from the stored time, so that elections cannot put the alert off. A running probe may still end the fault.
       const isOverdue = !isRunning && nowMs - fault.sinceMs >= alertDelayMs(view);
       return { state: 'failing', description, listDelayMs: 0, expiresAtMs, ...(isOverdue && { delayMs: 0 }) };
@@ -85,12 +85,12 @@ export function backupUnreachable(probe: RepositoryProbe | undefined): Check {
 function judgeHost({ node, path }: { node: Node | undefined; path: string }): Verdict {
   if (!isMember(node)) {
     const cause = `the node with the directory ${path} is no longer in the cluster, ${effect}; configure another repository`;
-    return { state: 'failing', description: { ...unreachable, cause, command: configureHelp, grade: 1 } };
+    return { state: 'failing', description: { ...unreachable, cause, remedy: configureHelp, grade: 1 } };
   }
   if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
   const fact = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}`;
   const cause = `${fact}; start that host, or configure another repository`;
-  const description = { ...unreachable, cause, fact, command: configureHelp, causedBy: [`node-down/${node.id}`] };
+  const description = { ...unreachable, cause, fact, remedy: configureHelp, causedBy: [`node-down/${node.id}`] };
   return { state: 'failing', description };
 }
 
@@ -162,14 +162,14 @@ export const noBackup = dataCheck('no-backup', (view, group, copies) => {
   const { scope, names } = describe(group, unsaved);
   const entry = { ...scope, title: `${group.label} has data without a backup` };
   if (config?.target === undefined)
-    return risk({ ...entry, cause: `backups are not set up, so none has ${names}`, command: configureHelp });
+    return risk({ ...entry, cause: `backups are not set up, so none has ${names}`, remedy: configureHelp });
   const cause = `no backup has ${names} yet`;
   const causedBy = ['backup-paused', 'backup-unreachable', 'backup-failed'].map((kind) => `${kind}/${backupConfigId}`);
-  if (config.paused !== '') return risk({ ...entry, cause, command: resume, causedBy });
+  if (config.paused !== '') return risk({ ...entry, cause, remedy: resume, causedBy });
   const isRunning = !view.list('BACKUP_RUN').every(isFinished);
   const advice = isRunning
-    ? { wait: 'a backup is running', command: tsctl('backup', 'ls') }
-    : { command: tsctl('backup', 'run') };
+    ? { wait: 'a backup is running', remedy: suggest('backup ls') }
+    : { remedy: suggest('backup run') };
   return risk({ ...entry, cause, ...advice, causedBy });
 });
 
@@ -183,6 +183,6 @@ export const backupOnSameHost = dataCheck('backup-on-same-host', (view, group, c
     ...scope,
     title: `the backups of ${group.label} are on the same host as its data`,
     cause: `${nameOf(node)} has both ${names} and the backup directory ${path}; unless that is a network share, back up to S3 or SFTP`,
-    command: configureHelp,
+    remedy: configureHelp,
   });
 });

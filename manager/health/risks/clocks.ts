@@ -1,4 +1,4 @@
-import { durationText, nameOf, tsctl, unknown, type Check } from '../check.ts';
+import { durationText, nameOf, suggest, unknown, type Check } from '../check.ts';
 import { reportMsMax } from './node-stats.ts';
 import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
@@ -72,7 +72,7 @@ export function clockSkew(): Check {
         object: subject,
         title: wrong.length === 1 ? `the clock of node ${name} is off` : `the clocks of nodes ${names} are off`,
         cause: `${name} is ${durationText(differenceMs)} ${worst.aheadMs > 0 ? 'ahead of' : 'behind'} the other nodes; certificates, schedules and logs depend on the time`,
-        command: tsctl('machine', 'ssh', name, 'sudo', 'timedatectl', 'set-ntp', 'true'),
+        remedy: suggest('machine ssh', name, 'sudo', 'timedatectl', 'set-ntp', 'true'),
         nodeIds: wrong.map(({ node }) => node.id),
         grade: Math.min(99, wrong.length) + 100 * gradesMs.filter((limitMs) => differenceMs >= limitMs).length,
       };

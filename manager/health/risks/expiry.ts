@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import { isEqual } from '../../../proto/model/index.ts';
-import { commandLengthMax, nameOf, timeText, tsctl, type Check } from '../check.ts';
+import { commandLengthMax, commandOf, nameOf, suggest, timeText, type Check, type Remedy } from '../check.ts';
 import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
 import { dayMs, risk, riskDelays } from './risk.ts';
 
@@ -20,14 +20,14 @@ function nextName(name: string): string {
 }
 
 /** The command that creates a credential with the same rights. If that is too long for a message, the command that shows those rights. */
-function createCommand({ role, scope, createdAtMs, expiresAtMs }: ClientCredential, name: string): string {
+function createRemedy({ role, scope, createdAtMs, expiresAtMs }: ClientCredential, name: string): Remedy {
   const flags = (flag: string, values: readonly string[] = []): string[] => values.flatMap((value) => [flag, value]);
   const days = Math.round((expiresAtMs - createdAtMs) / dayMs);
   const rights = [flags('--stack', scope?.stacks), flags('--domain', scope?.domains), flags('--grant', scope?.grants)];
   // Keep the lifetime, unless it is so short that the new credential would be listed at once.
   const lifetime = days * dayMs > credentialWarningMs ? ['--expires', `${days}d`] : [];
-  const command = tsctl('credential', 'create', '--role', role, ...rights.flat(), ...lifetime, name);
-  return command.length <= commandLengthMax ? command : tsctl('credential', 'ls');
+  const remedy = suggest('credential create', '--role', role, ...rights.flat(), ...lifetime, name);
+  return commandOf(remedy).length <= commandLengthMax ? remedy : suggest('credential ls');
 }
 
 /** Detects client credentials that expire soon, or have just expired. Its subjects are their names. */
@@ -55,11 +55,11 @@ export const credentialExpiring: Check = {
       other === undefined
         ? {
             cause: 'its holder has no access after that; create a new credential, and give it to the holder',
-            command: createCommand(credential, nowMs < expiresAtMs ? free : name),
+            remedy: createRemedy(credential, nowMs < expiresAtMs ? free : name),
           }
         : {
             cause: `credential ${other.name} has the same rights; revoke the old one once its holder uses the new one`,
-            command: tsctl('credential', 'revoke', name),
+            remedy: suggest('credential revoke', name),
           };
     const title = `credential ${name} ${expiryText(expiresAtMs, nowMs)}`;
     return risk({ object: name, title, ...advice, grade }, { expiresAtMs: nextMs });
@@ -83,7 +83,7 @@ export const caExpiring: Check = {
       object,
       title: `the root CA ${expiryText(expiresAtMs, nowMs)}`,
       cause: 'it is not renewed automatically; a rotation replaces it, all node certificates and the join tokens',
-      command: tsctl('cluster', 'ca', '--rotate'),
+      remedy: suggest('cluster ca', '--rotate'),
       grade,
     };
     return risk(description, timing);
@@ -104,7 +104,7 @@ export function nodeCertificateExpiring(): Check {
         object,
         title: `the certificate of node ${object} ${expiryText(expiresAtMs, nowMs)}`,
         cause: `it was due for renewal at ${timeText(renewAtMs)}; the agent's log says why the renewal fails`,
-        command: tsctl('machine', 'ssh', object, 'sudo', 'journalctl', '-u', 'tsagent', '-n', '50'),
+        remedy: suggest('machine ssh', object, 'sudo', 'journalctl', '-u', 'tsagent', '-n', '50'),
         nodeIds: [node.id],
         grade: Number(expiresAtMs - nowMs < dayMs),
       });

@@ -4,7 +4,7 @@ import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { isJob } from '../../../proto/model/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
 import { backupFactsOf, storageOf, type View } from '../../store/index.ts';
-import { nameOf, tsctl, type Check } from '../check.ts';
+import { nameOf, suggest, suggestOn, tsctl, type Check } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { isMember, minuteMs, risk, riskDelays } from './risk.ts';
 
@@ -57,9 +57,9 @@ export const dataLeftBehind: Check = {
       object: `${name}@${host}`,
       title: `service ${name} has left data on ${host}`,
       cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}${restore}`,
-      command: isReachable
-        ? tsctl('--node', host, 'volume', 'backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
-        : tsctl('service', 'ps', name),
+      remedy: isReachable
+        ? suggestOn(host, 'volume backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
+        : suggest('service ps', name),
       causedBy: isReachable ? [] : [`node-down/${node.id}`],
       serviceIds: [id],
       grade: Math.min(999, left.length),

@@ -5,8 +5,8 @@ import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { covered, nameOf, tsctl, type Check } from '../check.ts';
-import { intendedReplicas, startCommand } from '../checks/causes.ts';
+import { covered, nameOf, suggest, type Check } from '../check.ts';
+import { intendedReplicas, startRemedy } from '../checks/causes.ts';
 import { allServices, serviceOf, serviceRemoved } from '../checks/services.ts';
 import { isMember, risk, riskDelays } from './risk.ts';
 
@@ -41,13 +41,13 @@ export const serviceStopped: Check = {
     const isReplaced = successorOf(service, siblings) !== undefined;
     if (isMeant || isReplaced || !isLasting(service) || view.get('STACK', stack)?.preview !== undefined)
       return { state: 'removed', cause: 'the service is not meant to run' };
-    const start = startCommand(view, service);
+    const start = startRemedy(view, service);
     if (start === undefined || hasRoutedTraffic(view, service)) return covered;
     return risk({
       object: name,
       title: `service ${name} is ${isStopped ? 'stopped' : 'scaled to 0'}`,
       cause: `it does no work until you start it${isStopped ? ', although the rest of its stack runs' : ''}`,
-      command: start,
+      remedy: start,
       serviceIds: [id],
     });
   },
@@ -69,7 +69,7 @@ export const nodeDrained: Check = {
       object,
       title: `node ${object} is ${node.spec.availability === 'DRAIN' ? 'drained' : 'paused'}`,
       cause: 'it takes no tasks, not even those of a node that fails; make it active once its maintenance is over',
-      command: tsctl('node', 'update', '--availability', 'active', object),
+      remedy: suggest('node update', '--availability', 'active', object),
       nodeIds: [id],
     });
   },

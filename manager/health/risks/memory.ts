@@ -1,7 +1,7 @@
 import type { ContainerStats } from '../../../proto/model/health/telemetry.ts';
 import { isFinal } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { nameOf, tsctl, type Check } from '../check.ts';
+import { nameOf, suggest, suggestOn, type Check } from '../check.ts';
 import { nodeStatsCheck, reportMsMax, type StatsReport } from './node-stats.ts';
 import { bytesText, minuteMs, risk, riskDelays } from './risk.ts';
 
@@ -31,7 +31,7 @@ export function memoryLow(): Check {
         object,
         title: `node ${object} is almost out of memory`,
         cause: `${available}, and the kernel kills processes when none is left${user ?? ''}`,
-        command: tsctl('--node', object, 'stats', '--no-stream'),
+        remedy: suggestOn(object, 'stats', '--no-stream'),
         nodeIds: [node.id],
         grade: Number(share >= usedShare.worse),
       };
@@ -88,7 +88,7 @@ export function memoryLimit(): Check {
         object: name,
         title: `service ${name} is near its memory limit`,
         cause: `a task uses ${usage}, and is killed if it needs more; unless it leaks memory, raise the limit${inFile}`,
-        command: tsctl('service', 'update', '--limit-memory', `${Math.ceil(raised / mebibyte)}m`, name),
+        remedy: suggest('service update', '--limit-memory', `${Math.ceil(raised / mebibyte)}m`, name),
         serviceIds: [serviceId],
         grade: Number(shareOf(worst) >= usedShare.worse),
       };

@@ -4,7 +4,7 @@ import { dataCopiesOfServices } from '../../backups/index.ts';
 import { divergedVolumesOf, explainSharedNode } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
 import { failoverShortfallsOf } from '../../volumes/settings/index.ts';
-import { flapMs, timeText, tsctl, type Check, type Verdict } from '../check.ts';
+import { flapMs, suggest, suggestOn, timeText, tsctl, type Check, type Remedy, type Verdict } from '../check.ts';
 import { allGroups, changedGroups, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
 import { downNodes, isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
 import { changesPlacement } from './single-host.ts';
@@ -45,7 +45,7 @@ export function lostWrites(): Check {
         title: `${hostname} may have writes that volume ${source} lacks`,
         cause: `the volume failed over without ${writes}`,
         wait: `when ${hostname} is back, it keeps them as a diverged volume`,
-        command: tsctl('volume', 'ls', '--cluster'),
+        remedy: suggest('volume ls', '--cluster'),
         causedBy,
       });
     const remove = tsctl('--node', hostname, 'volume', 'rm', '--leftover', object);
@@ -53,7 +53,7 @@ export function lostWrites(): Check {
       ...entry,
       title: `${hostname} keeps diverged data of volume ${source}`,
       cause: `it may be the only copy of ${writes}; save it and take what you need, and then delete it with \`${remove}\``,
-      command: tsctl('--node', hostname, 'volume', 'backup', '-o', `${object}.tar.gz`, object),
+      remedy: suggestOn(hostname, 'volume backup', '-o', `${object}.tar.gz`, object),
       causedBy,
       grade: 1,
     });
@@ -73,8 +73,8 @@ export function lostWrites(): Check {
   };
 }
 
-function showCommand({ stack }: Group): string {
-  return stack === undefined ? tsctl('volume', 'ls', '--cluster') : tsctl('stack', 'status', stack);
+function showRemedy({ stack }: Group): Remedy {
+  return stack === undefined ? suggest('volume ls', '--cluster') : suggest('stack status', stack);
 }
 
 /** Detects volumes that would not fail over as their labels ask. Volumes that lack copies are `copy-late`. */
@@ -106,7 +106,7 @@ export const failoverUnready: Check = {
         ...scopeOf(group, services),
         title: `${namesText(found.map(({ source }) => source).toSorted())} cannot fail over ${hasFailedOver ? 'again at present' : 'as requested'}`,
         cause: [...new Set(found.flatMap(({ reasons }) => reasons))].join('; '),
-        command: showCommand(group),
+        remedy: showRemedy(group),
         causedBy: downNodes(view),
         grade: Math.min(999, found.length),
       };
@@ -135,7 +135,7 @@ export const membersShareHost: Check = {
         ...scopeOf(group, services),
         title: `members of a group in ${group.label} share a node`,
         cause: [...new Set(found.map(({ cause }) => cause))].join('; '),
-        command: showCommand(group),
+        remedy: showRemedy(group),
       });
     }),
 };

@@ -1,6 +1,6 @@
 import { separateHoldersOf } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
-import { nameOf, tsctl, type Check } from '../check.ts';
+import { nameOf, suggestOn, type Check } from '../check.ts';
 import { minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
 const subjects = (view: View): string[] => view.list('REPLICATION').map(({ id }) => id);
@@ -26,7 +26,7 @@ export const separateVolume: Check = {
       object: source,
       title: `there is a separate volume named ${source} on ${namesText(nodes.map(nameOf))}`,
       cause: 'it is no copy of the replicated volume, and may hold writes that the replicated volume lacks',
-      command: tsctl('--node', nameOf(first), 'volume', 'inspect', source),
+      remedy: suggestOn(nameOf(first), 'volume inspect', source),
       serviceIds: claims.flatMap(({ service }) => view.byName('SERVICE', service)?.id ?? []),
       nodeIds: nodes.map(({ id }) => id),
       grade: Math.min(999, nodes.length),

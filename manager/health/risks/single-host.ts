@@ -2,7 +2,7 @@ import { isEqual, isGlobal, isJob, isWanted, type Node, type Service } from '../
 import { fitsElsewhere } from '../../scheduler/index.ts';
 import { clusterVersion, type ChangeEvent, type View } from '../../store/index.ts';
 import { reasonsToStay } from '../../volumes/index.ts';
-import { commandForSome, nameOf, tsctl, type Check } from '../check.ts';
+import { nameOf, remedyForSome, suggest, tsctl, type Check } from '../check.ts';
 import { allGroups, changedGroups, groupOf, judgeGroup, scopeOf } from './groups.ts';
 import { minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
@@ -72,7 +72,7 @@ export function singleHost(): Check {
           ...scopeOf(group, services),
           title: `all replicas of ${namesText(names)} run on one node`,
           cause: `they would stop together if ${hosts} failed, and another node has room for some of them${settingAdvice(view)}`,
-          command: commandForSome(names, (some) => tsctl('service', 'rebalance', ...some)),
+          remedy: remedyForSome(names, (some) => suggest('service rebalance', ...some)),
           grade: Math.min(999, names.length),
         };
         return risk(description, timing);

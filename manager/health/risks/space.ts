@@ -1,6 +1,6 @@
 import type { Node } from '../../../proto/model/index.ts';
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
-import { covered, flapMs, nameOf, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { covered, flapMs, nameOf, suggest, suggestOn, unknown, type Check, type Description } from '../check.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
@@ -64,20 +64,20 @@ export function spaceAdvice(
   hostname: string,
   cause: string,
   prunableBytes: number | undefined,
-): Pick<Description, 'cause' | 'command'> {
-  if (prunableBytes === undefined) return { cause, command: tsctl('--node', hostname, 'system', 'df') };
+): Pick<Description, 'cause' | 'remedy'> {
+  if (prunableBytes === undefined) return { cause, remedy: suggestOn(hostname, 'system df') };
   return {
     cause: `${cause}; unused images and build cache take at least ${bytesText(prunableBytes)}, and a prune deletes no volume`,
-    command: tsctl('--node', hostname, 'system', 'prune', '--all', '--force'),
+    remedy: suggestOn(hostname, 'system prune', '--all', '--force'),
   };
 }
 
-function bindAdvice(hostname: string, cause: string, path: string): Pick<Description, 'cause' | 'command'> {
+function bindAdvice(hostname: string, cause: string, path: string): Pick<Description, 'cause' | 'remedy'> {
   // The remote shell reads the path a second time, so it needs quotes of its own.
   const quoted = quoteForShell(path);
   return {
     cause: `${cause}; tasks write to it through a bind mount, so delete files there or enlarge the disk`,
-    command: tsctl('machine', 'ssh', hostname, 'df', '-h', quoted),
+    remedy: suggest('machine ssh', hostname, 'df', '-h', quoted),
   };
 }
 

@@ -7,8 +7,8 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
 import { doubtMsMax, isWatchingRequests } from '../../orchestrator/index.ts';
 import { describeJobWait, isJobTask, type View } from '../../store/index.ts';
-import { tsctl, unknown, type Check, type Description, type Verdict } from '../check.ts';
-import { allServices, logsCommand, serviceRemoved } from '../checks/services.ts';
+import { suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import { allServices, logsRemedy, serviceRemoved } from '../checks/services.ts';
 import { minuteMs, risk, riskDelays } from './risk.ts';
 
 /** How long a service may make no progress, in addition to the waits that its spec asks for. */
@@ -145,7 +145,7 @@ function updateWaitOf(service: Service, tasks: readonly Task[]): string | undefi
  * A task's log has the cause only if the task has a container, and if the application is what holds it up. A wrong port, a paused container
  * and a health check that cannot run show only in the task's status.
  */
-function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<Description, 'command' | 'logSource'> {
+function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<Description, 'remedy' | 'logSource'> {
   const { name } = service.spec;
   const isAwaited = (task: Task): boolean =>
     stateOf(task) === 'STARTING' || (stateOf(task) === 'RUNNING' && isJobTask(view, service, task));
@@ -153,6 +153,6 @@ function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<De
   const isInStatus = ({ status }: Task): boolean =>
     obstacleOf(status) !== 'OBSTACLE_OTHER' || status.checkFailure === 'CHECK_CANNOT_RUN';
   return started === undefined || isInStatus(started)
-    ? { command: tsctl('service', 'ps', '--no-trunc', name) }
-    : { command: logsCommand(name), logSource: started.id };
+    ? { remedy: suggest('service ps', '--no-trunc', name) }
+    : { remedy: logsRemedy(name), logSource: started.id };
 }

@@ -1,3 +1,5 @@
+import { suggest } from './remedy.ts';
+
 /** The kind of the problem that a host lists in place of all others while it cannot reach a leader. */
 export const quorumLostKind = 'quorum-lost';
 
@@ -7,7 +9,7 @@ export const quorumLostKind = 'quorum-lost';
  */
 export const quorumAdvice = {
   text: 'Start the managers or repair the network, and the cluster resumes by itself. If they are gone for good, follow "The quorum is lost" in the manual',
-  command: 'tsctl doctor',
+  remedy: suggest('doctor'),
 } as const;
 
 /**

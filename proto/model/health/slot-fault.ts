@@ -1,10 +1,10 @@
 /** Pure functions that explain why the slots of a service are not serving. */
-import { tsctl } from '../../base/text/command-line.ts';
 import { obstacleOf } from '../legacy/error-kinds.ts';
 import { describeCrashLoop } from '../services/crash-loop.ts';
 import type { Node, Task } from '../objects.ts';
 import { compareTaskStates } from '../services/task-state.ts';
 import { hasFailed, isActive, isFrozen, isHeld, isServing, isUnplaced, slotOf } from '../services/task-status.ts';
+import { suggestOn, type Remedy } from './remedy.ts';
 
 export interface SlotFault {
   /** The kind of fault. `unready` means that the task runs, but is paused or held, fails its health check or does not listen on its domain's port. */
@@ -17,7 +17,7 @@ export interface SlotFault {
   /** True if an `unready` task listens on some ports, but not on its domain's port. */
   readonly isPortWrong?: boolean;
   /** The command that resumes an `unready` task whose container is paused or held. */
-  readonly resume?: string;
+  readonly resume?: Remedy;
 }
 
 interface Context {
@@ -79,7 +79,7 @@ export function presentFault(task: Task, { nodeOf, isJob }: Partial<Context> = {
     task,
     isPortWrong: obstacleOf(task.status) === 'OBSTACLE_WRONG_PORT',
     ...(isFrozen(task) && {
-      resume: tsctl('--node', host, isHeld(task) ? 'start' : 'unpause', task.status.containerId.slice(0, 12)),
+      resume: suggestOn(host, isHeld(task) ? 'start' : 'unpause', task.status.containerId.slice(0, 12)),
     }),
   };
 }

@@ -11,6 +11,7 @@ import {
   type Service,
   type Task,
 } from '../index.ts';
+import { commandOf } from '../health/remedy.ts';
 import { presentFault } from '../health/slot-fault.ts';
 import { awaitsOtherPort, portOfSpec } from '../routes/routes.ts';
 import { stackLabel } from '../stacks/stack.ts';
@@ -289,7 +290,7 @@ export function reasonOf(task: Task): string {
 /** Says that a task's container is paused or held, and how to end that. Undefined for any other task. */
 function describePause(task: Task): string | undefined {
   const fault = presentFault(task);
-  return fault?.resume && `${fault.cause}; to resume it, run \`${fault.resume}\``;
+  return fault?.resume && `${fault.cause}; to resume it, run \`${commandOf(fault.resume)}\``;
 }
 
 /** The failed task that a replacement follows, while the replacement has not started and its own state says nothing about the cause. */

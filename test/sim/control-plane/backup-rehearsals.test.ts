@@ -9,6 +9,7 @@ import { rehearsalFailed } from '../../../manager/health/checks/backups.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { createLog } from '../../../proto/base/index.ts';
 import type { ConfigureBackupsRequest } from '../../../proto/gen/tallship/v1/ConfigureBackupsRequest.ts';
+import { commandOf } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { specOf } from './data-cluster.ts';
@@ -46,7 +47,7 @@ async function start(t: TestContext) {
   const status = (): string => {
     const verdict = rehearsalFailed.judge(store.view(), 'backups', { nowMs: clock.now(), isOpen: false });
     return verdict.state === 'failing'
-      ? `${verdict.description.cause} -> ${verdict.description.command}`
+      ? `${verdict.description.cause} -> ${commandOf(verdict.description.remedy)}`
       : verdict.state;
   };
   const outcome = () => until(() => !overview().rehearsal && !overview().rehearsalCopy, 1000).then(status);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import { overviewOf } from '../../../manager/backups/settings.ts';
 import { backupFailed } from '../../../manager/health/checks/backups.ts';
+import { commandOf } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { BackupCluster } from './backup-cluster.ts';
 
@@ -115,7 +116,9 @@ function adviceOf(cluster: BackupCluster): string {
     nowMs: cluster.clock.now(),
     isOpen: false,
   });
-  return verdict.state === 'failing' ? verdict.description.command.replace('tsctl backup ', '') : verdict.state;
+  return verdict.state === 'failing'
+    ? commandOf(verdict.description.remedy).replace('tsctl backup ', '')
+    : verdict.state;
 }
 
 it('a backup without a manifest and without a record is removed by the suggested command', async (t) => {

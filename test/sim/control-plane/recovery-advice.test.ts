@@ -5,6 +5,7 @@ import { volumeUnavailable } from '../../../manager/health/checks/volumes.ts';
 import { listData } from '../../../manager/protection/index.ts';
 import { markRolledBack } from '../../../manager/volumes/index.ts';
 import { keptLabel } from '../../../proto/model/data/replication-steps.ts';
+import { commandOf } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { BackupCluster } from './backup-cluster.ts';
 import { suggestion } from './cli-cluster.ts';
@@ -26,7 +27,7 @@ function statusOf({ sim }: DataCluster, source = 'data'): string {
 function notifiedCommand({ sim }: DataCluster): string {
   const context = { nowMs: sim.clock.now() } as Parameters<typeof volumeUnavailable.judge>[2];
   const verdict = volumeUnavailable.judge(sim.store.view(), 'data', context);
-  return 'description' in verdict ? `\`${verdict.description?.command}\`` : assert.fail();
+  return 'description' in verdict ? `\`${commandOf(verdict.description.remedy)}\`` : assert.fail();
 }
 
 /** What the running task of the service has in the source. */

@@ -19,6 +19,7 @@ import { createChecks } from '../../../manager/health/checks/index.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../../../manager/health/disks.ts';
 import { HostProbes } from '../../../manager/health/host-probes.ts';
 import { ProblemList, type Listed } from '../../../manager/health/problem-list.ts';
+import { suggest } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
 import { attachCli, type CliCluster } from './cli-cluster.ts';
@@ -95,7 +96,7 @@ const risks =
   data-left-behind service-stopped node-drained upgrade-unfinished versions-mixed network-unencrypted`.split(/\s+/);
 
 function describe(scope: Partial<Description>): Description {
-  return { object: 'cluster', title: 'planted', cause: 'a test', command: 'tsctl status', ...scope };
+  return { object: 'cluster', title: 'planted', cause: 'a test', remedy: suggest('status'), ...scope };
 }
 
 let cluster: SimulatedCluster;

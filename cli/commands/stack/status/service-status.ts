@@ -16,8 +16,9 @@ import {
 import { judge, restartWarning } from '../../../../proto/model/services/convergence.ts';
 import { successorOf } from '../../../../proto/model/services/rollback-hazard.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
+import { commandOf } from '../../../../proto/model/health/remedy.ts';
 import { slotFaults, type SlotFault } from '../../../../proto/model/health/slot-fault.ts';
-import { hungCheckCommand, wrongPortCommand } from '../../../../proto/model/health/task-advice.ts';
+import { hungCheckRemedy, wrongPortRemedy } from '../../../../proto/model/health/task-advice.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { isPaused } from '../../../../proto/model/services/update-state.ts';
@@ -331,13 +332,13 @@ function nextOf(
   { kind, task, resume }: SlotFault,
   command: (verb: string, rest?: string) => string,
 ): string {
-  if (resume !== undefined) return resume;
+  if (resume !== undefined) return commandOf(resume);
   const obstacle = kind === 'unplaced' ? obstacleOf(task.status) : undefined;
   if (obstacle === 'OBSTACLE_DATA_HELD') return 'tsctl operation ls';
   if (obstacle === 'OBSTACLE_MISSING_ON_HOST') return '';
   if (kind === 'node-down' || kind === 'unplaced') return 'tsctl node ls';
-  const listed = wrongPortCommand(service, task) ?? hungCheckCommand(service, task);
-  if (listed !== undefined) return listed;
+  const listed = wrongPortRemedy(service, task) ?? hungCheckRemedy(service, task);
+  if (listed !== undefined) return commandOf(listed);
   if (kind === 'unready' && task.status.checkFailure === 'CHECK_CANNOT_RUN') return command('deploy', '');
   // Suggest `service ps` instead of the log for a rejected task, which has never run and so has no log.
   return task.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs');

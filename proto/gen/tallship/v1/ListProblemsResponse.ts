@@ -28,6 +28,10 @@ export interface ListProblemsResponseInput {
    * One sentence for each check that could not run, which says what is unknown and why.
    */
   'unchecked'?: (string)[];
+  /**
+   * In a stack's list, the faults of its services that have not lasted long enough to be listed as problems.
+   */
+  'pending'?: (_tallship_v1_OpenProblemInput)[];
 }
 
 export interface ListProblemsResponse {
@@ -55,4 +59,8 @@ export interface ListProblemsResponse {
    * One sentence for each check that could not run, which says what is unknown and why.
    */
   'unchecked': (string)[];
+  /**
+   * In a stack's list, the faults of its services that have not lasted long enough to be listed as problems.
+   */
+  'pending': (_tallship_v1_OpenProblem)[];
 }

@@ -5,6 +5,7 @@ import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from '../../tallship/v1/Resources.ts';
 import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from '../../tallship/v1/StorageInventory.ts';
 import type { NodeTrustInput as _tallship_v1_NodeTrustInput, NodeTrust as _tallship_v1_NodeTrust } from '../../tallship/v1/NodeTrust.ts';
+import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
 
 export interface NodeDescriptionInput {
   'hostname'?: (string);
@@ -50,6 +51,10 @@ export interface NodeDescriptionInput {
    * The commit that the agent was built from. It is not part of `version`, which programs compare.
    */
   'commit'?: (string);
+  /**
+   * One fault for each test of the host that fails, such as a synced write to one of its disks.
+   */
+  'conditions'?: (_tallship_v1_FaultInput)[];
 }
 
 export interface NodeDescription {
@@ -96,4 +101,8 @@ export interface NodeDescription {
    * The commit that the agent was built from. It is not part of `version`, which programs compare.
    */
   'commit'?: (string);
+  /**
+   * One fault for each test of the host that fails, such as a synced write to one of its disks.
+   */
+  'conditions': (_tallship_v1_Fault)[];
 }

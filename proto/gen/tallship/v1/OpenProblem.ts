@@ -4,6 +4,7 @@
 import type { FailedChecksInput as _tallship_v1_FailedChecksInput, FailedChecks as _tallship_v1_FailedChecks } from '../../tallship/v1/FailedChecks.ts';
 import type { AffectedObjectsInput as _tallship_v1_AffectedObjectsInput, AffectedObjects as _tallship_v1_AffectedObjects } from '../../tallship/v1/AffectedObjects.ts';
 import type { LogScopeInput as _tallship_v1_LogScopeInput, LogScope as _tallship_v1_LogScope } from '../../tallship/v1/LogScope.ts';
+import type { RemedyInput as _tallship_v1_RemedyInput, Remedy as _tallship_v1_Remedy } from '../../tallship/v1/Remedy.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface OpenProblemInput {
@@ -75,6 +76,10 @@ export interface OpenProblemInput {
    * The part of the log of `log_source` that the entry is about. Set whenever `log_source` is.
    */
   'logScope'?: (_tallship_v1_LogScopeInput);
+  /**
+   * `command`, for programs. A credential that is limited to stacks gets only the kind, because the arguments may name other stacks.
+   */
+  'remedy'?: (_tallship_v1_RemedyInput);
 }
 
 export interface OpenProblem {
@@ -146,4 +151,8 @@ export interface OpenProblem {
    * The part of the log of `log_source` that the entry is about. Set whenever `log_source` is.
    */
   'logScope'?: (_tallship_v1_LogScope);
+  /**
+   * `command`, for programs. A credential that is limited to stacks gets only the kind, because the arguments may name other stacks.
+   */
+  'remedy'?: (_tallship_v1_Remedy);
 }

@@ -1,0 +1,24 @@
+/**
+ * A fault is a kind with parameters. The component that sees one stores it, and all others decide by its kind. Each file in this
+ * directory declares the kinds of one subject, as functions from a kind's parameters to its sentence. A sentence has no advice, because
+ * it is stored beside the fault for released programs to read. Kinds and parameters are stored, so a released one keeps its meaning.
+ */
+import type { Fault as StoredFault } from '../../../gen/tallship/v1/Fault.ts';
+import { hostFaults } from './hosts.ts';
+
+const sentences = { ...hostFaults };
+
+export type FaultKind = keyof typeof sentences;
+
+export type Fault<Kind extends FaultKind = FaultKind> = {
+  [One in Kind]: { readonly kind: One; readonly params: Parameters<(typeof sentences)[One]>[0] };
+}[Kind];
+
+/** Returns undefined for a kind that a later release has recorded. */
+export function knownFault(stored: StoredFault | undefined): Fault | undefined {
+  return stored !== undefined && Object.hasOwn(sentences, stored.kind) ? (stored as Fault) : undefined;
+}
+
+export function describeFault({ kind, params }: Fault): string {
+  return (sentences[kind] as (given: Fault['params']) => string)(params);
+}

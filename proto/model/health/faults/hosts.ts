@@ -1,0 +1,6 @@
+/** The conditions that an agent reports in `NodeDescription.conditions`, one for each of its tests that fails. */
+export const hostFaults = {
+  'disk-unwritable': ({ path, error }: Record<'path' | 'error', string>): string =>
+    `${path} cannot be written: ${error}`,
+  'runtime-broken': ({ error }: Record<'error', string>): string => `the container runtime does not work: ${error}`,
+};
