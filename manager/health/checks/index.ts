@@ -16,7 +16,7 @@ import { dockerCopyRunning, importUnfinished } from './imports.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
-import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
+import { diskLow, hostSick, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
 import { managerNotVoting, networkUnencrypted, upgradeUnfinished, versionsMixed } from './membership.ts';
 import { dataMissing } from './missing-data.ts';
 import { notifyFailing } from './notify-targets.ts';
@@ -47,6 +47,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
   const ofData = (check: Check): Check => withRestoreAdvice(check, repositoryProbe);
   const checks: Check[] = [
     withHostAdvice(nodeDown, hostProbes),
+    hostSick,
     managerUnreachable(raft),
     managerNotVoting,
     new LinkCheck('link-down'),

@@ -1,8 +1,20 @@
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
+import { sicknessOf } from '../../../proto/model/health/conditions.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { isReachable, type RaftNode } from '../../raft/index.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
+import {
+  covered,
+  flapMs,
+  nameOf,
+  nodeFlapMs,
+  suggest,
+  unknown,
+  type Check,
+  type Remedy,
+  type Verdict,
+} from '../check.ts';
 import { nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
@@ -44,6 +56,39 @@ export const nodeDown: Check = {
     return { state: 'failing', description: { ...description, isCritical: true } };
   },
 };
+
+export const hostSick: Check = {
+  ...ofNodes,
+  kind: 'host-sick',
+  delayMs: () => flapMs,
+  // List the problem at once, because the agent reports only a test that has failed twice.
+  listDelayMs: 0,
+  judge(view, nodeId) {
+    const node = memberOf(view, nodeId);
+    if (node === undefined) return nodeRemoved;
+    if (node.status.state !== 'READY') return node.status.state === 'DOWN' ? covered : unknown;
+    const conditions = sicknessOf(node);
+    const [first] = conditions;
+    if (first === undefined) return { state: 'ok', cause: 'the node passes its tests again' };
+    const object = nameOf(node);
+    const description = {
+      object,
+      title: `node ${object} is sick, and takes no tasks`,
+      cause: conditions.map(describeFault).join('; '),
+      remedy: remedyFor(first, object),
+      nodeIds: [nodeId],
+    };
+    return { state: 'failing', description };
+  },
+};
+
+function remedyFor({ kind }: Fault, hostname: string): Remedy {
+  const onHost = (...command: string[]): Remedy => suggest('machine ssh', hostname, 'sudo', ...command);
+  if (kind === 'socket-dead') return onHost('systemctl', 'restart', 'tsagent');
+  // Only the kernel's log says whether a disk is broken, or merely needs the file system check of a reboot.
+  if (kind === 'disk-unwritable' || kind === 'pool-unwritable') return onHost('dmesg', '--level=emerg,alert,crit,err');
+  return suggest('doctor', hostname);
+}
 
 /** How often the other managers are judged, because Raft has no event for a member that falls silent. */
 const reachabilityPeriodMs = 2000;

@@ -2,11 +2,26 @@
 import type { Node } from '../objects.ts';
 import { knownFault, type Fault } from './faults/fault.ts';
 
-export function conditionsOf({ description }: Pick<Node, 'description'>): Fault[] {
+type Described = Pick<Node, 'description'>;
+
+export function conditionsOf({ description }: Described): Fault[] {
   return description.conditions.flatMap((stored) => knownFault(stored) ?? []);
 }
 
+/** The conditions that keep a node from running tasks. Tasks do not need their node's manager. */
+export function sicknessOf(node: Described): Fault[] {
+  return conditionsOf(node).filter(({ kind }) => kind !== 'manager-down');
+}
+
 /** Whether a node lacks something that tasks need. Such a node is still `READY`, because its agent answers. */
-export function isSick(node: Pick<Node, 'description'>): boolean {
-  return conditionsOf(node).length > 0;
+export function isSick(node: Described): boolean {
+  return node.description.conditions.length > 0 && sicknessOf(node).length > 0;
+}
+
+/**
+ * Whether work that a node already has, such as a volume or a balancer's requests, should go to one of `peers` instead. If all nodes are
+ * sick, nothing leaves any of them, because what still works there would have nowhere to go.
+ */
+export function shouldEvacuate(node: Described, peers: readonly Pick<Node, 'description' | 'status'>[]): boolean {
+  return isSick(node) && peers.some((peer) => peer.status.state === 'READY' && !isSick(peer));
 }

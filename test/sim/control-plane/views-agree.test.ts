@@ -59,7 +59,7 @@ const service = [...stack, 'service shop_web', 'domain'];
 /** Kinds, the objects that their entries name, and what is marked. Only the dashboard has a host, a service and a domain. */
 const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = [
   ['node-down', ofNode, [...host, 'domain']],
-  ['manager-unreachable manager-not-voting kernel-table-full network-fault', ofNode, host],
+  ['host-sick manager-unreachable manager-not-voting kernel-table-full network-fault', ofNode, host],
   ['link-down link-degraded', { object: 'a and c', nodeIds: ['a', 'c'] }, [...stack, 'node a']],
   ['disk-low', ofDisk(nodeDisk), [...host, 'volume shop_web']],
   ['pool-low', ofDisk(poolDisk), [...host, 'volume copied']],

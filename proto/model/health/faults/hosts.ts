@@ -2,5 +2,10 @@
 export const hostFaults = {
   'disk-unwritable': ({ path, error }: Record<'path' | 'error', string>): string =>
     `${path} cannot be written: ${error}`,
+  'pool-unwritable': ({ error }: Record<'error', string>): string =>
+    `the pool of replicated volumes cannot be written: ${error}`,
   'runtime-broken': ({ error }: Record<'error', string>): string => `the container runtime does not work: ${error}`,
+  'socket-dead': ({ path, error }: Record<'path' | 'error', string>): string =>
+    `the socket ${path} accepts no connections: ${error}`,
+  'manager-down': ({ error }: Record<'error', string>): string => `the manager process does not run: ${error}`,
 };
