@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: deployments.proto
 
+import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
 
 export interface DeploymentErrorInput {
   /**
@@ -13,6 +14,10 @@ export interface DeploymentErrorInput {
    */
   'taskId'?: (string);
   'serviceName'?: (string);
+  /**
+   * What `message` describes. Read it with `deploymentFaultOf`.
+   */
+  'fault'?: (_tallship_v1_FaultInput);
 }
 
 export interface DeploymentError {
@@ -26,4 +31,8 @@ export interface DeploymentError {
    */
   'taskId': (string);
   'serviceName': (string);
+  /**
+   * What `message` describes. Read it with `deploymentFaultOf`.
+   */
+  'fault'?: (_tallship_v1_Fault);
 }

@@ -2,6 +2,7 @@
 // Original file: stacks.proto
 
 import type { CheckpointSummaryInput as _tallship_v1_CheckpointSummaryInput, CheckpointSummary as _tallship_v1_CheckpointSummary } from '../../tallship/v1/CheckpointSummary.ts';
+import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -64,6 +65,10 @@ export interface StackRevisionInput {
    * Present if a rollback can restore this revision with its data. Only `ListStackRevisions` sets this field.
    */
   'checkpoint'?: (_tallship_v1_CheckpointSummaryInput);
+  /**
+   * What `error` describes. Read it with `revisionFaultOf`.
+   */
+  'fault'?: (_tallship_v1_FaultInput);
 }
 
 /**
@@ -126,4 +131,8 @@ export interface StackRevision {
    * Present if a rollback can restore this revision with its data. Only `ListStackRevisions` sets this field.
    */
   'checkpoint'?: (_tallship_v1_CheckpointSummary);
+  /**
+   * What `error` describes. Read it with `revisionFaultOf`.
+   */
+  'fault'?: (_tallship_v1_Fault);
 }

@@ -5,6 +5,7 @@ import type { TaskStateInput as _tallship_v1_TaskStateInput, TaskState as _talls
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
 import type { CheckFailureInput as _tallship_v1_CheckFailureInput, CheckFailure as _tallship_v1_CheckFailure } from '../../tallship/v1/CheckFailure.ts';
 import type { TaskObstacleInput as _tallship_v1_TaskObstacleInput, TaskObstacle as _tallship_v1_TaskObstacle } from '../../tallship/v1/TaskObstacle.ts';
+import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
 import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from '../../tallship/v1/ReloadStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -56,6 +57,10 @@ export interface TaskStatusInput {
    * Set once the task has run the `pre_start` hooks that its service's replicas share, and all of them have succeeded.
    */
   'sharedHooksPassed'?: (boolean);
+  /**
+   * Why the task waits, is not ready or has failed. `error` or `message` has its sentence. Read it with `taskFaultOf`.
+   */
+  'fault'?: (_tallship_v1_FaultInput);
   'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
@@ -107,5 +112,9 @@ export interface TaskStatus {
    * Set once the task has run the `pre_start` hooks that its service's replicas share, and all of them have succeeded.
    */
   'sharedHooksPassed'?: (boolean);
+  /**
+   * Why the task waits, is not ready or has failed. `error` or `message` has its sentence. Read it with `taskFaultOf`.
+   */
+  'fault'?: (_tallship_v1_Fault);
   'reload'?: (_tallship_v1_ReloadStatus);
 }

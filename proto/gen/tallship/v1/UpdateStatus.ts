@@ -2,6 +2,7 @@
 // Original file: objects.proto
 
 import type { UpdateStateInput as _tallship_v1_UpdateStateInput, UpdateState as _tallship_v1_UpdateState } from '../../tallship/v1/UpdateState.ts';
+import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
 import type { CanaryStatusInput as _tallship_v1_CanaryStatusInput, CanaryStatus as _tallship_v1_CanaryStatus } from '../../tallship/v1/CanaryStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -34,6 +35,10 @@ export interface UpdateStatusInput {
    * What the user should check although the update has completed, such as a rise in 4xx responses that a scanner may have caused.
    */
   'warning'?: (string);
+  /**
+   * Why the update or rollback is paused, or else why the service rolled itself back. Read it with `updateFaultOf`.
+   */
+  'fault'?: (_tallship_v1_FaultInput);
   'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
@@ -66,5 +71,9 @@ export interface UpdateStatus {
    * What the user should check although the update has completed, such as a rise in 4xx responses that a scanner may have caused.
    */
   'warning'?: (string);
+  /**
+   * Why the update or rollback is paused, or else why the service rolled itself back. Read it with `updateFaultOf`.
+   */
+  'fault'?: (_tallship_v1_Fault);
   'canary'?: (_tallship_v1_CanaryStatus);
 }

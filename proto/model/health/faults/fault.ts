@@ -5,13 +5,17 @@
  */
 import type { Fault as StoredFault } from '../../../gen/tallship/v1/Fault.ts';
 import { hostFaults } from './hosts.ts';
+import { releaseFaults } from './releases.ts';
+import { taskFaults } from './tasks.ts';
 
-const sentences = { ...hostFaults };
+const sentences = { ...hostFaults, ...taskFaults, ...releaseFaults };
 
 export type FaultKind = keyof typeof sentences;
 
+type ParamsOf<List> = List extends [infer Params] ? Params : Record<string, never>;
+
 export type Fault<Kind extends FaultKind = FaultKind> = {
-  [One in Kind]: { readonly kind: One; readonly params: Parameters<(typeof sentences)[One]>[0] };
+  [One in Kind]: { readonly kind: One; readonly params: ParamsOf<Parameters<(typeof sentences)[One]>> };
 }[Kind];
 
 /** Returns undefined for a kind that a later release has recorded. */

@@ -1,0 +1,58 @@
+/** Reads the fault of each kind of record, and writes that of a task. A reader prefers the stored fault, and otherwise asks the adapter. */
+import type { DeploymentError } from '../../gen/tallship/v1/DeploymentError.ts';
+import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
+import type { TaskObstacle } from '../../gen/tallship/v1/TaskObstacle.ts';
+import type { TaskStatus } from '../../gen/tallship/v1/TaskStatus.ts';
+import type { UpdateStatus } from '../../gen/tallship/v1/UpdateStatus.ts';
+import {
+  legacyDeploymentFault,
+  legacyReleaseFault,
+  legacyRevisionFault,
+  legacyTaskFault,
+} from '../legacy/fault-wording.ts';
+import { isPaused } from '../services/update-state.ts';
+import { knownFault, type Fault, type FaultKind } from './faults/fault.ts';
+
+/** Why a task waits, is not ready or has failed. */
+export function taskFaultOf(status: TaskStatus): Fault | undefined {
+  return knownFault(status.fault) ?? (status.healthy && status.error === '' ? undefined : legacyTaskFault(status));
+}
+
+/** Why an update or a rollback is paused, or else why the service has rolled itself back. */
+export function updateFaultOf({ state, message, failure, fault }: UpdateStatus): Fault | undefined {
+  const text = isPaused(state) ? message : failure;
+  return text === undefined ? undefined : (knownFault(fault) ?? legacyReleaseFault(text));
+}
+
+export function deploymentFaultOf(error: DeploymentError): Fault {
+  return knownFault(error.fault) ?? legacyDeploymentFault(error);
+}
+
+export function revisionFaultOf(summary: Pick<StackRevision, 'error' | 'fault'>): Fault | undefined {
+  return summary.error === '' ? undefined : (knownFault(summary.fault) ?? legacyRevisionFault(summary));
+}
+
+/** The kinds that released programs know as a task's `obstacle`. */
+const obstacles: Partial<Record<FaultKind, TaskObstacle>> = {
+  'port-wrong': 'OBSTACLE_WRONG_PORT',
+  paused: 'OBSTACLE_PAUSED',
+  held: 'OBSTACLE_PAUSED',
+};
+
+export type FaultFields = Pick<TaskStatus, 'fault' | 'obstacle' | 'checkFailure'>;
+
+/**
+ * The fields of a task's status that record a fault, with the released ones that follow from it. `failsCheck` is the agent's verdict that
+ * the task counts as failing its health check. The caller puts the fault's sentence in `error` or `message`.
+ */
+export function faultFields(fault: Fault, { failsCheck = false } = {}): FaultFields {
+  const obstacle = obstacles[fault.kind];
+  const checkFailure = fault.kind === 'check-cannot-run' ? 'CHECK_CANNOT_RUN' : 'CHECK_FAILS';
+  return { fault, ...(obstacle !== undefined && { obstacle }), ...(failsCheck && { checkFailure }) };
+}
+
+/** Whoever gives a task another `error` or `message` starts from this, so that no fault outlives its sentence. */
+export function withoutFault(status: TaskStatus): TaskStatus {
+  const { fault: _fault, obstacle: _obstacle, checkFailure: _checkFailure, ...rest } = status;
+  return rest;
+}
