@@ -30,7 +30,7 @@ test('the glossary explains exactly the statuses that a copy of a volume can hav
 });
 
 test("the glossary explains exactly the words for a service's health", () => {
-  const health = declared(/^cli\/.*\/service-status\.ts$/, /readonly health:[^;]*/g, quotedWord);
+  const health = declared(/^cli\/.*\/service-state\.ts$/, /readonly health:[^;]*/g, quotedWord);
   assert.deepEqual(explained('Service health'), health);
 });
 

@@ -12,9 +12,9 @@ import type { ShowFlags } from './show-list.ts';
 
 const timeoutMs = 5000;
 
-/** `acknowledged` is absent if the list could not be read. */
+/** `acknowledged` and `pending` are absent if the list could not be read. */
 type Known = Pick<ListProblemsResponse, 'problems' | 'risks' | 'notes'> &
-  Partial<Pick<ListProblemsResponse, 'acknowledged'>>;
+  Partial<Pick<ListProblemsResponse, 'acknowledged' | 'pending'>>;
 
 /**
  * Reads the leader's list for a command that can succeed without it. It asks once and never throws. With older managers, the list is empty.

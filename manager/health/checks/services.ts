@@ -10,7 +10,7 @@ import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isWanted } from '../../../proto/model/services/task-state.ts';
 import { hasFailed, isActive, isFrozen, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
-import { hasRecovered } from '../../../proto/model/services/update-state.ts';
+import { hasRecovered, isPaused } from '../../../proto/model/services/update-state.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
@@ -412,8 +412,7 @@ export const updateFailed: Check = {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
     const { state, message, failure, startedAtMs } = service.update;
-    const isPaused = state === 'UPDATE_PAUSED' || state === 'ROLLBACK_PAUSED';
-    const cause = isPaused ? message : failure;
+    const cause = isPaused(state) ? message : failure;
     if (cause === undefined) {
       const isDone = state === 'UPDATE_COMPLETED' || state === 'ROLLBACK_COMPLETED';
       return isDone ? { state: 'ok', cause: 'a later update or rollback completed' } : unknown;
@@ -440,6 +439,9 @@ function isReportedByDeploy(view: View, service: Service): boolean {
   // A deploy that changed nothing, or whose release went live after all, has no entry that could report a later update.
   if (foundDown(view, last).length > 0 && service.update.startedAtMs > last.updatedAtMs) return false;
   if (culprits && last.hadMoreSteps === false && service.update.startedAtMs > last.updatedAtMs) return false;
+  // A paused update stays failed, so it needs an entry unless the stack's last deploy has failed on it.
+  const isOfFailure = failureOf(view, last) !== undefined && last.updatedAtMs >= service.update.startedAtMs;
+  if (isPaused(service.update.state) && service.stopped !== true) return isOfFailure;
   // The stack's last deploy has already reported on the update if that deploy failed, or if it waited for its services and succeeded after
   // the update began.
   return failureOf(view, last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);

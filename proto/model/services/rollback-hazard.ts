@@ -1,7 +1,6 @@
 /** Decides when no message may suggest starting an earlier version, because a newer one may have changed or taken over the data. */
 import { processOf, serverOf } from '../data/database-servers.ts';
 import type { Service, Task } from '../objects.ts';
-import { chooseRevision, lastWorking, type Revisions } from '../stacks/revisions.ts';
 
 /** A built image keeps its name from one release to the next, so only `imageContent` tells two builds apart. */
 export interface Image {
@@ -32,18 +31,6 @@ export function hasRunOtherImage({ id, spec }: Service, tasks: readonly Task[], 
 /** Whether the service is a database whose current image may have converted the files that `oldImage` wrote. */
 export function isUpgradedDatabase(service: Service, tasks: readonly Task[], oldImage: Image | undefined): boolean {
   return hasRunOtherImage(service, tasks, oldImage) && serverOf(processOf(service.spec)) !== undefined;
-}
-
-/** Whether a plain `stack rollback` would be refused, follow a rollback that has failed, or start an earlier image of a database. */
-export function isRollbackRisky(revisions: Revisions, services: readonly Service[], tasks: readonly Task[]): boolean {
-  const last = revisions.at(-1);
-  if (last?.action === 'rollback' && last.status !== 'healthy') return true;
-  if (last !== undefined && lastWorking(revisions) === undefined) return true;
-  const choice = chooseRevision('', revisions, 0);
-  return services.some((service) => {
-    const image = 'target' in choice ? choice.target.images[service.spec.name] : undefined;
-    return image !== undefined && isUpgradedDatabase(service, tasks, { image });
-  });
 }
 
 export function describeRollbackHazard(name: string): string {

@@ -10,6 +10,7 @@ import { attachCli, startCliCluster, type CliCluster } from '../control-plane/cl
 import { SimulatedCluster } from '../control-plane/cluster.ts';
 import { containerCommands, type ContainerCommand } from './commands.ts';
 import type { SimulatedHost } from './host.ts';
+import { runWithList } from '../control-plane/run-with-list.ts';
 
 const hold = { labels: { 'tallship.on-stop': 'hold' } };
 const checked = { healthcheck: { test: ['CMD', 'true'] } };
@@ -302,7 +303,7 @@ describe('a held container', () => {
       assert.ok(text.split('tsctl: ')[1]?.includes(cause), text);
       assert.doesNotMatch(text, /137|health check/);
     }
-    assert.ok((await site.cli.tsctl('stack status s')).out.includes(command));
+    assert.ok((await runWithList(site.cluster, 'stack status s')).out.includes(command));
     const view = site.cluster.store.view();
     assert.equal(isCrashing(view, view.byName('SERVICE', 's_db') ?? assert.fail()), false);
     assert.deepEqual([site.task('db').id, site.host.running()], [held, []]);

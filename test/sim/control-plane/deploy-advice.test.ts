@@ -24,8 +24,8 @@ for (const order of ['START_FIRST', 'STOP_FIRST'] as const)
     const { command, cause } = notified.problems().find(({ kind }) => kind === 'deploy-failed') ?? assert.fail();
     assert.equal(command, 'tsctl stack rollback s 1');
     assert.match(cause, /HTTP 503; once the registry serves the image, repeat the rollback$/);
-    const { out, err } = await runOn(cluster, 'stack status s', undefined, more);
-    for (const text of [out, err]) assert.match(text, /run: tsctl stack rollback s 1\n/);
+    const { out } = await runOn(cluster, 'stack status s', undefined, more);
+    assert.match(out, /run: tsctl stack rollback s 1\n/);
     await cluster.clock.advance(120_000);
     unavailableImages.clear();
     await runOn(cluster, command.replace('tsctl ', ''), undefined, more);

@@ -561,14 +561,14 @@ test('stack status says that a domain is degraded while an ingress node is down'
   assert.match(out, /^web +1\/1 .*\n +shop.test is degraded: node\d: the node is down$/m);
 });
 
-test('stack status says that the previous version serves after a release has crashed', async (t) => {
+test('stack status says that the previous version runs after a release has crashed', async (t) => {
   const { cluster, type, report } = await startSite(t, 2);
   const row = async (): Promise<string> => (await type('stack status s --format {{.Health}}:{{.Problem}}')).out;
   assert.doesNotMatch(await row(), /previous version/);
   await type('service update -d --no-resolve-image --update-order start-first --image bad web');
   await cluster.clock.advance(60_000);
-  assert.match(await row(), /^degraded:update paused: .*; the previous version still serves, with 2 replicas$/m);
+  assert.match(await row(), /^degraded:.*update paused: .*; the previous version still runs, with 2 ready replicas$/m);
   await report('the task responds with HTTP 500', false);
   await cluster.clock.advance(15_000);
-  assert.match(await row(), /^degraded:.*; the previous version still runs, with 2 replicas$/m);
+  assert.match(await row(), /^degraded:.*; the previous version still runs, with 2 ready replicas$/m);
 });

@@ -14,6 +14,7 @@ import { attachCli } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
+import { runWithList } from './run-with-list.ts';
 
 const never = new Promise<void>(() => undefined);
 
@@ -142,7 +143,7 @@ describe('tsctl operation', { concurrency: true }, () => {
       const isWaiting = ({ status }: Task): boolean => status.obstacle === 'OBSTACLE_DATA_HELD';
       await cluster.settle();
       assert.match(sim.store.view().list('TASK').find(isWaiting)?.status.message ?? '', /to move to node2/);
-      assert.match(await ok('stack status shop'), /tsctl operation ls/);
+      assert.match((await runWithList(sim, 'stack status shop')).out, /watch: tsctl operation ls/);
     });
   });
 

@@ -10,6 +10,7 @@ import { ingressCapability, type IngressNodeState } from '../../../proto/model/r
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { runWithList } from './run-with-list.ts';
 
 const patient = ' --rollback-on-failure';
 /** The timeout ends the time to start early, which keeps the tests short. */
@@ -325,12 +326,12 @@ describe('the target of a rollback', { concurrency: 4 }, () => {
   });
 
   it('is not suggested by stack status if no revision has worked', async (t) => {
-    const { deploy, run } = await start(t);
+    const { cluster, deploy, run } = await start(t);
     await deploy({ web: site('errors') });
     await deploy({ web: site('bad') }, '', 1);
     assert.match((await run('stack rollback shop', 1)).err, /no earlier revision that worked/);
-    const [{ next }] = JSON.parse((await run('stack status -o json shop', 0)).out);
-    assert.match(next, /^tsctl stack logs/);
+    const [{ next }] = JSON.parse((await runWithList(cluster, 'stack status -o json shop')).out);
+    assert.match(next, /^tsctl service logs/);
   });
 
   const broken = {

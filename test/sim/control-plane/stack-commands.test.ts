@@ -6,6 +6,7 @@ import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { isFinal, type Task } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { startCliCluster, type CliCluster } from './cli-cluster.ts';
+import { runWithList } from './run-with-list.ts';
 
 const db = { image: 'db', volumes: ['/data'] };
 const migrate = { image: 'once', restart: 'no', depends_on: ['db'] };
@@ -82,6 +83,12 @@ class Shop {
 
   async status(name: string): Promise<ServiceStatus | undefined> {
     const rows: ServiceStatus[] = JSON.parse((await this.cli.tsctl('stack status -o json')).out);
+    return rows.find((row) => row.name === name);
+  }
+
+  /** Like `status`, but with the leader's list. */
+  async listedStatus(name: string): Promise<ServiceStatus | undefined> {
+    const rows: ServiceStatus[] = JSON.parse((await runWithList(this.cli.cluster, 'stack status -o json shop')).out);
     return rows.find((row) => row.name === name);
   }
 }
@@ -182,7 +189,10 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     const shop = await Shop.deploy(t, { db: { image: 'db', restart: 'no' } });
     shop.cli.cluster.fate = () => 'FAILED';
     await shop.run('stack restart', 1);
-    assert.partialDeepStrictEqual(await shop.status('db'), { health: 'failed', next: 'tsctl stack logs db' });
+    assert.partialDeepStrictEqual(await shop.listedStatus('db'), {
+      health: 'failed',
+      next: 'tsctl service logs --tail 50 shop_db',
+    });
     shop.cli.cluster.fate = () => 'RUNNING';
     assert.equal(await shop.replacedBy('stack start'), 'db');
     assert.equal(await shop.history(), 'healthy\n');
@@ -225,14 +235,17 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     await shop.write({ db, web: { image: 'bad' } });
     await shop.run(deploy, 1);
     while (!shop.tasks('web').some(isServing)) await shop.cli.cluster.clock.advance(200);
-    assert.partialDeepStrictEqual(await shop.status('web'), {
+    assert.partialDeepStrictEqual(await shop.listedStatus('web'), {
       health: 'degraded',
       images: ['web:1'],
-      next: 'tsctl stack rollback',
+      next: 'tsctl stack rollback shop 1',
     });
     await shop.write({ db: { ...db, image: 'db:2' }, web: { image: 'bad' } });
     await shop.run(`${deploy} -s db`);
     assert.equal(await shop.history(), 'healthy\nfailed\nunverified\n');
+    const { health, problems = [], next } = (await shop.listedStatus('web')) ?? assert.fail();
+    assert.deepEqual([health, next], ['degraded', 'tsctl service rollback shop_web']);
+    assert.ok(problems.some(({ kind }) => kind === 'update-failed'));
   });
 
   it('plans the retry of a paused update as a change', async (t) => {
@@ -406,7 +419,7 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.match(text, /^agent +2\/2 +running +agent\n.*\njob +0\/1 +completed +once\nmigrate +0\/1 +completed/m);
     assert.match(
       text,
-      /^web +\d\/3 +degraded +web:1 +192\.168\.0\.\d:8080\n +no suitable node.*\n +run: tsctl node ls/m,
+      /^web +\d\/3 +degraded +web:1 +192\.168\.0\.\d:8080\n +no suitable node.*\n +run: tsctl service ps --no-trunc shop_web/m,
     );
     for (const line of text.split('\n')) assert.ok(line.length <= 80, line);
   });

@@ -206,7 +206,7 @@ test('a failed deploy is repaired by a rollback, but a failed rollback is not fo
   await cluster.clock.advance(1000);
   assert.equal(entry('deploy-failed').command, 'tsctl service logs --tail 50 web');
   const { out } = await type('stack status s');
-  assert.match(out, /run: tsctl stack logs/);
+  assert.match(out, /run: tsctl service logs/);
   assert.doesNotMatch(out, /stack rollback/);
 });
 

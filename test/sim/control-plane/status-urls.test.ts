@@ -12,6 +12,7 @@ test('`stack status` shows the URL that the deploy prints, with https only for a
   assert.match(await run('stack status -o json reg'), /"https:\/\/reg.test"/);
   const stored = service('reg_web');
   const route = { serviceId: stored.id, host: 'reg.test', path: '', certificate: { expiresAtMs: 1 } } as RouteStatus;
-  const view = { stack: 'reg', flag: '', nodes: new Map(), nowMs: 0, routes: [route] };
-  assert.deepEqual(statusOf(stored, [], view).addresses, ['https://reg.test']);
+  const list = { problems: [], risks: [], pending: [], acknowledged: [] };
+  const view = { list, stack: 'reg', flag: '', nodes: new Map(), nowMs: 0, routes: [route] };
+  assert.deepEqual(statusOf(stored, [], view).row.addresses, ['https://reg.test']);
 });

@@ -43,23 +43,15 @@ it('shows a recent failure of a service that runs again, but not an old one', as
   assert.equal((await statusAfter(t, [killed(7_200_000), healthy])).cause, '');
 });
 
-it('suggests no command that would show nothing', async (t) => {
-  const broken = await statusAfter(t, [{ state: 'RUNNING', checkFailure: 'CHECK_CANNOT_RUN', error: 'no curl' }]);
-  assert.deepEqual([broken.health, broken.next], ['unhealthy', 'tsctl stack deploy -p shop']);
-  const message = 'device /dev/stick was not found on h1; add it to a node, and the task starts by itself';
-  const waiting = await statusAfter(t, [{ state: 'PENDING', blocked: true, message }]);
-  assert.deepEqual([waiting.cause, waiting.next], [message, '']);
-});
-
-it('points to the operations while one holds the data', async (t) => {
-  const { next } = await statusAfter(t, [
-    { state: 'PENDING', blocked: true, message: 'volume data is being restored' },
-  ]);
-  assert.equal(next, 'tsctl operation ls');
-  const held = await statusAfter(t, [
-    { state: 'PENDING', blocked: true, message: 'busy', obstacle: 'OBSTACLE_DATA_HELD' },
-  ]);
-  assert.equal(held.next, 'tsctl operation ls');
+it("without the leader's list, shows the stored message of a task that does not serve", async (t) => {
+  for (const [expected, status] of [
+    ['unhealthy', { state: 'RUNNING', checkFailure: 'CHECK_CANNOT_RUN', error: 'the reason' }],
+    ['pending', { state: 'PENDING', blocked: true, message: 'the reason' }],
+    ['failed', { state: 'FAILED', error: 'the reason' }],
+  ] as const) {
+    const { health, cause, next } = await statusAfter(t, [status]);
+    assert.deepEqual([health, cause, next], [expected, 'the reason', 'tsctl service ps --no-trunc shop_web']);
+  }
 });
 
 it('says so when it could not check the published ports', async (t) => {

@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 import { isStatedIn } from '../../../../proto/model/health/port-problem.ts';
-import { isRollbackRisky } from '../../../../proto/model/services/rollback-hazard.ts';
+import { isServing } from '../../../../proto/model/services/task-status.ts';
 import { hasRecovered } from '../../../../proto/model/services/update-state.ts';
-import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
@@ -17,23 +16,13 @@ import { findPortProblems } from '../../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
 import { domainRemarks, readRoutes } from './domain-remarks.ts';
 import { latestDeployment } from '../follow.ts';
+import { pendingOrStored } from '../legacy/pending.ts';
 import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
 import { listRevisions } from '../revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from '../select.ts';
-import {
-  entriesBelow,
-  mainProblem,
-  missingServices,
-  statusOf,
-  withDeployAdvice,
-  withPreviousVersion,
-  withProblems,
-  withReadyCount,
-  withRejection,
-  withWayBack,
-  type ServiceStatus,
-} from './service-status.ts';
+import { entriesBelow } from './service-entry.ts';
+import { missingServices, statusOf, type ServiceStatus } from './service-status.ts';
 
 const widthDefault = 80;
 const shownMax = 3;
@@ -77,7 +66,7 @@ export function statusCommand(context: Context): Command {
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
       const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
-      const [tasks, inventory, nodes, revisions, { problems, risks, notes }, previews, routes] = await Promise.all([
+      const [tasks, inventory, nodes, revisions, known, previews, routes] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
@@ -86,6 +75,8 @@ export function statusCommand(context: Context): Command {
         listPreviews(context),
         readRoutes(context, isForReading ? services : []),
       ]);
+      const { problems, risks, notes, acknowledged = [] } = known;
+      const pending = pendingOrStored(known.pending, { services, tasks, nodes }, io.clock.now());
       const last = revisions?.at(-1);
       const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
       const latest =
@@ -99,44 +90,38 @@ export function statusCommand(context: Context): Command {
         services,
         routes,
         keepsRanges: isTable(flags),
-        avoidsRollback: isRollbackRisky(revisions ?? [], services, tasks) || Boolean(latest?.checkpointRevision),
+        list: { problems, risks, pending, acknowledged },
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
-      const advised = await withListedAdvice(context, tasks, inventory?.data);
+      const advised = await withListedAdvice(context, [], inventory?.data);
       const data = advised.data.map(({ fact: _fact, ...row }) => row);
-      const byService = Map.groupBy(advised.tasks, ({ serviceId }) => serviceId);
+      const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
-      const rows = services.map((service) => {
-        const isOwn = ({ serviceIds: ids }: OpenProblem): boolean => ids.includes(service.id);
-        const ownTasks = byService.get(service.id) ?? [];
-        const own = withDeployAdvice(statusOf(service, ownTasks, view), problems);
-        const judged = withRejection(withProblems(own, problems.filter(isOwn)), service, problems);
-        const listed = withWayBack(judged, service, problems);
-        const row = withPreviousVersion(isForReading ? withReadyCount(listed, ownTasks) : listed, service, ownTasks);
-        const isPortListed = [...problems, ...risks].some((entry) => entry.kind === 'port-closed' && isOwn(entry));
-        const port = isPortListed ? undefined : ports.get(service.id);
-        const cause = [row.cause, port && !isStatedIn(row.cause, port) && port.text].filter(Boolean).join('; ');
-        return {
-          ...row,
-          cause,
-          risks: risks.filter(isOwn),
-          ...(inventory && { data: data.filter((one) => one.service === row.service) }),
-        };
-      });
-      const missing = missingServices(latest, services, view).map((row) => ({
-        ...row,
-        ...(inventory && { data: [] }),
-      }));
       const evidence = await readEvidence(context, isForReading ? problems : []);
       const remarks = domainRemarks(routes, nodes);
-      const quoted = rows.map((row) => {
-        const remark = row.health === 'healthy' || row.health === 'running' ? remarks.get(row.service) : undefined;
-        if (remark !== undefined) return { ...row, cause: [remark, row.cause].filter(Boolean).join('; ') };
-        const line = evidence.get(mainProblem(row.problems ?? [])?.id ?? '');
-        return line === undefined ? row : { ...row, cause: `${row.cause}; log: ${line}` };
+      const shownIds = new Set<string>();
+      const rows = services.map((service) => {
+        const own = byService.get(service.id) ?? [];
+        const { row, entry } = statusOf(service, own, view);
+        if (entry !== undefined) shownIds.add(entry.id);
+        const isPortListed = [...(row.problems ?? []), ...(row.risks ?? [])].some(({ kind }) => kind === 'port-closed');
+        const port = isPortListed ? undefined : ports.get(service.id);
+        const line = entry && evidence.get(entry.id);
+        const texts = [
+          (row.health === 'healthy' || row.health === 'running') && remarks.get(row.service),
+          row.cause,
+          isForReading && entry?.kind === 'tasks-failing' && readyText(row, own.filter(isServing).length),
+          port && !isStatedIn(row.cause, port) && port.text,
+          line && `log: ${line}`,
+        ];
+        return { ...row, cause: texts.filter(Boolean).join('; ') };
       });
-      await printStatus(io, [...quoted, ...missing], flags);
-      noteEntries(context, entriesBelow(rows, [...problems, ...risks]), evidence);
+      const all = [...rows, ...missingServices(latest, services, view)].map((row) => ({
+        ...row,
+        ...(inventory && { data: data.filter((one) => one.service === row.service) }),
+      }));
+      await printStatus(io, all, flags);
+      noteEntries(context, entriesBelow(view.list, shownIds), evidence);
       if (inventory?.data.some(({ newestBackup }) => newestBackup !== undefined))
         await noteListed(context, isOfRepository);
       const preview = previews.get(stack);
@@ -149,6 +134,12 @@ export function statusCommand(context: Context): Command {
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);
     },
   );
+}
+
+/** Explains why a row counts more replicas than its entry in the list: the row counts those that run, and the list those that are ready. */
+function readyText({ running, desired }: ServiceStatus, ready: number): string {
+  if (ready >= running) return '';
+  return `${ready} of ${desired} tasks ready, although ${running} ${running === 1 ? 'is' : 'are'} running`;
 }
 
 function isTable({ output = 'table', format = 'table' }: ListFlags): boolean {
