@@ -16,6 +16,7 @@ import { requestHandOver, serveHandOver } from './hand-over-socket.ts';
 import { describeHost } from './host-description.ts';
 import { lockCodeInMemory, returnFreeMemory, useBackgroundCgroup } from './host/index.ts';
 import { limitHeapGrowth } from './image/index.ts';
+import { announceReadiness } from './readiness.ts';
 import { clusterRoutes } from './routes/index.ts';
 import { scheduleSnapshots } from './scheduled-snapshots.ts';
 import { stopContainers } from './shutdown.ts';
@@ -77,6 +78,7 @@ function fail(error: unknown): never {
 }
 
 process.on('uncaughtException', fail);
+const reportReady = announceReadiness(process.env, clock, log);
 
 if (values['hand-over'] === true) {
   await requestHandOver(config).catch(fail);
@@ -85,7 +87,7 @@ if (values['hand-over'] === true) {
 
 process.env['PATH'] &&= withGnuCoreutils(process.env['PATH'], join(config.runDirectory, 'coreutils'));
 
-if (!isStopping) await waitForStateDisks(config, clock, log).catch(fail);
+if (!isStopping) await waitForStateDisks(config, clock, log, reportReady).catch(fail);
 const format = await claimStateDirectory(config.stateDirectory).catch(fail);
 
 if (isStopping) {
@@ -127,9 +129,11 @@ const api = await openEngineApi({
 }).catch(fail);
 await repairSocketMounts(config, agent, log);
 await serveHandOver(config, agent, log).catch(fail);
+// This waits until the manager listens, unless it is locked or fails to start. The manager needs no quorum for that.
 await agent.resume().catch(fail);
 scheduleSnapshots(config, agent, log);
 log.info({ version, socketPath }, 'tsagent is ready');
+reportReady('');
 // Write the compile cache now. Node otherwise writes it only on a normal exit, so the start after a power cut would take twice as long.
 flushCompileCache();
 limitHeapGrowth(heapGrowthPercent);

@@ -44,12 +44,13 @@ if (inOwnMounts(import.meta.filename)) {
     test(`the agent waits for a disk ${name}, and tells clients why`, { timeout: 60_000 }, async () => {
       shell(setUp);
       const clock = new VirtualClock();
-      const waiting = waitForStateDisks(config, clock, log).then(() => true);
+      let status = '';
+      const waiting = waitForStateDisks(config, clock, log, (message) => (status = message)).then(() => true);
       while (!existsSync('/run/tallship/locked')) assert.ok(!(await Promise.race([waiting, setImmediate()])));
       await clock.advance(200_000);
       const response = Promise.withResolvers<IncomingMessage>();
       get({ socketPath: '/run/tallship/agent.sock' }, response.resolve);
-      for (const message of [await text(await response.promise), readFileSync('/run/tallship/locked', 'utf8')])
+      for (const message of [await text(await response.promise), readFileSync('/run/tallship/locked', 'utf8'), status])
         assert.match(message, new RegExp(`waiting for its state directory: .*${mountPoint}`));
       mountDisk(mountPoint);
       await clock.advance(1000);

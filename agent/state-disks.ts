@@ -26,8 +26,8 @@ const stores = ['', 'agent', 'containers', 'images', 'volumes'];
 /** The subdirectory that the agent does not wait for. Scheduled snapshots are often on a network share, and the node runs without them. */
 const optionalDirectory = 'snapshots';
 
-/** Resolves once all of the state directory is mounted. Until then, every API request fails with the reason. */
-export async function waitForStateDisks(config: AgentConfig, clock: Clock, log: Log): Promise<void> {
+/** Resolves once all of the state directory is mounted. Until then, every API request fails with the reason, which `onWaiting` gets too. */
+export async function waitForStateDisks(config: AgentConfig, clock: Clock, log: Log, onWaiting?: (message: string) => void): Promise<void> {
   let reason = explainMissingDisk(config.stateDirectory);
   if (reason === undefined) return;
   const message = (): string => `tsagent is waiting for its state directory: ${reason}`;
@@ -43,6 +43,7 @@ export async function waitForStateDisks(config: AgentConfig, clock: Clock, log: 
     if (reason !== reported) {
       log.warn(message());
       writeFileSync(file, message());
+      onWaiting?.(message());
     }
     reported = reason;
     await sleep(clock, pollMs);

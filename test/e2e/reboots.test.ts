@@ -136,7 +136,9 @@ describe('three hosts with systemd', { skip: skipSystemdHosts }, () => {
     const { hostname } = await volume();
     const taskIds = async (): Promise<string[]> => (await databaseTasks()).filter(isServing).map(({ id }) => id);
     const earlier = await taskIds();
-    await hosts.on(hostname, 'systemctl restart tsagent');
+    assert.match(await hosts.on(hostname, 'systemctl restart tsagent; ss -Hltn sport = :2377'), /LISTEN/);
+    const notifiers = `grep -lz ^NOTIFY_SOCKET= $(pgrep -x 'tsmanager|conmon|haproxy|postgres' | sed 's|.*|/proc/&/environ|') </dev/null`;
+    assert.equal(await hosts.on(hostname, `${notifiers} || true`), '');
     await waitUntilHealthy();
     assert.deepEqual(await taskIds(), earlier);
     await hosts.on(hostname, 'until tsctl node ls; do sleep 1; done; systemctl stop tsagent; systemctl start tsagent');

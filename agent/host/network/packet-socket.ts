@@ -58,16 +58,18 @@ export function streamOver(connection: number, onread: OnReadOpts): Socket {
 
 /**
  * Opens a Unix socket and connects it to `path`. A socket address holds at most 107 bytes, so the directory is named by its descriptor in
- * /proc, which is short for any path.
+ * /proc, which is short for any path. A path that starts with a NUL is an abstract address, as in Node's own sockets.
  */
 function connected(type: number, path: string): number {
-  using directory = new Descriptor(openSync(dirname(path), 'r'));
+  using directory = path.startsWith('\0') ? undefined : new Descriptor(openSync(dirname(path), 'r'));
   const descriptor = checked(socketCall(unixDomain, type | nonBlockingCloseOnExec, 0), 'create a packet socket');
   try {
     const address = Buffer.alloc(110);
     address.writeUInt16LE(unixDomain, 0);
-    address.write(`${directory.path}/${basename(path)}`, 2);
-    checked(connect(descriptor, address, address.length), `connect to ${path}`);
+    const name = directory === undefined ? path : `${directory.path}/${basename(path)}`;
+    address.write(name, 2);
+    const size = Math.min(address.length, 2 + Buffer.byteLength(name));
+    checked(connect(descriptor, address, size), `connect to ${path}`);
     return descriptor;
   } catch (error) {
     closeSync(descriptor);
