@@ -11,7 +11,11 @@ const startMsMax = 90_000;
  * Call this before any child process starts. It removes `NOTIFY_SOCKET` from `env`, because crun would pass that socket on to each
  * container, and wait for the container's notification.
  */
-export function announceReadiness(env: NodeJS.ProcessEnv, clock: Clock, log: Pick<Log, 'warn'>): (status: string) => void {
+export function announceReadiness(
+  env: NodeJS.ProcessEnv,
+  clock: Clock,
+  log: Pick<Log, 'warn'>,
+): (status: string) => void {
   const address = env['NOTIFY_SOCKET'];
   delete env['NOTIFY_SOCKET'];
   if (address === undefined) return () => undefined;

@@ -27,7 +27,12 @@ const stores = ['', 'agent', 'containers', 'images', 'volumes'];
 const optionalDirectory = 'snapshots';
 
 /** Resolves once all of the state directory is mounted. Until then, every API request fails with the reason, which `onWaiting` gets too. */
-export async function waitForStateDisks(config: AgentConfig, clock: Clock, log: Log, onWaiting?: (message: string) => void): Promise<void> {
+export async function waitForStateDisks(
+  config: AgentConfig,
+  clock: Clock,
+  log: Log,
+  onWaiting?: (message: string) => void,
+): Promise<void> {
   let reason = explainMissingDisk(config.stateDirectory);
   if (reason === undefined) return;
   const message = (): string => `tsagent is waiting for its state directory: ${reason}`;

@@ -8,6 +8,7 @@ import type { IngressServer } from '../../proto/gen/tallship/v1/IngressServer.ts
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { pollUntil } from '../host/index.ts';
 import { IngressNode, type IngressNodeOptions } from './ingress-node.ts';
+import { healthPath } from './proxy/render.ts';
 import { configOf, serviceOf } from './proxy/testing/configs.ts';
 import { send, skip, TestNode } from './proxy/testing/test-node.ts';
 
@@ -19,7 +20,7 @@ const requestsPerReading = 40;
 /** A host network in which the proxy's namespace exists already, and needs no overlay. */
 function networkWith(namespace: string): IngressNodeOptions['network'] {
   return {
-    model: { changes: { state: new Notifier(), cluster: new Notifier() } },
+    model: { nodeId: 'own', sandboxes: new Map(), changes: { state: new Notifier(), cluster: new Notifier() } },
     namespacePath: () => namespace,
     isAlive: () => true,
     sandbox: () => undefined,
@@ -78,10 +79,33 @@ async function startSite(t: TestContext) {
   serve('a', 'b', 'c');
   await pollUntil(systemClock, pollOptions, () => ingress.status().serving);
   await expectAnswers('a 200, b 200, c 200');
-  return { failing, apps, serve, expectAnswers, advance: (durationMs: number) => (nowMs += durationMs) };
+  return { ingress, failing, apps, serve, expectAnswers, advance: (durationMs: number) => (nowMs += durationMs) };
 }
 
 if (inOwnMounts(import.meta.filename)) {
+  test('the health check fails while the leader lists this node as sick', options, async (t) => {
+    const { ingress } = await startSite(t);
+    for (const [sickNodeId, expected] of [
+      ['own', 503],
+      ['other', 200],
+    ] as const) {
+      const settings = {
+        trustedBalancers: [],
+        proxyProtocol: false,
+        pool: { sickNodeIds: [sickNodeId], hasSpare: false },
+      };
+      // The configuration cannot be saved, as on a read-only disk, because this test has no keyring.
+      ingress.serve({ version: 1, config: configOf({ settings }), networks: [] });
+      assert.ok(
+        await pollUntil(
+          systemClock,
+          pollOptions,
+          async () => (await send(`http://any.test${healthPath}`)).status === expected,
+        ),
+      );
+    }
+  });
+
   test('a replica that fails while its peers succeed gets no requests, until it has recovered', options, async (t) => {
     const { failing, expectAnswers, advance } = await startSite(t);
     failing.add('a');

@@ -1,13 +1,14 @@
 import { join } from 'node:path';
 import type { Clock } from '../../proto/base/index.ts';
 import { Reconciler, type ReconcilerOptions } from '../../proto/base/reconciler.ts';
+import type { IngressConfig } from '../../proto/gen/tallship/v1/IngressConfig.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import { ingressDrained, ingressFeed } from '../../proto/rpc/feed-page.ts';
 import { toAppError } from '../../proto/rpc/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import type { DesiredIngress } from './config-replica.ts';
-import { Proxy, proxyFiles } from './proxy/index.ts';
+import { Proxy, proxyFiles, type OwnNode } from './proxy/index.ts';
 import { ProxyNetwork } from './proxy-network.ts';
 import { ProxyRequests, type LogShipping } from './requests/index.ts';
 import { SavedConfig, type SavedConfigOptions } from './saved-config.ts';
@@ -150,7 +151,7 @@ export class IngressNode {
         ({ serviceId, networkId }) => [serviceId, errors.get(networkId) ?? ''] as const,
       );
       this.#unreachable = Object.fromEntries(reasons.filter(([, reason]) => reason !== ''));
-      await this.#proxy.apply({ ...config, servers: this.requests.tasks.select(servers) });
+      await this.#proxy.apply({ ...config, servers: this.requests.tasks.select(servers), node: this.#ownNode(config) });
       const services = config.services.map((one) => ({ ...one, routes: one.standby?.routes ?? one.routes }));
       this.requests.tasks.update({ ...config, services, servers });
       await this.requests.update(config.services);
@@ -169,6 +170,17 @@ export class IngressNode {
       this.#saving.markDirty();
       this.#options.onChange();
     }
+  }
+
+  #ownNode({ servers, settings }: IngressConfig): OwnNode {
+    const { nodeId, sandboxes } = this.#options.network.model;
+    const endpoints = [...sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
+    const own = new Set(endpoints.map(({ endpoint }) => `${endpoint.networkId} ${endpoint.ipv4.replace(/\/.*/, '')}`));
+    return {
+      taskIds: new Set(servers.flatMap(({ id, networkId, address }) => (own.has(`${networkId} ${address}`) ? id : []))),
+      isSick: settings?.pool?.sickNodeIds.includes(nodeId) === true,
+      hasSpare: settings?.pool?.hasSpare === true,
+    };
   }
 
   async #drain(signal: AbortSignal): Promise<void> {

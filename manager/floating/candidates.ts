@@ -2,6 +2,7 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { FloatingRenewal } from '../../proto/gen/tallship/v1/FloatingRenewal.ts';
 import type { FloatingReport } from '../../proto/gen/tallship/v1/FloatingReport.ts';
 import type { FloatingIp } from '../../proto/model/routes/floating-ip.ts';
+import { isSick, shouldEvacuate } from '../../proto/model/health/conditions.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../proto/model/routes/ingress-settings.ts';
 import { isShuttingDown } from '../../proto/model/cluster/shutdown.ts';
@@ -62,6 +63,19 @@ export class Candidates {
   }
 
   obstacleOf(view: View, ip: FloatingIp, nodeId: string): Obstacle | undefined {
+    const obstacle = this.#ownObstacleOf(view, ip, nodeId);
+    const node = view.get('NODE', nodeId);
+    if (obstacle !== undefined || node === undefined || !isSick(node)) return obstacle;
+    // Compare only with the nodes that could take this address, because a sick holder is better than none.
+    const able = [...this.#latest.keys()].filter(
+      (id) => this.reportOf(ip, id) !== undefined && this.#ownObstacleOf(view, ip, id) === undefined,
+    );
+    const peers = able.flatMap((id) => view.get('NODE', id) ?? []);
+    return shouldEvacuate(node, peers) ? { reason: 'it is sick', isTolerable: true } : undefined;
+  }
+
+  /** The obstacle that does not depend on the other nodes. */
+  #ownObstacleOf(view: View, ip: FloatingIp, nodeId: string): Obstacle | undefined {
     const report = this.reportOf(ip, nodeId);
     const reason = exclusionOf(view, nodeId) ?? report?.obstacle;
     if (reason) return { reason, isTolerable: false };

@@ -66,7 +66,8 @@ test('a domain that was served unchecked is announced again when it fails', asyn
     tx.create('NETWORK', { id: 'n', spec: { name: 'n', driver: 'overlay' } });
     tx.create('SERVICE', { id: 's', spec: { name: 'web', replicas: 3, labels, task: spec } });
     for (const [at, id] of ['a', 'b', 'c'].entries()) {
-      const status = { state: 'RUNNING', healthy: true } as const;
+      // The tasks become ready after the proxy on c has had its last update.
+      const status = { state: 'RUNNING', healthy: true, goodSinceMs: Number.MAX_SAFE_INTEGER } as const;
       tx.create('TASK', { id, serviceId: 's', slot: at + 1, nodeId: id, desiredState: 'RUNNING', spec, status });
     }
   });

@@ -298,6 +298,7 @@ import type * as ProjectSource_ from './tallship/v1/ProjectSource.ts';
 import type * as PromoteVolumeRequest_ from './tallship/v1/PromoteVolumeRequest.ts';
 import type * as Promotion_ from './tallship/v1/Promotion.ts';
 import type * as PromotionStatus_ from './tallship/v1/PromotionStatus.ts';
+import type * as ProxyPool_ from './tallship/v1/ProxyPool.ts';
 import type * as ProxyProbe_ from './tallship/v1/ProxyProbe.ts';
 import type * as ProxySettings_ from './tallship/v1/ProxySettings.ts';
 import type * as ProxyStatus_ from './tallship/v1/ProxyStatus.ts';
@@ -792,6 +793,7 @@ export interface MessageTypes {
   PromoteVolumeRequest: { input: PromoteVolumeRequest_.PromoteVolumeRequestInput; output: PromoteVolumeRequest_.PromoteVolumeRequest };
   Promotion: { input: Promotion_.PromotionInput; output: Promotion_.Promotion };
   PromotionStatus: { input: PromotionStatus_.PromotionStatusInput; output: PromotionStatus_.PromotionStatus };
+  ProxyPool: { input: ProxyPool_.ProxyPoolInput; output: ProxyPool_.ProxyPool };
   ProxyProbe: { input: ProxyProbe_.ProxyProbeInput; output: ProxyProbe_.ProxyProbe };
   ProxySettings: { input: ProxySettings_.ProxySettingsInput; output: ProxySettings_.ProxySettings };
   ProxyStatus: { input: ProxyStatus_.ProxyStatusInput; output: ProxyStatus_.ProxyStatus };

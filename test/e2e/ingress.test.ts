@@ -133,6 +133,36 @@ it('serves without a quorum, and after a reboot without managers', async () => {
   await answers('h1', 'shop');
 });
 
+it("sends the visitors of a host whose agent is stopped to other hosts' replicas, and fails its health check", async () => {
+  const labels = { 'tallship.domain': 'where.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
+  const onWorkers = { mode: 'global', labels, placement: { constraints: ['node.role == worker'] } };
+  const web = { image: cluster.image, hostname: '{{.Node.Hostname}}', ports: ['8088:80'], deploy: onWorkers };
+  await deploy(cluster, 'where', { services: { web } });
+  const answering = async (host: string, port: number): Promise<string> => {
+    const hosts = new Set<string>();
+    for (let request = 0; request < 6; request++) hosts.add(await ask(host, 'where', '--connect-to', `:::${port}`));
+    return [...hosts].toSorted().join();
+  };
+  /** The status of the health check, and the hosts that answer through the proxy and through the published port. */
+  const expect = (host: string, expected: string): Promise<void> =>
+    eventually(`${host} answers "${expected}"`, async () => {
+      const status = await ask(host, 'where', '--request-target', '/.well-known/tallship/health');
+      assert.equal(`${status} ${await answering(host, 80)} ${await answering(host, 8088)}`, expected);
+      return true;
+    });
+  await expect('h3', '200 h2,h3 h3');
+  await shell('h3', 'touch /run/lab/agent.off; kill -9 $(cat /run/lab/agent.pid)');
+  await expect('h3', '503 h2 h2');
+  await expect('h1', '200 h2 h2');
+  await shell('h3', 'rm /run/lab/agent.off');
+  await expect('h3', '200 h2,h3 h3');
+  // A running agent keeps renewing its entry in the kernel, so its host keeps using its own replica.
+  const entry = (): Promise<string> => shell('h3', 'cat /proc/net/xt_recent/tallship-agent4');
+  const earlier = await entry();
+  await eventually('the agent renews its entry', async () => (await entry()) !== earlier);
+  await tsctl(cluster, ['stack', 'rm', 'where']);
+});
+
 it('leaves nothing on a node that leaves, or on any node once the last domain is gone', async () => {
   const isClean = async (host: string): Promise<boolean> =>
     (await listeners(host)) + (await shell(host, `ls -d ${savedPath} ${proxyNamespace} /run/tallship/ingress; :`)) ===

@@ -15,6 +15,10 @@ const names = {
   challengesMap: 'challenges.map',
   /** Maps `<service ID>/<slot>` to the ID of the last task in that slot. */
   tasksMap: 'tasks.map',
+  /** The slots to use while the agent is absent; see `absent-agent.ts`. */
+  detoursMap: 'detours.map',
+  /** The facts that decide the answer to a load balancer's check. */
+  healthMap: 'health.map',
   bucketsMap: 'buckets.map',
   trustedList: 'trusted.list',
   certificateList: 'certificates.list',

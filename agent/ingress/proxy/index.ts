@@ -1,3 +1,4 @@
+export type { OwnNode } from './plan.ts';
 export { proxyFiles } from './files.ts';
 export { Proxy, type ProxyOptions } from './proxy.ts';
 export { Master } from './master.ts';

@@ -1,7 +1,21 @@
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
+import { detoursOf } from './absent-agent.ts';
 import type { ProxyFiles } from './files.ts';
 import { twinSlotOf } from './twins.ts';
+
+/** What this node's proxy needs to know about the node itself. It changes without a reload. */
+export interface OwnNode {
+  readonly taskIds: ReadonlySet<string>;
+  /** Whether the leader has taken the node out of the load balancers because it is sick. */
+  readonly isSick: boolean;
+  /** Whether another node's proxy can take the load balancers' requests. */
+  readonly hasSpare: boolean;
+}
+
+export interface ProxyConfig extends IngressConfig {
+  readonly node?: OwnNode | undefined;
+}
 
 /**
  * A `server` entry of an HAProxy worker. Successive tasks reuse these slots, because HAProxy 2.4 cannot add a server with health checks at
@@ -26,6 +40,8 @@ export interface WorkerState {
   readonly tasks: ReadonlyMap<string, string>;
   /** The responses to ACME challenges, by path. */
   readonly challenges: ReadonlyMap<string, string>;
+  readonly detours: ReadonlyMap<string, string>;
+  readonly health: ReadonlyMap<string, string>;
 }
 
 export const challengePath = '/.well-known/acme-challenge/';
@@ -48,18 +64,25 @@ export function challengesOf({ challenges }: IngressConfig): Map<string, string>
   return new Map(challenges.map(({ token, response }) => [challengePath + token, response]));
 }
 
-/** The runtime commands that give a worker the servers and challenges of `config`; undefined if it has too few free slots. */
-export function planCommands(config: IngressConfig, worker: WorkerState, files: ProxyFiles): string[] | undefined {
+/** The entries of the health map, which has a key for each fact that is true. */
+export function healthOf({ node }: ProxyConfig): Map<string, string> {
+  return new Map((['isSick', 'hasSpare'] as const).flatMap((fact) => (node?.[fact] === true ? [[fact, 'true']] : [])));
+}
+
+/** The runtime commands that give a worker the servers and maps of `config`; undefined if it has too few free slots. */
+export function planCommands(config: ProxyConfig, worker: WorkerState, files: ProxyFiles): string[] | undefined {
   const wanted = new Map(
     config.servers.map((server) => [`${server.serviceId} ${server.id} ${targetOf(server)}`, server]),
   );
   const changes: string[] = [];
   const removals: string[] = [];
+  const placed = new Map<string, IngressServer>();
   for (const slot of worker.slots.filter(({ isEnabled }) => isEnabled)) {
     const { name, target, weight, twinWeight = weight } = slot;
     const key = `${serviceOf(name)} ${worker.tasks.get(name)} ${target}`;
     const server = wanted.get(key);
     wanted.delete(key);
+    if (server !== undefined) placed.set(name, server);
     // Disable a removed server with the `maint` state, which also closes its pooled connections and overrides sticky cookies.
     if (server === undefined) removals.push(`set server ${name} state maint`);
     else if (server.weight !== weight || server.weight !== twinWeight)
@@ -67,9 +90,11 @@ export function planCommands(config: IngressConfig, worker: WorkerState, files: 
   }
   const unused = worker.slots.filter(({ isEnabled, usedConnections }) => !isEnabled && usedConnections === 0);
   const free = Map.groupBy(unused, ({ name }) => serviceOf(name));
-  for (const { id, serviceId, address, port, weight } of wanted.values()) {
+  for (const server of wanted.values()) {
+    const { id, serviceId, address, port, weight } = server;
     const slot = free.get(serviceId)?.shift();
     if (slot === undefined) return undefined;
+    placed.set(slot.name, server);
     changes.push(
       setEntry(files.tasksMap, worker.tasks, slot.name, id),
       ...setWithTwin(slot, `addr ${address} port ${port}`),
@@ -78,7 +103,13 @@ export function planCommands(config: IngressConfig, worker: WorkerState, files: 
     );
   }
   // Put the removals after the changes, so that a service is never without a server in between.
-  return [...changes, ...removals, ...planMap(files.challengesMap, worker.challenges, challengesOf(config))];
+  return [
+    ...changes,
+    ...removals,
+    ...planMap(files.challengesMap, worker.challenges, challengesOf(config)),
+    ...planMap(files.detoursMap, worker.detours, detoursOf(placed, config.node?.taskIds)),
+    ...planMap(files.healthMap, worker.health, healthOf(config)),
+  ];
 }
 
 /** The commands that change a slot's address or weight. HAProxy copies only a slot's state to its twin, not these settings. */

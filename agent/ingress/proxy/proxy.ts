@@ -7,9 +7,10 @@ import { serviceIdOfBackend } from '../../../proto/model/routes/ingress-nodes.ts
 import { createPlaceholderCertificate } from '../../../proto/rpc/tls/certificates.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { digestOf, pollUntil, replaceFileSync, signalProcess } from '../../host/index.ts';
+import { AgentSocket } from './absent-agent.ts';
 import { certificateFile, proxyFiles, type ProxyFiles } from './files.ts';
 import { checkConfig, Master, runsReplacedCode } from './master.ts';
-import { planCommands, serviceOf, targetOf } from './plan.ts';
+import { planCommands, serviceOf, targetOf, type ProxyConfig } from './plan.ts';
 import { render, type RenderedConfig } from './render.ts';
 import { isProtected } from './route-options.ts';
 import { busySlots, describeWorker, listWorkers, readWorker, reload, runCommands } from './runtime-api.ts';
@@ -45,6 +46,7 @@ export const oldWorkersMax = 32;
 export class Proxy {
   readonly #options: ProxyOptions;
   readonly #files: ProxyFiles;
+  readonly #agentSocket: AgentSocket;
   readonly #queue = new SerialQueue();
   #master: Master | undefined;
   #announcedWorker: number | undefined;
@@ -59,6 +61,7 @@ export class Proxy {
   constructor(options: ProxyOptions) {
     this.#options = options;
     this.#files = proxyFiles(options.runDirectory);
+    this.#agentSocket = new AgentSocket(this.#files);
   }
 
   status(): ProxyStatus {
@@ -69,7 +72,7 @@ export class Proxy {
    * Resolves when new requests follow `config`. After a failure, a running HAProxy keeps its earlier configuration, but stops serving the
    * services that have a password or an address list.
    */
-  apply(config: IngressConfig): Promise<void> {
+  apply(config: ProxyConfig): Promise<void> {
     return this.#queue.run(async () => {
       if (this.#phase === 'closed') return;
       try {
@@ -94,10 +97,11 @@ export class Proxy {
     });
   }
 
-  /** Stops supervising HAProxy, and leaves it running. */
+  /** Stops supervising HAProxy, and leaves it running. Unless another agent adopts it soon, it avoids this node's tasks. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#queue.settled();
+    this.#agentSocket.close();
   }
 
   /** Takes the proxy out of its load balancers: from the next `apply` on, the health check fails and no connection is kept alive. */
@@ -132,16 +136,19 @@ export class Proxy {
       this.#targets = new Set();
       await this.drained();
       await this.#terminate();
+      this.#agentSocket.close();
       rmSync(this.#options.runDirectory, { recursive: true, force: true });
       this.#report({ serving: false, error: '', refused: {} });
     });
   }
 
-  async #converge(wanted: IngressConfig): Promise<UsableConfig> {
+  async #converge(wanted: ProxyConfig): Promise<UsableConfig> {
+    mkdirSync(this.#options.runDirectory, { recursive: true, mode: 0o700 });
+    await this.#agentSocket.ensure();
     const running = await this.#runningWorker();
     for (;;) {
       const usable = this.#usable(wanted);
-      const config = { ...usable.config, isWithdrawn: this.#phase !== 'open' };
+      const config = { ...usable.config, node: wanted.node, isWithdrawn: this.#phase !== 'open' };
       const fingerprint = fingerprintOf(config, this.#files);
       const isCurrent = running?.fingerprint === fingerprint && !runsReplacedCode(running.pid);
       const commands = isCurrent ? planCommands(config, await readWorker(this.#files), this.#files) : undefined;
@@ -196,12 +203,10 @@ export class Proxy {
    */
   async #writeAndCheck(config: RenderedConfig, fingerprint: string): Promise<boolean> {
     const files = this.#files;
-    mkdirSync(this.#options.runDirectory, { recursive: true, mode: 0o700 });
     for (const directory of [files.certificates, files.pages]) {
       rmSync(directory, { recursive: true, force: true });
       mkdirSync(directory, { mode: 0o700 });
     }
-    mkdirSync(files.root, { recursive: true, mode: 0o755 });
     if (!existsSync(files.placeholder)) {
       const { certificate, key } = await createPlaceholderCertificate(this.#options.clock.now());
       replaceFileSync(files.placeholder, `${certificate}\n${key}`);
@@ -301,7 +306,7 @@ export class Proxy {
 
 /** A digest of everything in the rendered files that needs a reload to change, including rules that an upgrade of the agent has changed. */
 function fingerprintOf(config: RenderedConfig, files: ProxyFiles): string {
-  return digestOf(JSON.stringify([...render({ ...config, servers: [], challenges: [] }, files, '')]));
+  return digestOf(JSON.stringify([...render({ ...config, servers: [], challenges: [], node: undefined }, files, '')]));
 }
 
 /** Extracts the first error from HAProxy's alerts, without the paths and line numbers. */

@@ -1,6 +1,7 @@
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { serviceIdOfBackend } from '../../../proto/model/routes/ingress-nodes.ts';
 import { frontendLogRules, latencyBuckets, requestSections } from '../requests/haproxy-config.ts';
+import { detoursOf, isAgentAbsent, pickDetour } from './absent-agent.ts';
 import { certificateFile, pageFile, type ProxyFiles } from './files.ts';
 import {
   backend,
@@ -12,7 +13,7 @@ import {
   textResponse,
 } from './forwarding.ts';
 import { arrivalRules, backendRules, clientRules } from './hand-over.ts';
-import { challengePath, challengesOf } from './plan.ts';
+import { challengePath, challengesOf, healthOf, type OwnNode, type ProxyConfig } from './plan.ts';
 import { isSecure, optionRules, redirectToHttps, requestHost } from './route-options.ts';
 import { hasTwin, noTaskFrontend } from './twins.ts';
 
@@ -23,7 +24,7 @@ import { hasTwin, noTaskFrontend } from './twins.ts';
 
 type Scheme = 'http' | 'https';
 
-export interface RenderedConfig extends IngressConfig {
+export interface RenderedConfig extends ProxyConfig {
   /** Set while the host is shutting down, so that clients move to other nodes. */
   readonly isWithdrawn?: boolean;
 }
@@ -54,15 +55,20 @@ export function render(config: RenderedConfig, files: ProxyFiles, fingerprint: s
       ),
     ),
   ];
-  const tasks = [...servers].flatMap(([id, list]) => list.map((server, index) => `${id}/s${index + 1} ${server.id}`));
+  const slots = new Map(
+    [...servers].flatMap(([id, list]) => list.map((server, index) => [`${id}/s${index + 1}`, server] as const)),
+  );
+  const entriesOf = (map: ReadonlyMap<string, string>): string[] => [...map].map((entry) => entry.join(' '));
   const certificates = config.certificates.map((one, index) => ({ ...one, file: certificateFile(files, index) }));
   const pages = config.services.flatMap(({ rules }) => rules?.maintenancePage ?? []);
   const lines: [string, readonly string[]][] = [
     [files.config, sections.flat().map((line) => (sectionPattern.test(line) ? `\n${line}` : `  ${line.trim()}`))],
     [files.routesMap, routeEntries(config).filter((entry) => !entry.startsWith('*.'))],
     [files.wildcardsMap, routeEntries(config).flatMap((entry) => (entry.startsWith('*.') ? [entry.slice(2)] : []))],
-    [files.challengesMap, [...challengesOf(config)].map((entry) => entry.join(' '))],
-    [files.tasksMap, tasks],
+    [files.challengesMap, entriesOf(challengesOf(config))],
+    [files.tasksMap, [...slots].map(([name, { id }]) => `${name} ${id}`)],
+    [files.detoursMap, entriesOf(detoursOf(slots, config.node?.taskIds))],
+    [files.healthMap, entriesOf(healthOf(config))],
     [files.bucketsMap, latencyBuckets],
     [files.trustedList, config.settings?.trustedBalancers ?? []],
     // HAProxy uses the first certificate, the placeholder, as its default. Each host gets its own line, to keep the lines short.
@@ -101,7 +107,6 @@ function frontends(scheme: Scheme, config: RenderedConfig, files: ProxyFiles): s
   const hasBalancers = (config.settings?.trustedBalancers.length ?? 0) > 0;
   const expectsProxy = hasBalancers && config.settings?.proxyProtocol === true;
   const challenge = `path,map(${files.challengesMap})`;
-  const health = config.isWithdrawn ? textResponse(503, 'This node is shutting down.') : textResponse(200, 'ok');
   const frontend = (name: string, listener: readonly string[], handOverRules: readonly string[]): string[] => [
     `frontend ${name}`,
     ...(config.isWithdrawn ? ['option httpclose'] : []),
@@ -112,7 +117,8 @@ function frontends(scheme: Scheme, config: RenderedConfig, files: ProxyFiles): s
     ...frontendLogRules(hasAccessLog(config)),
     ...routingRules(scheme, config, files),
     ...handOverRules,
-    `http-request return ${health} if { var(txn.path) -m str ${healthPath} }`,
+    ...healthRules(config, files),
+    pickDetour,
     `http-request return status 200 content-type text/plain lf-string %[${challenge}] if { var(txn.path) -m beg ${challengePath} } { ${challenge} -m found }`,
     ...(hasBalancers ? balancerHeaderRules(scheme) : headerRules(scheme)),
     // With trusted load balancers, the HTTPS frontend redirects too, because a balancer may use TLS to forward a request that it received
@@ -130,6 +136,21 @@ function frontends(scheme: Scheme, config: RenderedConfig, files: ProxyFiles): s
   return [
     frontend(scheme, publicListener, clientRules(closedResponse, isTwinReady)),
     frontend(`handed-over-${scheme}`, [`bind "$HANDOVER_${scheme.toUpperCase()}" accept-proxy`], arrivalRules()),
+  ];
+}
+
+/** The answer to a load balancer's check. The last proxy passes without its agent, because a failure would end what still works. */
+function healthRules({ isWithdrawn }: RenderedConfig, { healthMap }: ProxyFiles): string[] {
+  const answer = (status: number, text: string, ...conditions: string[]): string =>
+    [`http-request return ${textResponse(status, text)} if { var(txn.path) -m str ${healthPath} }`, ...conditions].join(
+      ' ',
+    );
+  const holds = (fact: keyof OwnNode): string => `{ str(${fact}),map(${healthMap}) -m found }`;
+  return [
+    ...(isWithdrawn ? [answer(503, 'This node is shutting down.')] : []),
+    answer(503, 'This node is sick.', holds('isSick')),
+    answer(503, 'The agent of this node does not run.', isAgentAbsent, holds('hasSpare')),
+    answer(200, 'ok'),
   ];
 }
 

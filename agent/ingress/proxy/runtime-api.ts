@@ -74,11 +74,13 @@ export async function describeWorker(
 export async function readWorker(files: ProxyFiles): Promise<WorkerState> {
   const readMap = async (file: string): Promise<Map<string, string>> =>
     new Map(rowsOf(await ask(files.workerSocket, `show map ${file}`)).map(([, key = '', value = '']) => [key, value]));
-  const [states, connections, tasks, challenges] = await Promise.all([
+  const [states, connections, tasks, challenges, detours, health] = await Promise.all([
     ask(files.workerSocket, 'show servers state'),
     ask(files.workerSocket, 'show servers conn'),
     readMap(files.tasksMap),
     readMap(files.challengesMap),
+    readMap(files.detoursMap),
+    readMap(files.healthMap),
   ]);
   const used = new Map(parseConnections(connections).map((slot) => [slot.name, slot.usedConnections]));
   const slots = rowsOf(states).map((row): Slot => {
@@ -93,7 +95,13 @@ export async function readWorker(files: ProxyFiles): Promise<WorkerState> {
       usedConnections: used.get(name) ?? 0,
     };
   });
-  return { slots: withTwins(slots).map(([slot, twin]) => ({ ...slot, twinWeight: twin?.weight })), tasks, challenges };
+  return {
+    slots: withTwins(slots).map(([slot, twin]) => ({ ...slot, twinWeight: twin?.weight })),
+    tasks,
+    challenges,
+    detours,
+    health,
+  };
 }
 
 type SlotUse = Pick<Slot, 'name' | 'target' | 'usedConnections'>;

@@ -84,6 +84,8 @@ export interface FirewallState {
   };
   /** Whether the routing mesh's jump rules are needed; see `Cluster.usesMesh`. */
   readonly usesMesh?: boolean;
+  /** Whether a rule can tell that the agent is absent; see agent-presence.ts. */
+  readonly detectsAbsence?: boolean;
   /** The address families in which the host forwards only container traffic; see underlay/host-settings.ts. */
   readonly restricted?: readonly Family[];
 }
@@ -260,20 +262,41 @@ interface Route extends Match {
    * node.
    */
   readonly kept?: { readonly sources: readonly string[]; readonly targets: readonly Target[] };
+  /** The other nodes that replace `targets` while the agent is absent, because this node's tasks cannot look up names then. */
+  readonly detours?: readonly Target[];
 }
 
-function serviceTargets(family: Family, service: ServiceRule, state: FirewallState): Pick<Route, 'targets' | 'kept'> {
+/** The lists of the `recent` match. `address` is also the mask, so that every client matches the one entry. */
+export const presenceLists = {
+  ipv4: { name: 'tallship-agent4', address: '0.0.0.0' },
+  ipv6: { name: 'tallship-agent6', address: '::' },
+} as const;
+/** Longer than a restart of the agent takes, and shorter than the leader waits before it declares the node down. */
+const absenceSeconds = 10;
+/** Limits the rules of a service that runs on many nodes, and how often they change. */
+const detoursMax = 3;
+
+function serviceTargets(
+  family: Family,
+  service: ServiceRule,
+  state: FirewallState,
+): Pick<Route, 'targets' | 'kept' | 'detours'> {
   const { meshPort, spread } = service;
   const local = localTargets(family, service);
   const remote = meshPort === undefined ? [] : targetsAt(family, service.remote, meshPort, spread?.taskCounts);
   if (local.length === 0) return { targets: remote };
-  if (spread === undefined || state.ingress === undefined || remote.length === 0) return { targets: local };
+  const detours = state.detectsAbsence === true ? remote.slice(0, detoursMax) : [];
+  if (spread === undefined || state.ingress === undefined || remote.length === 0) return { targets: local, detours };
   const targets = [...local, ...remote];
-  if (!spread.keepsSources) return { targets };
+  if (!spread.keepsSources) return { targets, detours };
   const returning = state.ingress.peers
     .filter(({ ingressAddresses }) => ingressAddresses.some((address) => spread.taskCounts.has(address)))
     .flatMap(({ hostAddresses }) => hostAddresses);
-  return { targets, kept: { sources: ofFamily(family, [...hostLocalSubnets(state), ...returning]), targets: local } };
+  return {
+    targets,
+    detours,
+    kept: { sources: ofFamily(family, [...hostLocalSubnets(state), ...returning]), targets: local },
+  };
 }
 
 /**
@@ -304,8 +327,10 @@ function routesOf(family: Family, state: FirewallState): Route[] {
 function publishedRules(family: Family, state: FirewallState): string[] {
   const routes = routesOf(family, state);
   const onAll = routes.filter(({ hostIp }) => hostIp === '');
+  const { name, address: mask } = presenceLists[family];
+  const isAbsent = ` -m recent ! --rcheck --seconds ${absenceSeconds} --name ${name} --mask ${mask}`;
   return routes.flatMap((route) => {
-    const { hostIp, targets, kept } = route;
+    const { hostIp, targets, kept, detours = [] } = route;
     const address = hostIp === '' ? '' : `-d ${hostIp} `;
     const overlaps = (other: Route): boolean =>
       other.protocol === route.protocol && (isWithin(other, route.port) || isWithin(route, other.port));
@@ -314,7 +339,7 @@ function publishedRules(family: Family, state: FirewallState): string[] {
       return [`${address}${portMatch(route)} -j RETURN`];
     const exceptions =
       kept?.sources.flatMap((source) => dnatRules(`-s ${source} ${address}`, route, kept.targets)) ?? [];
-    return [...exceptions, ...dnatRules(address, route, targets)];
+    return [...exceptions, ...dnatRules(address, route, detours, isAbsent), ...dnatRules(address, route, targets)];
   });
 }
 
@@ -324,9 +349,10 @@ function portMatch({ protocol, port, count }: Match): string {
 
 /**
  * Builds DNAT rules that spread new connections over the targets by weight. Each rule's probability is its target's share of the
- * connections that the earlier rules did not take. `prefix` has further matches, each followed by a space.
+ * connections that the earlier rules did not take. `prefix` has further matches, each followed by a space. `suffix` has those that are
+ * tested only after the port, each preceded by a space.
  */
-function dnatRules(prefix: string, match: Match, targets: readonly Target[]): string[] {
+function dnatRules(prefix: string, match: Match, targets: readonly Target[], suffix = ''): string[] {
   const { protocol, port, count } = match;
   // A shifted range needs a rule for each port, because the kernel's own shift (`FIRST-LAST/BASE`) is not exact. If a client uses one
   // source port for two connections that end at the same port, as through two nodes, `nf_nat_l4proto_unique_tuple` sends the second to
@@ -334,7 +360,7 @@ function dnatRules(prefix: string, match: Match, targets: readonly Target[]): st
   if (count > 1 && targets.some((target) => target.port !== port)) {
     return Array.from({ length: count }, (_, offset) => {
       const shifted = targets.map((target) => ({ ...target, port: target.port + offset }));
-      return dnatRules(prefix, { protocol, port: port + offset, count: 1 }, shifted);
+      return dnatRules(prefix, { protocol, port: port + offset, count: 1 }, shifted, suffix);
     }).flat();
   }
   let left = targets.reduce((sum, { weight }) => sum + weight, 0);
@@ -344,7 +370,7 @@ function dnatRules(prefix: string, match: Match, targets: readonly Target[]): st
     left -= weight;
     // An address without a port keeps each packet's port.
     const destination = count === 1 ? withPort(target.address, target.port) : target.address;
-    return `${prefix}${portMatch(match)}${share} -j DNAT --to-destination ${destination}`;
+    return `${prefix}${portMatch(match)}${suffix}${share} -j DNAT --to-destination ${destination}`;
   });
 }
 
@@ -498,13 +524,13 @@ export function readSaved(text: string): SavedRules {
 }
 
 /**
- * Parses the published ports from the output of `iptables-save`, and lists each port of a range. Rules that match an input interface or a
- * source address are skipped.
+ * Parses the published ports from the output of `iptables-save`, and lists each port of a range. Rules that match an input interface, a
+ * source address or the agent's absence are skipped.
  */
 export function readPorts(saved: string): ObservedPort[] {
   const ports = new Map<string, ObservedPort>();
   for (const line of saved.split('\n')) {
-    if (!line.startsWith('-A TS-PORTS ') || / -[is] /.test(line)) continue;
+    if (!line.startsWith('-A TS-PORTS ') || / -[is] | -m recent /.test(line)) continue;
     const value = (option: string): string => new RegExp(` ${option} (\\S+)`).exec(line)?.[1] ?? '';
     const [protocol, hostIp] = [value('-p'), value('-d').replace(/\/(32|128)$/, '')];
     const [first = 0, last = first] = value('--dport').split(':').map(Number);

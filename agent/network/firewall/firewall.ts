@@ -6,6 +6,7 @@ import { Netlink, deleteConntrackEntries, multicastGroup, run, runOrThrow } from
 import type { BaseContext } from '../base-context.ts';
 import { PublishedTimeouts } from '../balancer/conntrack-timeouts.ts';
 import { families, type Family } from '../ip.ts';
+import { AgentPresence } from './agent-presence.ts';
 import { userChain } from './firewall-hooks.ts';
 import {
   datagramRoutes,
@@ -52,6 +53,7 @@ export class Firewall {
   /** Serializes audits and updates, because an audit must not read the rules while they are being written. */
   readonly #queue = new SerialQueue();
   readonly #timeouts = new PublishedTimeouts();
+  readonly #presence: AgentPresence;
   readonly #drift = new Notifier();
   readonly #verified = new Notifier();
   readonly #auditTimer: Timer;
@@ -71,6 +73,7 @@ export class Firewall {
     const firewalld = new Firewalld(this.#netlink);
     this.#context = context;
     this.#options = options;
+    this.#presence = new AgentPresence(context);
     this.#auditTimer = new Timer(context.clock);
     this.#audit = startReconciler(context, 'failed to check iptables rules', {
       inputs: [
@@ -107,7 +110,7 @@ export class Firewall {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#rules.stop(), this.#audit.stop(), this.#firewalld.stop()]);
+    await Promise.all([this.#rules.stop(), this.#audit.stop(), this.#firewalld.stop(), this.#presence.stop()]);
     this.#netlink.close();
   }
 
@@ -140,9 +143,14 @@ export class Firewall {
           { error },
         ),
       );
-    const results = families.map((family) => this.#applyFamily(family, firewallTables(family, state)));
+    const hasDetours = state.services.some(({ local, remote }) => local.length > 0 && remote.length > 0);
+    const detectsAbsence = hasDetours && (await this.#presence.isSupported());
+    const results = families.map((family) =>
+      this.#applyFamily(family, firewallTables(family, { ...state, detectsAbsence })),
+    );
     // Wait for both address families before throwing, so that a retry does not overlap the update that is still running.
     await Promise.allSettled(results);
+    if (detectsAbsence) await this.#presence.announce();
     await Promise.all(results);
     this.#appliedAtMs = this.#context.clock.now();
     // Record the new generation only if no other program had changed the rules. A patch does not undo such a change, so the audit must

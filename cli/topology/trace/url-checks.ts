@@ -119,6 +119,12 @@ export function checkProxies(url: URL, probed: readonly Probed[], { nodes, setti
   const { address, outcome } = failed;
   const node = nodes.find((one) => one.address === address);
   const where = `port ${port} of ${nameOf(address, nodes)}`;
+  if (node !== undefined && node.state !== 'failed' && 'status' in outcome && outcome.status === 503)
+    return {
+      step,
+      detail: `${where} fails the health check (HTTP 503)`,
+      advice: `run \`tsctl status\`, which says what is wrong with ${node.hostname}`,
+    };
   const detail =
     'error' in outcome
       ? `${where}: ${errors[outcome.error] ?? outcome.error}`

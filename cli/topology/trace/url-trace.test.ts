@@ -97,6 +97,7 @@ test('every address must lead to a proxy', () => {
     /no address => point .* 192.0.2.1 \(vm1\)/,
   );
   assert.match(check('203.0.113.9', { ...ok, body: '<html>' }), /another server answers .* => point the DNS records/);
+  assert.match(check('192.0.2.1', { ...ok, status: 503 }), /\(vm1\) fails the health check .* => run `tsctl status`/);
   assert.match(check('192.0.2.1', { error: 'ABORT_ERR' }), /\(vm1\): timed out => open port 443/);
   assert.match(check('192.0.2.2', { error: 'EHOSTUNREACH' }), /the node is down => start vm2/);
   assert.match(check('192.0.2.3', { error: 'ECONNREFUSED' }), /connection refused; port 80 is in use/);

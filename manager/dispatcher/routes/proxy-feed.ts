@@ -1,4 +1,8 @@
 import type { IngressCertificate } from '../../../proto/gen/tallship/v1/IngressCertificate.ts';
+import type { ProxyPool } from '../../../proto/gen/tallship/v1/ProxyPool.ts';
+import { isSick, shouldEvacuate } from '../../../proto/model/health/conditions.ts';
+import { isEqual, type Node } from '../../../proto/model/index.ts';
+import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { hostsByCertificate } from '../../../proto/model/routes/certificates.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { ingressPortsOf, ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
@@ -15,7 +19,7 @@ export class ProxyFeed {
   readonly feed = new Feed(ingressFeed, 0);
   /** The IDs of the feed's items, by group. A group is a whole list of the feed, or one service's part of a list. */
   readonly #groups = new Map<string, ReadonlySet<string>>();
-  readonly #stale = { settings: true, routes: true, certificates: true, challenges: true };
+  readonly #stale = { settings: true, pool: true, routes: true, certificates: true, challenges: true };
   readonly #staleServiceIds = new Set<string>();
   /** The routes that each service serves or is waiting to take over from another service, by service ID. */
   #routes = new Map<string, ActiveRoute[]>();
@@ -50,6 +54,11 @@ export class ProxyFeed {
     if (event.kind === 'SECRET')
       for (const [id, routes] of this.#routes)
         if (routes.some(({ passwordSecret }) => passwordSecret === event.object.spec.name)) this.#noteService(id);
+    if (event.kind === 'NODE') {
+      const standingOf = (node?: Node): unknown =>
+        node && [node.status.state, isSick(node), runsProxy(node, ingressSettingsOf(view))];
+      this.#stale.pool ||= event.action !== 'updated' || !isEqual(standingOf(event.object), standingOf(event.previous));
+    }
     if (event.kind === 'NODE' && this.hasRoutes && event.object.status.state !== event.previous?.status.state)
       for (const { serviceId } of view.tasksOfNode(event.object.id)) this.#noteService(serviceId);
   }
@@ -58,13 +67,15 @@ export class ProxyFeed {
   update(view: View): boolean {
     const { settings, routes, certificates, challenges } = this.#stale;
     this.#isChanged = false;
-    if (settings) {
-      const { trustedProxies: trustedBalancers, proxyProtocol } = ingressSettingsOf(view);
-      this.#replace('proxySettings', new Map([['', { trustedBalancers, proxyProtocol }]]));
-      // Recompute every routed service, because the ingress settings include the domains that are in maintenance mode.
-      for (const id of this.#routes.keys()) this.#staleServiceIds.add(id);
-    }
+    // Recompute every routed service, because the ingress settings include the domains that are in maintenance mode.
+    if (settings) for (const id of this.#routes.keys()) this.#staleServiceIds.add(id);
     if (routes) this.#updateRoutes(view);
+    if (settings || (this.#stale.pool && this.hasRoutes)) {
+      const { trustedProxies: trustedBalancers, proxyProtocol } = ingressSettingsOf(view);
+      const pool = poolOf(view);
+      this.#replace('proxySettings', new Map([['', { trustedBalancers, proxyProtocol, ...(pool && { pool }) }]]));
+      this.#stale.pool = false;
+    }
     if (routes || certificates) this.#replace('certificates', certificatesOf(view));
     if (challenges) {
       const all = view.list('ISSUANCE').flatMap((issuance) => issuance.challenges);
@@ -119,6 +130,14 @@ export class ProxyFeed {
     else this.#groups.set(group, ids);
     this.#isChanged ||= changed.length > 0;
   }
+}
+
+function poolOf(view: View): ProxyPool | undefined {
+  const settings = ingressSettingsOf(view);
+  const nodes = view.list('NODE').filter((node) => runsProxy(node, settings));
+  const sickNodeIds = nodes.flatMap((node) => (shouldEvacuate(node, nodes) ? node.id : [])).toSorted();
+  const hasSpare = nodes.filter((node) => node.status.state === 'READY' && !isSick(node)).length > 1;
+  return hasSpare || sickNodeIds.length > 0 ? { sickNodeIds, hasSpare } : undefined;
 }
 
 /** Returns the certificates that routes use. Other certificates are never sent to the proxies. */

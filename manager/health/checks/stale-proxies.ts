@@ -1,4 +1,4 @@
-/** Judges what the proxy of a node without an agent serves. That proxy keeps its last list of tasks, and reports no requests. */
+/** Judges what the proxy of a node without an agent serves. That proxy avoids its node's tasks, but knows only its last list of the others. */
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
@@ -50,7 +50,7 @@ function silentIngressNodes(view: View): Node[] {
   return view.list('NODE').filter((node) => isSilent(node) && runsProxy(node, ingressSettingsOf(view)));
 }
 
-/** Returns undefined if the node runs no task of the service, and its proxy knows one elsewhere that is still ready. */
+/** Returns undefined if the node's proxy knows a task elsewhere that is still ready, because it then uses that one. */
 function describe(
   view: View,
   service: Service,
@@ -63,10 +63,10 @@ function describe(
   const serving = tasks.filter((task) => task.nodeId !== node.id && isServing(task));
   const hasOwn = tasks.some(({ nodeId, status }) => nodeId === node.id && status.state === 'RUNNING');
   const knowsOther = serving.some(({ status }) => status.goodSinceMs <= heardAtMs);
-  if (routes.length === 0 || (knowsOther && !hasOwn)) return undefined;
+  if (routes.length === 0 || knowsOther) return undefined;
   const name = nameOf(node);
   const outcome = hasOwn
-    ? `it still sends ${knowsOther ? 'some' : 'all'} of its requests to the old task on ${name}, which nothing checks or restarts, and their errors are not counted`
+    ? `it knows no other task than the old one on ${name}, which cannot look up names and which nothing checks`
     : 'every task that it knows has ended, so the requests that arrive there fail';
   return {
     object: service.spec.name,

@@ -111,6 +111,28 @@ describe('a floating IP', () => {
     });
   }
 
+  for (const [what, sick, drained, holders] of [
+    ['leaves a sick host for one that is not', ['h1', 'h2'], [], /^h3$/],
+    ['stays where it is if every host is sick', ['h1', 'h2', 'h3'], [], /^h2$/],
+    ['stays on a sick host if the others are drained', ['h2'], ['h1', 'h3'], /^h2$/],
+    ['leaves a drained host even for a sick one', ['h1', 'h3'], ['h2'], /^h[13]$/],
+  ] as const) {
+    it(what, async () => {
+      const world = await startOn('h2');
+      const { store } = world.leader;
+      const conditions = [{ kind: 'runtime-broken', params: { error: 'crun is missing' } }];
+      await world.settle(store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: 6 })));
+      await drain(world, ...drained);
+      const written = store.update((tx) => {
+        for (const { id, description } of tx.view.list('NODE'))
+          if (sick.some((name) => name === id)) tx.patch('NODE', id, { description: { ...description, conditions } });
+      });
+      await world.settle(written);
+      assert.ok((await downtimeMs(world, 5000)) < 1500);
+      assert.match(world.holders(address).join(), holders);
+    });
+  }
+
   it('is handed over within a second when its agent stops', async () => {
     const world = await startOn('h2');
     const stopped = world.host('h2').agent?.stop();

@@ -18,6 +18,8 @@ interface Slot {
 
 const connectTimeoutMs = 2000;
 const attemptsMax = 4;
+/** After this many checks without an agent, the proxy avoids its host's tasks. */
+const agentChecksMax = 10;
 const unused = { started: 0, inFlight: 0, answered: 0, answered4xx: 0, answered5xx: 0, brokenOff: 0, failures: 0 };
 
 /** It outlives the agent, but not a power failure. */
@@ -30,6 +32,7 @@ export class FakeHaproxy {
   readonly #slots = new Map<string, Slot>();
   readonly #responses = new Map<string, number[]>();
   readonly #latencies = new Map<string, number>();
+  #checksWithoutAgent = 0;
 
   constructor(host: SimulatedHost, applications: Applications) {
     this.#host = host;
@@ -62,6 +65,7 @@ export class FakeHaproxy {
 
   /** Runs the connection checks, of which two in a row must fail. */
   check(): void {
+    this.#checksWithoutAgent = this.#host.hasAgent ? 0 : this.#checksWithoutAgent + 1;
     for (const slot of this.#slots.values()) {
       if (slot.counters.state === 'unused') continue;
       slot.failedChecks = typeof this.connect(slot.address) === 'string' ? slot.failedChecks + 1 : 0;
@@ -108,9 +112,11 @@ export class FakeHaproxy {
   }
 
   #next(backend: string, tried: ReadonlySet<Slot>): Slot | undefined {
-    const up = [...this.#slots.values()].filter(
+    const all = [...this.#slots.values()].filter(
       (slot) => slot.counters.backend === backend && slot.counters.state === 'up' && !tried.has(slot),
     );
+    const isElsewhere = ({ address }: Slot): boolean => this.#applications.at(address)?.host !== this.#host;
+    const up = this.#checksWithoutAgent >= agentChecksMax && all.some(isElsewhere) ? all.filter(isElsewhere) : all;
     for (const slot of up) slot.credit += slot.weight;
     const [best] = up.toSorted((a, b) => b.credit - a.credit);
     if (best !== undefined) best.credit -= up.reduce((sum, { weight }) => sum + weight, 0);

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: ingress-state.proto
 
+import type { ProxyPoolInput as _tallship_v1_ProxyPoolInput, ProxyPool as _tallship_v1_ProxyPool } from '../../tallship/v1/ProxyPool.ts';
 
 export interface ProxySettingsInput {
   /**
@@ -11,6 +12,10 @@ export interface ProxySettingsInput {
    * Connections from trusted balancers start with a PROXY protocol header.
    */
   'proxyProtocol'?: (boolean);
+  /**
+   * Absent if no proxy could stand in for another.
+   */
+  'pool'?: (_tallship_v1_ProxyPoolInput);
 }
 
 export interface ProxySettings {
@@ -22,4 +27,8 @@ export interface ProxySettings {
    * Connections from trusted balancers start with a PROXY protocol header.
    */
   'proxyProtocol': (boolean);
+  /**
+   * Absent if no proxy could stand in for another.
+   */
+  'pool'?: (_tallship_v1_ProxyPool);
 }
