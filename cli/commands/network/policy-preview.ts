@@ -96,14 +96,21 @@ export async function previewPolicies(
 
 /**
  * Prints the policy preview for `service update` to standard error, because standard output holds the service's name. The preview runs
- * after the update, which may be urgent.
+ * after the update, which may be urgent, so its own failure is only a warning.
  */
 export async function reportBlocked(context: Context, before: ServiceSpec, after: ServiceSpec): Promise<void> {
-  const stored = [
-    ...(await (await context.control()).list('SERVICE')).filter((one) => !optionsOf(one).oneOff),
-    { spec: before },
-  ];
-  await previewPolicies(context, [after], stored, { ...context.io, stdout: context.io.stderr });
+  const { io } = context;
+  try {
+    const services = await (await context.control()).list('SERVICE');
+    const stored = [...services.filter((one) => !optionsOf(one).oneOff), { spec: before }];
+    await previewPolicies(context, [after], stored, { ...io, stdout: io.stderr });
+  } catch (error) {
+    if (io.signal.aborted) throw error;
+    note(
+      io,
+      `warning: the new network policy was not checked against the recorded flows: ${toAppError(error).message}`,
+    );
+  }
 }
 
 /** Finds the recorded connections that succeeded, but that the network policies in `changed` treat more strictly than those in `before`. */

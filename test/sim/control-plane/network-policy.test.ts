@@ -541,3 +541,24 @@ describe('network policies', { concurrency: 4 }, () => {
     );
   });
 });
+
+it('service update succeeds, with a warning, if the preview of its policy fails', async (t) => {
+  const { cluster } = await startCluster();
+  const admin = await attachCli(cluster);
+  const rules = (): string | undefined => cluster.store.view().byName('SERVICE', 'shop_db')?.spec.labels[from];
+  const List = async ({ kind }: { kind: string }): Promise<object> => {
+    if (rules() !== undefined) throw new AppError('failedPrecondition', 'the list is broken');
+    const services = kind === 'SERVICE' ? cluster.store.view().list(kind) : [];
+    return { objects: services.map((one) => ({ service: one })) };
+  };
+  const broken = await attachCli(cluster, {}, undefined, { List });
+  t.after(() => Promise.all([admin.stop(), broken.stop()]).then(() => cluster.stop()));
+  assert.equal(
+    (await admin.tsctl('stack deploy --no-resolve-image -c - shop', { services: { db: service() } })).code,
+    0,
+  );
+  const { code, err } = await broken.tsctl(`service update -d --label-add ${from}=none shop_db`);
+  assert.equal(code, 0, err);
+  assert.match(err, /warning: the new network policy was not checked .*: the list is broken/);
+  assert.equal(rules(), 'none');
+});
