@@ -1,19 +1,26 @@
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { optionsOf, type Node, type Task } from '../../proto/model/index.ts';
 import { volumeOptionsOf } from '../../proto/model/data/replication-options.ts';
-import { lacksVote } from '../../proto/model/health/node-fault.ts';
+import { sicknessOf } from '../../proto/model/health/conditions.ts';
+import { describeFault } from '../../proto/model/health/faults/fault.ts';
 import { isServing } from '../../proto/model/services/task-status.ts';
 
 /**
- * Describes why a node cannot be relied on at this instant. Commands that stop or remove nodes cannot wait for the leader's list, which
- * reports these states as `node-down`, `manager-unreachable` and `manager-not-voting` once they last.
+ * Describes why a node cannot be relied on at this instant. The node must come from the leader's API, which alone fills in `reachability`.
+ * The list of problems cannot take this function's place: stopping a host needs proof that the others work, and the list has no entry for
+ * a node whose state is unknown, as after an election.
  */
-export function nodeProblem(node: Node): string | undefined {
-  const { description, status } = node;
-  const { hostname } = description;
+export function nodeProblem({ description: { hostname }, status, spec, manager }: Node): string | undefined {
   if (status.state !== 'READY') return `${hostname} is not ready${status.message && ` (${status.message})`}`;
   if (status.shutdown !== undefined) return `${hostname} is shutting down`;
-  return lacksVote(node) ? `the manager on ${hostname} is not voting` : undefined;
+  const votes = manager?.voter === true && manager.reachability !== 'UNREACHABLE';
+  return spec.role === 'MANAGER' && !votes ? `the manager on ${hostname} is not voting` : undefined;
+}
+
+/** Describes why an upgrade or a reboot has not left a node working. A sick node still votes, so counts of the quorum use `nodeProblem`. */
+export function recoveryProblem(node: Node): string | undefined {
+  const [fault] = sicknessOf(node);
+  return nodeProblem(node) ?? (fault && `${node.description.hostname} is sick: ${describeFault(fault)}`);
 }
 
 export function slotOf({ serviceName, slot, nodeId }: Task): string {

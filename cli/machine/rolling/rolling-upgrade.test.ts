@@ -6,7 +6,7 @@ import { rollBackInTurn, upgradeInTurn } from './rolling-upgrade.ts';
 import { incompleteGroup } from '../testing/incomplete-group.ts';
 import { quietIo } from '../testing/quiet-io.ts';
 
-type Fault = 'down' | 'not voting' | 'no session' | 'unhealthy task' | 'failed install';
+type Fault = 'sick' | 'unreachable' | 'down' | 'not voting' | 'no session' | 'unhealthy task' | 'failed install';
 
 /** A cluster in which `fault` strikes the follower when it is upgraded. */
 class Cluster {
@@ -19,12 +19,17 @@ class Cluster {
       const fault = id === 'follower' ? this.fault : undefined;
       const manager = {
         spec: { role: 'MANAGER' },
-        manager: { leader: id === 'leader', voter: fault !== 'not voting' },
+        manager: {
+          leader: id === 'leader',
+          voter: fault !== 'not voting',
+          reachability: fault === 'unreachable' ? 'UNREACHABLE' : 'REACHABLE',
+        },
       } as const;
       const status = { state: fault === 'down' ? 'DOWN' : 'READY' } as const;
+      const conditions = fault === 'sick' ? [{ kind: 'runtime-broken', params: { error: 'no crun' } }] : [];
       return decode(
         'Node',
-        encode('Node', { id, description: { hostname: id }, status, ...(id !== 'worker' && manager) }),
+        encode('Node', { id, description: { hostname: id, conditions }, status, ...(id !== 'worker' && manager) }),
       );
     });
   }
@@ -84,6 +89,8 @@ test('takes a snapshot, then upgrades followers, the leader and workers', async 
 for (const [fault, reason] of [
   ['down', 'follower is not ready'],
   ['not voting', 'not voting'],
+  ['unreachable', 'not voting'],
+  ['sick', 'follower is sick: .*no crun'],
   ['no session', 'not connected'],
   ['unhealthy task', 'task db.1 is not healthy'],
   ['failed install', 'no space left'],
@@ -94,6 +101,12 @@ for (const [fault, reason] of [
     assert.deepEqual(cluster.steps, ['snapshot', 'follower']);
   });
 }
+
+test('a sick host does not hold up the upgrade that repairs it', async () => {
+  const cluster = Object.assign(new Cluster(), { fault: 'sick' });
+  await cluster.upgrade();
+  assert.deepEqual(cluster.steps, ['snapshot', 'follower', 'leader', 'worker']);
+});
 
 test('upgrades nothing without a snapshot', async () => {
   const cluster = new Cluster();

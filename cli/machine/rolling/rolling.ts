@@ -5,7 +5,7 @@ import { waitsOnNode } from '../../../proto/model/services/member-groups.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Io } from '../../base/io.ts';
 import { waitUntilClear, withProgress, type Report } from '../fleet.ts';
-import { nodeProblem, taskProblem } from '../health.ts';
+import { nodeProblem, recoveryProblem, taskProblem } from '../health.ts';
 
 export interface RollingCluster {
   nodes(): Promise<Node[]>;
@@ -57,23 +57,32 @@ export class HealthGate {
    * Says why no host may be taken out of service now, if there is a reason. If there is only one target, its own problems are ignored,
    * because the command may be what repairs it.
    */
-  obstacle(): Promise<string | undefined> {
-    return this.#nodeProblem(this.#nodeIds.length === 1 ? this.#nodeIds[0] : undefined);
+  async obstacle(): Promise<string | undefined> {
+    const exceptId = this.#nodeIds.length === 1 ? this.#nodeIds[0] : undefined;
+    return (await this.#nodes())
+      .filter(({ id }) => id !== exceptId)
+      .map(nodeProblem)
+      .find(Boolean);
   }
 
-  /** Waits until the node answers, the nodes are healthy, and `slots`, which were serving on the node before, are serving again. */
+  /**
+   * Waits until the node answers and is not sick, the nodes are healthy, and `slots`, which were serving on the node before, are serving
+   * again. Other nodes may be sick, because the command may be what repairs them.
+   */
   waitForRecovery(io: Io, { id }: Node, slots: readonly string[], options: RollingOptions): Promise<void> {
     return waitUntilClear(io, options, async () => {
       await this.#cluster.ping(id);
-      return (await this.#nodeProblem()) ?? taskProblem(slots, await this.#cluster.tasks());
+      const problems = (await this.#nodes()).map((node) =>
+        node.id === id ? recoveryProblem(node) : nodeProblem(node),
+      );
+      return problems.find(Boolean) ?? taskProblem(slots, await this.#cluster.tasks());
     });
   }
 
-  async #nodeProblem(exceptId?: string): Promise<string | undefined> {
-    return (await this.#cluster.nodes())
-      .filter(({ id, spec }) => (spec.role === 'MANAGER' || this.#nodeIds.includes(id)) && id !== exceptId)
-      .map(nodeProblem)
-      .find(Boolean);
+  async #nodes(): Promise<Node[]> {
+    return (await this.#cluster.nodes()).filter(
+      ({ id, spec }) => spec.role === 'MANAGER' || this.#nodeIds.includes(id),
+    );
   }
 }
 

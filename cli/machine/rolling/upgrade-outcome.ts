@@ -1,7 +1,7 @@
 import { buildName } from '../../../proto/base/version.ts';
 import { unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
 import type { Node } from '../../../proto/model/index.ts';
-import { nodeProblem } from '../health.ts';
+import { recoveryProblem } from '../health.ts';
 
 interface UpgradeRun {
   readonly before: readonly Node[];
@@ -22,7 +22,7 @@ export function outcomeOf({ before, after, wasUnfinished, isTrial }: UpgradeRun)
   if (isTrial || states.includes('trial')) return 'wait';
   if (!wasUnfinished && !before.some(unfinishedUpgradeOf)) return 'finish';
   const builds = new Set(nodes.map(({ description }) => buildName(description)));
-  return builds.size === 1 && !nodes.some(nodeProblem) ? 'finish' : 'wait';
+  return builds.size === 1 && !nodes.some(recoveryProblem) ? 'finish' : 'wait';
 }
 
 /** The hostnames of the nodes that an unfinished upgrade has not reached. */

@@ -1,7 +1,7 @@
 /** Detects the unfinished states of a cluster: a promotion, an upgrade, or encryption that was asked for but is not in effect. */
 import { listSome } from '../../../proto/base/text/list-some.ts';
 import { unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
-import { lacksVote } from '../../../proto/model/health/node-fault.ts';
+import type { Node } from '../../../proto/model/index.ts';
 import { hasInactiveEncryption, isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { covered, flapMs, nameOf, suggest, type Check } from '../check.ts';
@@ -11,6 +11,10 @@ import { memberOf } from './nodes.ts';
 const promotionMs = 120_000;
 /** How long an upgrade of all nodes may take before it counts as unfinished. */
 const upgradeMs = 30 * 60_000;
+
+function lacksVote({ spec, manager }: Node): boolean {
+  return spec.role === 'MANAGER' && manager?.voter !== true;
+}
 
 export const managerNotVoting: Check = {
   kind: 'manager-not-voting',

@@ -46,7 +46,7 @@ const commands = {
     'stack ps shop',
   ],
   'tasks of blog': ['service ls --filter name=blog', 'stack ps blog'],
-  'node a': ['node ls', 'node inspect --pretty a'],
+  'node a': ['node ls', 'machine ls', 'node inspect --pretty a'],
   'node b': ['node inspect --pretty b'],
   ...Object.fromEntries(sources.map((name) => [`volume ${name}`, [`volume ls --cluster --filter name=${name}`]])),
   certificates: ['ingress cert ls'],

@@ -11,7 +11,7 @@ import type { Context } from '../../../context.ts';
 import { collectFacts, requireUnlocked, type Facts } from '../../../machine/checks/facts.ts';
 import { clientPath } from '../../../machine/client-path.ts';
 import { Fleet, throwFailures, withProgress } from '../../../machine/fleet.ts';
-import { nodeProblem } from '../../../machine/health.ts';
+import { recoveryProblem } from '../../../machine/health.ts';
 import type { Host } from '../../../machine/host.ts';
 import { Installer } from '../../../machine/installer.ts';
 import { rollbackCommand } from '../../../machine/rolling/rollback-outcome.ts';
@@ -47,7 +47,7 @@ export async function upgrade(context: Context, references: readonly string[], f
     const node = nodeOf(host, facts, nodes);
     requireUpgradable(host, node, flags);
     // Stop if an already upgraded node is unhealthy, so that a rerun does not skip the host at which the previous run stopped.
-    const problem = outdated.has(host) ? undefined : nodeProblem(node);
+    const problem = outdated.has(host) ? undefined : recoveryProblem(node);
     if (problem !== undefined) throw new AppError('failedPrecondition', `${problem}; no host was upgraded`);
     const install: UpgradeTarget['install'] = (report) => installer.install(host, facts, report, keptFor(node, flags));
     if (outdated.has(host)) targets.set(node.id, { name: host.name, node, install });
