@@ -1,5 +1,4 @@
 /** Pure functions that compute the state of every route and ingress node, as users see it. */
-import { earlierRelease } from '../../proto/model/health/request-health.ts';
 import { command } from '../../proto/base/text/command-line.ts';
 import { listSome } from '../../proto/base/text/list-some.ts';
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
@@ -53,10 +52,7 @@ export function ingressOverview(
     const { id, spec } = service;
     const counts = countTasks(view, service);
     const tasks = judgeTasks(view, service, nowMs);
-    const entry = problems.find(
-      ({ kind, serviceIds, wait }) =>
-        kind.startsWith('requests-') && serviceIds.includes(id) && !wait?.startsWith(earlierRelease),
-    );
+    const entry = problems.find((one) => one.serviceIds.includes(id) && harmsRequests(one));
     const ofRequests: RouteFault | undefined = entry && { health: 'degraded', error: entry.cause };
     const probing = awaitsVerdict(view.tasksOfService(id), proxies);
     const common = { serviceId: id, service: spec.name, stack: ownerOf(spec), ...counts };
@@ -108,6 +104,12 @@ export function ingressOverview(
   // `judgeNodes` must not see these errors, because it would call every route down if all proxies were blocked.
   const shown = nodes.map((node) => withBlockedPorts(node, problems));
   return { settings: { ...settings, acmeEabKey: '' }, routes, nodes: shown };
+}
+
+/** Whether an entry says that requests fail or are slow now. One that only says to watch the statistics is about earlier requests. */
+function harmsRequests({ kind, wait, remedy }: OpenProblem): boolean {
+  const isOver = wait !== undefined && remedy?.kind === 'service stats';
+  return (kind === 'requests-failing' || kind === 'requests-slow') && !isOver;
 }
 
 /** All routes that a service's labels declare, including those that are not served. */

@@ -1,6 +1,7 @@
 import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { concernsService } from '../../../proto/model/health/problem-scope.ts';
+import type { RemedyKind } from '../../../proto/model/health/remedy.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
@@ -52,13 +53,16 @@ export function noteEntries(
   for (const line of drawEntries(entries, style).slice(0, -1)) note(io, line);
 }
 
+/** The commands that print entries, and that an entry may suggest without arguments. */
+const overviews: readonly string[] = ['backup ls', 'ingress ip ls', 'node ls'] satisfies RemedyKind[];
+
 /**
  * Whether an entry says to run a command, and not only to watch with it. `doctor` prints only the entries of the hosts that it has examined,
  * so the host that an entry names makes no difference.
  */
-function suggests({ command, wait }: OpenProblem, name: string): boolean {
-  if (wait !== undefined) return false;
-  return command === `tsctl ${name}` || (name === 'doctor' && command.startsWith('tsctl doctor '));
+function suggests({ remedy, wait }: OpenProblem, name: string): boolean {
+  if (wait !== undefined || remedy?.kind !== name) return false;
+  return name === 'doctor' || (overviews.includes(name) && remedy.args.length === 0);
 }
 
 /** Prints the problems and risks that a view selects from the leader's list. */
