@@ -41,6 +41,8 @@ export interface Volume {
   readonly stack?: string | undefined;
   readonly services: readonly string[];
   readonly verdict: Rated;
+  /** Set if `verdict` says that the volume is in a backup, or was left out on purpose. */
+  readonly coverage?: 'backed up' | 'left out' | undefined;
   readonly reasons: readonly string[];
   readonly standbys: readonly (Rated & { readonly host: string })[];
   readonly backup: Rated & { readonly atMs?: number | undefined; readonly bytes?: number | undefined };

@@ -15,7 +15,6 @@ import type { Query, Source, Tables } from '../routes.ts';
 import type { Domain, FloatingIp, LogBatch, LogQuery, Resources, Timeline, Volumes } from '../tables-api.ts';
 import { byName } from '../view/text.ts';
 import { describeDomain, describeFloatingIp } from './domains.ts';
-import { isOfBackups, withFailedServices } from './failed-backups.ts';
 import { Feeds } from './feeds.ts';
 import { readLog, searchLog } from './log-search.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
@@ -122,15 +121,8 @@ export class ClusterSource implements Source, Tables {
     const list = await this.#control.service('Notifications').listProblems({}, problemsOptions).catch(ifTooOld);
     if (list === undefined)
       throw new AppError('unsupported', 'the managers are too old to list problems; upgrade them');
-    const backups = list.problems.some(isOfBackups)
-      ? await this.#control
-          .service('Backups')
-          .getBackups({}, callOptions)
-          .catch(() => undefined)
-      : undefined;
-    const services = [...this.#services.values()];
     return {
-      problems: list.problems.map((one) => withFailedServices(describeProblem(one), backups?.runs ?? [], services)),
+      problems: list.problems.map(describeProblem),
       risks: list.risks.map(describeProblem),
       acknowledged: list.acknowledged.map(describeProblem),
       unchecked: list.unchecked,

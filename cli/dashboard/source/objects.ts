@@ -1,4 +1,6 @@
 import { describeCrashLoop } from '../../../proto/model/services/crash-loop.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
+import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { layoutOf, observedLayout } from '../../../proto/model/network/layout.ts';
@@ -8,7 +10,7 @@ import { hidden, isVisibleLabel } from '../../../proto/model/stacks/hidden-value
 import { formatRule } from '../../../proto/model/network/policy-labels.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/services/task-status.ts';
+import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import { formatPorts } from '../../../proto/model/network/port-range.ts';
 import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
@@ -27,9 +29,6 @@ export interface StoredObjects {
   readonly lacksQuorum?: boolean;
 }
 
-/** How long a task may be without a node before the page shows it as blocked, even if the leader has not marked it so. */
-const placementMsMax = 5000;
-
 /** Selects the fields that the page shows, and puts each object's state into words. Faults of services and hosts are left to the leader. */
 export function describeObjects(
   objects: StoredObjects,
@@ -44,7 +43,7 @@ export function describeObjects(
       service,
       tasks: currentTasks(service, stored.get(service.id) ?? []).map(({ task, previous }) => ({
         task,
-        ...taskStatus(task, previous, downIds, nowMs),
+        ...taskStatus(task, previous, { downIds, nowMs, isOfJob: isJob(service.spec.mode) }),
       })),
     }));
   return {
@@ -80,6 +79,7 @@ function describeNode({ id, description, spec, status, manager }: Node): api.Hos
     if (status.state === 'DOWN') return { state: 'down', health: 'failed' };
     if (status.state !== 'READY') return { state: 'unknown', health: 'unknown' };
     if (manager?.reachability === 'UNREACHABLE') return { state: 'unreachable', health: 'unknown' };
+    if (isSick({ description })) return { state: 'sick', health: 'unknown' };
     if (description.diskPressure) return { state: 'low on disk', health: 'unknown' };
     return { state: spec.availability === 'ACTIVE' ? 'ready' : words(spec.availability), health: 'ok' };
   };
@@ -118,8 +118,7 @@ function currentTasks({ spec }: Service, tasks: readonly Task[]): { task: Task; 
 function taskStatus(
   task: Task,
   previous: Task | undefined,
-  downIds: ReadonlySet<string>,
-  nowMs: number,
+  { downIds, nowMs, isOfJob }: { downIds: ReadonlySet<string>; nowMs: number; isOfJob: boolean },
 ): Pick<api.Task, 'state' | 'health' | 'message'> {
   const { status } = task;
   const state = words(status.state);
@@ -136,11 +135,11 @@ function taskStatus(
       message: [loop, previous?.status.error].filter(Boolean).join('; '),
     };
   if (previous && hasFailed(previous)) return { state: 'restarting', health: 'failed', message: factOf(previous) };
-  const isOverdue = isUnplaced(task) && nowMs - task.createdAtMs > placementMsMax;
-  // A task with `stopFirst` does not count as blocked, because it only waits for its predecessor to stop.
-  const isBlocked = (status.blocked === true || isOverdue) && !task.storage?.stopFirst;
-  const isStuck = status.checkFailure !== undefined || (status.state === 'STARTING' && status.error !== '');
-  return { state, health: isBlocked || isStuck ? 'degraded' : 'unknown', message: factOf(task) };
+  // A task with `stopFirst` only waits for its predecessor to stop.
+  const isFaulty = slotFaults([task], { nodeOf: () => undefined, nowMs, isJob: isOfJob }).some(
+    ({ kind }) => kind !== 'unplaced' || !task.storage?.stopFirst,
+  );
+  return { state, health: isFaulty ? 'degraded' : 'unknown', message: factOf(task) };
 }
 
 /** A task's message without its stored advice, which may offer more than the list of problems does. */

@@ -69,10 +69,16 @@ test('a starting task is no fault, but a crashing or unschedulable one is, and i
   assert.equal(rate(failed, running), '2/2 running ok');
   assert.equal(rate(running, { ...failed, slot: 3 }), '2/2 running ok');
   assert.equal(rate({ createdAtMs: 59_000, status: { state: 'PENDING' } }), '1/2 running unknown');
-  assert.equal(rate({ status: { state: 'PENDING', message: 'no suitable node' } }), '1/2 running degraded');
+  assert.equal(
+    rate({ status: { state: 'PENDING', blocked: true, message: 'no suitable node' } }),
+    '1/2 running degraded',
+  );
   assert.equal(rate({ status: { state: 'PENDING', blocked: false } }), '1/2 running unknown');
   assert.equal(rate({ createdAtMs: 59_000, status: { state: 'PENDING', blocked: true } }), '1/2 running degraded');
-  assert.equal(rate({ status: { state: 'PENDING' }, storage: { stopFirst: true } }), '1/2 running unknown');
+  assert.equal(
+    rate({ status: { state: 'PENDING', blocked: true }, storage: { stopFirst: true } }),
+    '1/2 running unknown',
+  );
   assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running failed');
   assert.equal(rate(failed), '1/2 running failed');
   assert.equal(rate({ status: { state: 'STARTING' } }), '1/2 running unknown');
@@ -230,6 +236,15 @@ test('a service has its domains', () => {
   const objects = objectsWith(running);
   for (const { spec } of objects.services) spec.labels['tallship.domain'] = 'A.test,b.test/api';
   assert.deepEqual(describeObjects(objects, 0).services[0]?.domains, ['a.test', 'b.test/api']);
+});
+
+test('a sick host is not shown as ready, even without the list', () => {
+  const objects = objectsWith();
+  objects.nodes[0]?.description.conditions.push({ kind: 'runtime-broken', params: { error: 'no crun' } });
+  assert.deepEqual(
+    describeObjects(objects, 0).hosts.map(({ state, health }) => `${state} ${health}`),
+    ['sick unknown', 'ready ok'],
+  );
 });
 
 test('a task in a crash loop is shown as such', () => {

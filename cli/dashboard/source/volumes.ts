@@ -140,12 +140,13 @@ function describeVolume(
   const hasBackup = backup.shown.atMs !== undefined;
   const isBeside = hasBackup && !hasCopy && backupHost === hostname;
   const known = [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean);
-  const verdict = (): Rated => {
-    if (use?.exclusion && backup.problem && standbys.length === 0) return unknown('Left out');
+  const rate = (): Pick<Volume, 'verdict' | 'coverage'> => {
+    if (use?.exclusion && backup.problem && standbys.length === 0)
+      return { verdict: unknown('Left out'), coverage: 'left out' };
     // A standby copy is no backup, because an accidental deletion is replicated to the standby within seconds.
-    if (!hasBackup) return unknown(hasCopy ? 'No backup' : 'Unprotected');
+    if (!hasBackup) return { verdict: unknown(hasCopy ? 'No backup' : 'Unprotected') };
     const isSound = known.length === 0 && !use?.problems.length;
-    return (isSound ? ok : unknown)(hasCopy ? 'Copied, backed up' : 'Backed up');
+    return { verdict: (isSound ? ok : unknown)(hasCopy ? 'Copied, backed up' : 'Backed up'), coverage: 'backed up' };
   };
   // Leave the advice for lost data to the list of problems, which knows whether the host answers and whether a restore can work.
   const problems = use?.fact === undefined ? (use?.problems ?? []) : use.problems.with(0, use.fact);
@@ -153,7 +154,7 @@ function describeVolume(
   const reasons = ofCopies.length > 0 || (hasBackup && backup.problem) ? known : [...known, ...problems];
   // Go by the name too, because older managers do not report leftovers.
   const isSetAside = leftover?.kind === 'set-aside' || (services.length === 0 && parseSetAside(source) !== undefined);
-  const state = states[status] ?? (isSetAside ? setAside : { verdict: verdict(), reasons });
+  const state = states[status] ?? (isSetAside ? setAside : { ...rate(), reasons });
   const ofLeftover = [...(leftover?.kind === 'unused' ? ['No service mounts it'] : []), ...(leftover?.warnings ?? [])];
   return {
     name: use?.isAnonymous ? `${use.service}:${use.target}` : source,
@@ -163,7 +164,7 @@ function describeVolume(
     services,
     standbys: standbys.map(({ shown }) => shown),
     backup: backup.shown,
-    verdict: state.verdict,
+    ...state,
     reasons: [...state.reasons, ...ofLeftover, ...(use?.otherData ?? [])],
   };
 }

@@ -45,15 +45,16 @@ export function volumeRow(volume: Volume, list: Listed, services: readonly Named
     if (backupFaults.has(entry.kind)) return false;
     if (concernsVolume(entry, volume.source, hostnames) || concernsVolume(entry, volume.name, [])) return true;
     // These entries are about the data of a group of services, and name only the services.
-    if (entry.kind === 'no-backup') return !hasBackup && volume.verdict.text !== 'Left out' && isOfUsers(entry);
+    if (entry.kind === 'no-backup') return !hasBackup && volume.coverage !== 'left out' && isOfUsers(entry);
     if (entry.kind === 'backup-on-same-host') return hasBackup && isOfUsers(entry);
     return /^(lost-writes|failover-unready)$/.test(entry.kind) && isOfUsers(entry);
   };
-  // A failed backup that names services has saved the other volumes.
-  const ofBackup = ofBackups(list).filter(
-    (entry) => hasBackup && (entry.serviceIds.length === 0 || (isOfUsers(entry) && volume.verdict.health !== 'ok')),
-  );
-  const faults = /backed up$/i.test(volume.verdict.text) ? ofBackup.filter((entry) => problems.includes(entry)) : [];
+  // A failed backup that names volumes has saved the others.
+  const ofBackup = ofBackups(list).filter(({ affected }) => {
+    const { volumes = [] } = { ...affected };
+    return hasBackup && (volumes.length === 0 || (volumes.includes(volume.source) && volume.verdict.health !== 'ok'));
+  });
+  const faults = volume.coverage === 'backed up' ? ofBackup.filter((entry) => problems.includes(entry)) : [];
   const [fault] = [...backupFaults].flatMap(([kind, text]) =>
     faults.filter((entry) => entry.kind === kind).map(({ health }) => ({ text, health })),
   );

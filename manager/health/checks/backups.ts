@@ -115,6 +115,7 @@ function describe(
     title: 'backups are late or failing',
     cause,
     causedBy,
+    volumes: last?.error === '' ? failed.flatMap(({ sources }) => sources.map(({ source }) => source)) : [],
     ...(isOrphaned && { withoutRestore: 'the last backup lacks the data of a node that was removed' }),
   };
   const host = lostRepositoryHost(view);

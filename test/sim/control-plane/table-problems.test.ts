@@ -46,6 +46,7 @@ test('each stack sees only its own backup failures, and missing data hides no ot
   assert.deepEqual(entryOf('crm'), ['dump of crm_db: exit 1', show, undefined]);
   assert.deepEqual(entryOf('gone'), [`data: ${lost.error}`, 'tsctl backup restore data', undefined]);
   assert.equal(entryOf('shop'), undefined);
+  assert.deepEqual(notified.problems().find(({ kind }) => kind === 'backup-failed')?.affected?.volumes, ['data']);
   assert.equal(notified.payloads().find(({ kind }) => kind === 'backup-failed')?.command, show);
   const Backups = { GetBackups: async () => ({ runs: store.view().list('BACKUP_RUN') }) };
   const cli = await attachCli(data.sim, { Backups } as unknown as Implementations);
@@ -90,7 +91,7 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
   };
   const scopes: Record<string, object> = {
     'disk-low': { nodeIds: ['n'] },
-    'proxy-failed': { command: 'tsctl ingress nodes' },
+    'proxy-failed': { command: 'tsctl node ls', remedy: { kind: 'node ls' } },
     'certificate-expiring': { serviceIds: ['a'], severity: 'critical' },
   };
   const problems = Object.values(kinds).map((kind) => ({ id: kind, kind, title: `title of ${kind}`, ...scopes[kind] }));
@@ -117,8 +118,8 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
     const titles = [kind, ...(command === 'node ls' ? ['proxy-failed'] : [])].map((one) => `title of ${one}`);
     assert.deepEqual([code, err.match(/title of \S+/g)], [0, titles], `${command}: ${err}`);
   }
-  assert.match((await cli.tsctl('node ls')).err, /run: tsctl ingress nodes/);
-  assert.doesNotMatch((await cli.tsctl('ingress nodes')).err, /run:/);
+  assert.match((await cli.tsctl('ingress nodes')).err, /run: tsctl node ls/);
+  assert.doesNotMatch((await cli.tsctl('node ls')).err, /run: tsctl/);
   assert.equal((await cli.tsctl('node ls -q')).err, '');
   const { out } = await cli.tsctl('ingress ls');
   assert.match(out, /^expired.test +web +down .*title of certificate-expiring/m);

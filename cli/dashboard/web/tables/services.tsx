@@ -86,9 +86,12 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
       cell: ({ id, image, progress }) => {
         const risks = <Titles entries={ofService(page.list?.risks ?? [], id)} />;
         if (progress) return [<RolloutBar progress={progress} />, risks];
-        const fault = page.model.tasksOf(id).find(isFaulty);
         const [problem] = ofService(page.list?.problems ?? [], id);
-        const reason = fault ? [fault.state, fault.message].filter(Boolean).join(': ') : problem?.title;
+        // A task's stored message stands in only while the list is unknown.
+        const task = page.list === undefined ? page.model.tasksOf(id).find(isFaulty) : undefined;
+        const reason = (problem ? [problem.title, problem.cause] : [task?.state, task?.message])
+          .filter(Boolean)
+          .join(': ');
         // Replace the image's registry and path with an ellipsis, because the end of the name is the most informative part.
         return [
           <div title={image}>{image.replace(/^[^/]*[.:].*\//, '…/')}</div>,
