@@ -28,6 +28,17 @@ test('paths export only what was measured, with escaped labels', async () => {
   ]);
 });
 
+test('requests without an answer are a result of their own, and in no status class', () => {
+  const total = { requests: 12, errors: 5, unanswered: 3 };
+  const stats = { serviceId: 'a', service: 'web', responses: [0, 7, 0, 0, 2], latencies: [], tasks: {}, total };
+  assert.deepEqual(requestMetrics([stats]).match(/(result="\w+"|code="5xx")} \d+/g), [
+    'code="5xx"} 2',
+    'result="ok"} 7',
+    'result="error"} 2',
+    'result="unanswered"} 3',
+  ]);
+});
+
 test('requests are a counter by status class and a cumulative histogram', () => {
   const totals = [{ serviceId: 'a', service: 'web', responses: [0, 7], latencies: [1, 0, 6], tasks: {} }];
   const lines = requestMetrics(totals).replaceAll('tallship_ingress_', '').split('\n');

@@ -1,6 +1,12 @@
-import { latencyBoundsMs, statusClasses, type RequestStats } from '../../proto/model/routes/request-stats.ts';
+import {
+  countRequests,
+  latencyBoundsMs,
+  statusClasses,
+  type RequestStats,
+} from '../../proto/model/routes/request-stats.ts';
 
 const requests = 'tallship_ingress_requests_total';
+const results = 'tallship_ingress_request_results_total';
 const latency = 'tallship_ingress_response_seconds';
 const bounds = [...latencyBoundsMs.map((ms) => ms / 1000), '+Inf'];
 
@@ -17,6 +23,14 @@ export function requestMetrics(totals: readonly RequestStats[]): string {
     ...totals.flatMap(({ service, responses }) =>
       statusClasses.map((code, at) => `${requests}{service="${service}",code="${code}"} ${responses[at] ?? 0}`),
     ),
+    `# HELP ${results} Requests by their result: \`ok\`, or failed with an \`error\` or \`unanswered\``,
+    `# TYPE ${results} counter`,
+    ...totals.flatMap((stats) => {
+      const { requests: all, errors, unanswered = 0 } = countRequests(stats);
+      return Object.entries({ ok: all - errors, error: errors - unanswered, unanswered }).map(
+        ([result, count]) => `${results}{service="${stats.service}",result="${result}"} ${count}`,
+      );
+    }),
     `# HELP ${latency} Time until a task's response headers arrived`,
     `# TYPE ${latency} histogram`,
     ...totals.flatMap(({ service, latencies }) => {

@@ -7,8 +7,8 @@ export interface Traffic<Row extends Flow = Flow> {
   /** The flows, summed by service. */
   readonly flows: readonly Row[];
   /**
-   * The requests that the ingress proxies sent to each service. The proxies' connections are not among the flows. `errors` counts responses
-   * with a 5xx status.
+   * The requests that the ingress proxies sent to each service. The proxies' connections are not among the flows. `errors` counts those
+   * with a 5xx status or no answer.
    */
   readonly requests: readonly { readonly service: string; readonly requests: number; readonly errors: number }[];
   /** The reasons why the traffic data may be incomplete. */
@@ -26,5 +26,5 @@ export interface TrafficFilter {
 export const proxyName = 'ingress proxy';
 
 export function describeRequests({ requests, errors }: Traffic['requests'][number]): string {
-  return `${requests} ${requests === 1 ? 'request' : 'requests'}${errors === 0 ? '' : `, ${errors} with a 5xx status`}`;
+  return `${requests} ${requests === 1 ? 'request' : 'requests'}${errors === 0 ? '' : `, ${errors} failed`}`;
 }

@@ -1,4 +1,5 @@
 import { reportPeriodMs, type ContainerStats, type NodeReport } from '../../proto/model/health/telemetry.ts';
+import { countRequests } from '../../proto/model/routes/request-stats.ts';
 
 const samplesMax = 3;
 /** The period over which load is averaged. A node that has sent no report in this period counts as silent. */
@@ -13,7 +14,7 @@ export interface Sample {
   readonly durationMs: number;
   /** The CPU and memory usage of each task, by task ID. */
   readonly tasks: ReadonlyMap<string, Pick<ContainerStats, 'cpuCores' | 'memoryBytes'>>;
-  /** The number of requests that the node's proxy answered, by service name. */
+  /** The number of requests that the node's proxy got, answered or not, by service name. */
   readonly requests: ReadonlyMap<string, number>;
 }
 
@@ -32,7 +33,7 @@ export class Samples {
       receivedAtMs: nowMs,
       durationMs: Math.max(1000, endMs - startMs),
       tasks: new Map(containers.filter(({ service }) => isWanted(service)).map((one) => [one.taskId, one])),
-      requests: new Map(requests.map(({ service, responses }) => [service, responses.reduce((a, b) => a + b, 0)])),
+      requests: new Map(requests.map((stats) => [stats.service, countRequests(stats).requests])),
     };
     this.#byNode.set(nodeId, [...this.recent(nodeId, nowMs), sample].slice(-samplesMax));
   }

@@ -1,7 +1,7 @@
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countResponses, isFailing } from '../../proto/model/health/request-health.ts';
+import { addCounts, isFailing, withoutUnanswered } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import type { RequestStats } from '../../proto/model/routes/request-stats.ts';
+import { countRequests, type RequestStats } from '../../proto/model/routes/request-stats.ts';
 
 /** How long after an outage the requests are judged here. By then, the service's history has enough of them to show an incident. */
 const watchMs = 75_000;
@@ -37,11 +37,13 @@ export class Aftermath {
   }
 
   add(requests: readonly RequestStats[], nowMs: number): void {
-    for (const { serviceId, responses } of requests) {
+    for (const stats of requests) {
+      const { serviceId } = stats;
       const watched = this.#services.get(serviceId);
       if (watched === undefined) continue;
       if (Math.abs(nowMs - watched.outageAtMs) > (watched.hasFailed ? watchMs : startMs)) this.forget(serviceId);
-      else watched.reports.push({ atMs: nowMs, counts: countResponses(responses) });
+      // Only the service's past can tell whether its unanswered requests are a fault.
+      else watched.reports.push({ atMs: nowMs, counts: withoutUnanswered(countRequests(stats)) });
     }
   }
 

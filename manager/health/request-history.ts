@@ -1,8 +1,7 @@
-import { addCounts, countResponses, noRequests } from '../../proto/model/health/request-health.ts';
+import { addCounts, noRequests } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { OpenRequests } from '../../proto/model/routes/open-requests.ts';
-import { addLatencies, latencyBoundsMs, type RequestStats } from '../../proto/model/routes/request-stats.ts';
+import { countRequests, type RequestStats } from '../../proto/model/routes/request-stats.ts';
 
 /** Reads the statistics reports that this manager has stored since a time. */
 export type PastReports = (sinceMs: number) => AsyncIterable<NodeReport>;
@@ -20,16 +19,9 @@ export const pastMs = 6 * 3600_000;
 export const detailMs = 30 * 60_000;
 const coarseMs = 10 * 60_000;
 
-/** A report's latencies, with its abandoned requests and `hanging` others in the slowest bucket. */
-function latenciesOf({ latencies, abandoned = 0 }: RequestStats, hanging = 0): readonly number[] {
-  const unanswered = abandoned + hanging;
-  return unanswered === 0 ? latencies : addLatencies(latencies, [...latencyBoundsMs.map(() => 0), unanswered]);
-}
-
 /** Sums each service's requests over all proxies. Reports are timed on arrival, so the nodes' clocks do not matter. */
 export class RequestHistory {
   readonly #services = new Map<string, Map<number, Bucket>>();
-  readonly #open = new OpenRequests();
   #pastReports: PastReports | undefined;
   #firstReportAtMs = Infinity;
   #compactedAtMs = 0;
@@ -40,18 +32,9 @@ export class RequestHistory {
     this.#pastReports = pastReports;
   }
 
-  add(requests: readonly RequestStats[], nowMs: number, nodeId = ''): void {
-    // Requests hang if more are open than at any recent time. Long polls that reconnect after a restart only return to their old number.
-    const hanging = this.#open.observe(nodeId, requests, nowMs);
+  add(requests: readonly RequestStats[], nowMs: number): void {
     this.#firstReportAtMs = Math.min(this.#firstReportAtMs, nowMs);
-    for (const stats of requests)
-      this.#add(
-        stats.serviceId,
-        nowMs,
-        nowMs,
-        countResponses(stats.responses),
-        latenciesOf(stats, hanging.get(stats.serviceId)),
-      );
+    for (const stats of requests) this.#add(stats.serviceId, nowMs, nowMs, countRequests(stats), stats.latencies);
     if (Math.abs(nowMs - this.#compactedAtMs) >= coarseMs) this.#compact(nowMs);
   }
 
@@ -72,7 +55,7 @@ export class RequestHistory {
     try {
       for await (const { endMs, requests } of pastReports(nowMs - pastMs))
         for (const stats of endMs <= untilMs ? requests : [])
-          this.#add(stats.serviceId, endMs, nowMs, countResponses(stats.responses), latenciesOf(stats));
+          this.#add(stats.serviceId, endMs, nowMs, countRequests(stats), stats.latencies);
     } catch {
       // Go on without the stored reports, which need the event bus. The new reports build up a past of their own.
     } finally {

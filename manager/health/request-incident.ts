@@ -8,10 +8,12 @@ import {
   isElevated,
   isFailing,
   isSlowed,
+  isUsuallyUnanswered,
   isWorse,
   noRequests,
   requestsMin,
   slowMsOf,
+  withoutUnanswered,
 } from '../../proto/model/health/request-health.ts';
 import { detailMs, pastMs, type Bucket } from './request-history.ts';
 
@@ -24,8 +26,14 @@ export interface Measure {
   readonly slowMs?: number;
 }
 
+interface Window {
+  readonly buckets: readonly Bucket[];
+  readonly startMs: number;
+  readonly periodMs: number;
+}
+
 /** Derives a measure from the buckets that are older than a window. Undefined if they are too few for that. */
-export type Symptom = (past: readonly Bucket[], untilMs: number) => Measure | undefined;
+export type Symptom = (past: readonly Bucket[], window: Window) => Measure | undefined;
 
 export interface Incident {
   readonly startMs: number;
@@ -43,21 +51,27 @@ const slices = { count: 6, badMin: 4, spanMin: 5 };
 const recoveryMs = 60_000;
 /** On a quiet service, an incident ends only after the time in which this many more bad requests were to be expected. */
 const missedErrorsMin = 8;
+/** A shorter past may lack a service's long polls, which count as unanswered only after a wait. */
+const pollsShowMs = 60_000;
 
-export const errors: Symptom = (buckets) => {
-  const count = ({ counts }: Bucket): RequestCounts => counts;
+export const errors: Symptom = (buckets, window) => {
+  const all = ({ counts }: Bucket): RequestCounts => counts;
+  const before = { requests: sum(buckets, all), periodMs: periodMsOf(buckets, window.startMs) };
+  const now = { requests: sum(window.buckets, all), periodMs: window.periodMs };
+  const isUsual = before.periodMs < pollsShowMs || isUsuallyUnanswered(now, before);
+  const count = isUsual ? ({ counts }: Bucket): RequestCounts => withoutUnanswered(counts) : all;
   const past = sum(buckets, count);
   return { count, past, isBad: (counts) => isFailing(counts, past) };
 };
 
-export const slowResponses: Symptom = (buckets, untilMs) => {
+export const slowResponses: Symptom = (buckets, { startMs }) => {
   const latencies: number[] = [];
   for (const bucket of buckets)
     for (const [at, count] of bucket.latencies.entries()) latencies[at] = (latencies[at] ?? 0) + count;
   const slowMs = slowMsOf(latencies);
   if (slowMs === undefined) return undefined;
   const past = countSlow(latencies, slowMs);
-  const usualPerMs = past.errors / (untilMs - buckets.reduce((first, { atMs }) => Math.min(first, atMs), untilMs - 1));
+  const usualPerMs = past.errors / periodMsOf(buckets, startMs);
   return {
     count: (bucket) => countSlow(bucket.latencies, slowMs),
     // Require more slow responses too, and not only a higher share. Long polls are always slow, and at night they are all that is left.
@@ -76,12 +90,10 @@ export function findIncident(
 ): Incident | undefined {
   for (const windowMs of windowsMs) {
     const startMs = nowMs - windowMs;
-    const measure = symptom(
-      buckets.filter(({ atMs }) => atMs <= startMs),
-      startMs,
-    );
-    if (measure === undefined) continue;
     const window = buckets.filter(({ atMs }) => atMs > startMs && atMs >= sinceMs);
+    const past = buckets.filter(({ atMs }) => atMs <= startMs);
+    const measure = symptom(past, { buckets: window, startMs, periodMs: windowMs });
+    if (measure === undefined) continue;
     const evidence = sum(window, measure.count);
     if (!measure.isBad(evidence, windowMs)) continue;
     const byAge = Map.groupBy(window, ({ atMs }) => Math.floor((slices.count * (nowMs - atMs)) / windowMs));
@@ -98,11 +110,9 @@ export function findIncident(
 /** Whether the last requests between two times look like the start of an incident, which needs more time to show. */
 export function isSuspected(buckets: readonly Bucket[], symptom: Symptom, sinceMs: number, untilMs: number): boolean {
   const startMs = untilMs - Math.min(...windowsMs);
-  const measure = symptom(
-    buckets.filter(({ atMs }) => atMs <= startMs),
-    startMs,
-  );
   const window = buckets.filter(({ atMs }) => atMs > Math.max(startMs, sinceMs) && atMs <= untilMs);
+  const past = buckets.filter(({ atMs }) => atMs <= startMs);
+  const measure = symptom(past, { buckets: window, startMs, periodMs: untilMs - startMs });
   return (
     measure !== undefined &&
     window.some((bucket) => isHigh(measure.count(bucket), measure)) &&
@@ -142,7 +152,11 @@ export function countSince(buckets: readonly Bucket[], { count }: Measure, since
 
 /** Whether counts look like part of an incident, however few they are. */
 function isHigh(counts: RequestCounts, { past, slowMs }: Measure): boolean {
-  return isElevated(counts, past) || (slowMs === undefined && errorShare(counts) >= failingShare);
+  return isElevated(counts, past) || (slowMs === undefined && errorShare(withoutUnanswered(counts)) >= failingShare);
+}
+
+function periodMsOf(buckets: readonly Bucket[], untilMs: number): number {
+  return untilMs - buckets.reduce((first, { atMs }) => Math.min(first, atMs), untilMs - 1);
 }
 
 function sum(buckets: readonly Bucket[], count: Measure['count']): RequestCounts {

@@ -11,6 +11,7 @@ import { canaryLabel, describeCanary } from '../../proto/model/services/canary.t
 import { isEqual, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
+import { withoutUnanswered } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
 import type { Plan, StartAction } from './action.ts';
@@ -107,16 +108,18 @@ function count(
   slots: readonly Slot[],
   canaries: readonly Task[],
   isOver: boolean,
-  { service, requests, isDirty, nowMs, plan }: CanaryContext,
+  { service, requests, isDirty, nowMs, plan, regression }: CanaryContext,
 ): CanaryStatus {
   const sinceMs = pastTime(Math.max(status.countedAtMs, status.startedAtMs), nowMs);
   if (!isOver && !plan.isDue(sinceMs + reportPeriodMs, nowMs)) return status;
   const reported = requests?.between(service.id, sinceMs, nowMs) ?? [];
   if (reported.length === 0) return status;
+  const judged = (counts: RequestCounts): RequestCounts =>
+    regression.countsUnanswered ? counts : withoutUnanswered(counts);
   const add = (before: RequestCounts, tasks: readonly Task[]): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
     const sum = (key: 'requests' | 'errors'): number =>
-      reported.reduce((total, [id, counts]) => total + (ids.has(id) ? counts[key] : 0), before[key]);
+      reported.reduce((total, [id, counts]) => total + (ids.has(id) ? judged(counts)[key] : 0), before[key]);
     return { requests: sum('requests'), errors: sum('errors') };
   };
   const old = slots.flatMap(({ tasks }) => tasks.filter((task) => isDirty(task) && !isCanary(task)));

@@ -23,7 +23,7 @@ const headerBytesMax = 64 * 1024;
 const addedHeaderBytesMax = 6 * 1024;
 /** The buffer space for HAProxy's internal index of a message's headers. */
 const headerIndexBytes = 2 * 1024;
-const responseTimeoutMinutes = 15;
+export const responseTimeoutMinutes = 15;
 /** Keeps a request alive when an HTTP/1 client closes its sending side, because the client may still wait for the response. */
 const toleratesHalfClose = 'no option abortonclose';
 export const closedResponse = textResponse(502, 'The service closed the connection or sent an invalid response.');

@@ -3,7 +3,7 @@ import type { IngressService } from '../../../proto/gen/tallship/v1/IngressServi
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { serviceIdOfBackend } from '../../../proto/model/routes/ingress-nodes.ts';
 import {
-  addUnanswered,
+  addOpenCounts,
   latencyBoundsMs,
   statusClasses,
   sumRequests,
@@ -174,13 +174,13 @@ export function requestsBetween(
     const rejected = growth(earlier?.answered4xx, server.answered4xx);
     // The two counters are read at different moments, so the part could otherwise exceed the whole.
     const rejectedKnown = Math.min(rejected, growth(earlier?.answered4xxKnown, server.answered4xxKnown ?? 0));
-    const unanswered = unansweredBetween(earlier, server);
+    const open = openCountsBetween(earlier, server);
     const stats = all.get(backend);
-    if (stats) all.set(backend, { ...stats, opened: 0, ...addUnanswered(stats, unanswered) });
-    if (tasks && taskId !== undefined && isOwn && (counts.requests > 0 || Object.keys(unanswered).length > 0))
+    if (stats) all.set(backend, { ...stats, opened: 0, ...addOpenCounts(stats, open) });
+    if (tasks && taskId !== undefined && isOwn && (counts.requests > 0 || Object.keys(open).length > 0))
       tasks[taskId] = {
         ...counts,
-        ...unanswered,
+        ...open,
         ...(rejected > 0 && { rejected }),
         ...(rejectedKnown > 0 && { rejectedKnown }),
       };
@@ -193,7 +193,7 @@ export function requestsBetween(
 }
 
 /** The requests that wait for a server's response, or for the rest of it. Streams are left out, because they are meant to stay open. */
-function countOpen(server: Server | undefined): number {
+export function countOpen(server: Server | undefined): number {
   return Math.max(0, (server?.inFlight ?? 0) - (server?.streams ?? 0));
 }
 
@@ -210,15 +210,12 @@ export function openRequests(readings: readonly Reading[], services: readonly Co
   });
 }
 
-/**
- * Counts the requests that a server has left unanswered between two readings. A request that hangs is usually in no other counter until the
- * proxy's timeout, even if its client has left, because HAProxy cannot tell that client from one that has only closed its sending side.
- */
-function unansweredBetween(before: Server | undefined, after: Server): Pick<RequestCounts, 'opened' | 'abandoned'> {
+/** Counts by how many a server's open requests have grown between two readings, and how many their clients have aborted. */
+function openCountsBetween(before: Server | undefined, after: Server): Pick<RequestCounts, 'opened' | 'abandoned'> {
   // A client that ends a stream, or leaves during a prompt response, has not given up waiting.
   const waiting = countOpen(before) + growth(before?.started, after.started) - attemptsBetween(before, after).requests;
   const abandoned = Math.min(growth(before?.clientAborts, after.clientAborts ?? 0), Math.max(0, waiting));
-  return addUnanswered({ opened: countOpen(after) - countOpen(before), abandoned });
+  return addOpenCounts({ opened: countOpen(after) - countOpen(before), abandoned });
 }
 
 /**

@@ -1,6 +1,15 @@
 import { SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
-import { sumRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import { noRequests } from '../../../proto/model/health/request-health.ts';
 import {
+  addTwoCounts,
+  countRequests,
+  sumRequests,
+  type RequestStats,
+} from '../../../proto/model/routes/request-stats.ts';
+import { UnansweredRequests, type WaitingRequest } from '../../../proto/model/routes/unanswered.ts';
+import {
+  countOpen,
   openRequests,
   parseReading,
   readingCommands,
@@ -8,6 +17,7 @@ import {
   type CountedService,
   type Reading,
 } from './counters.ts';
+import { parseWaiting, streamsCommand } from './waiting.ts';
 import { WorkerConnection } from './worker-connection.ts';
 
 export interface RequestCounterOptions {
@@ -18,6 +28,9 @@ export interface RequestCounterOptions {
   readonly clock: Clock;
   readonly log: Pick<Log, 'debug'>;
 }
+
+/** How many streams are listed for each report, on average. A proxy that has more lists them less often. */
+const streamsPerReportMax = 10_000;
 
 /**
  * Counts the requests of this node's proxy. Every reload starts an HAProxy worker whose counters are zero, while the old worker finishes
@@ -31,31 +44,39 @@ export class RequestCounter {
   #current: Reading | undefined;
   #unreported: RequestStats[] = [];
   #totals: RequestStats[] = [];
+  /** The sums of `countRequests` over all reports, by service ID. */
+  readonly #results = new Map<string, RequestCounts>();
+  readonly #unanswered = new UnansweredRequests();
+  #reportsUntilListing = 0;
   #isClosed = false;
 
   constructor(options: RequestCounterOptions) {
     this.#options = options;
   }
 
-  /** The request totals since the agent started, as of the last `read`. */
+  /** The request totals since the agent started, as of the last `read`. Their `total` is as of the last `take`. */
   get totals(): readonly RequestStats[] {
-    return this.#totals;
+    return this.#totals.map((stats) => ({ ...stats, total: this.#results.get(stats.serviceId) ?? noRequests }));
   }
 
   /** Reads the counters of all workers. Call it before and after every reload, so that no worker is missed. It never throws. */
   read(): Promise<void> {
-    return this.#queue.run(async () => {
-      await Promise.all([...this.#workers.keys()].map((connection) => this.#readWorker(connection)));
-      if (this.#isClosed || this.#workers.values().some(({ isStopping }) => !isStopping)) return;
-      await this.#readWorker(new WorkerConnection(this.#options.files.workerSocket, this.#options.clock));
-    });
+    return this.#queue.run(() => this.#readWorkers());
   }
 
   /** Returns the request counts since the last call, and the requests that are open. */
-  async take(): Promise<RequestStats[]> {
-    await this.read();
-    const open = openRequests([...this.#workers.values()], this.#options.services());
-    return sumRequests([...this.#unreported.splice(0), ...open]);
+  take(): Promise<RequestStats[]> {
+    return this.#queue.run(async () => {
+      const { services, clock } = this.#options;
+      await this.#readWorkers();
+      const waiting = await this.#listWaiting();
+      const open = openRequests([...this.#workers.values()], services());
+      const counted = sumRequests([...this.#unreported.splice(0), ...open]);
+      const all = waiting === undefined ? counted : this.#unanswered.count(counted, waiting, clock.now());
+      for (const stats of all)
+        this.#results.set(stats.serviceId, addTwoCounts(countRequests(stats), this.#results.get(stats.serviceId)));
+      return all;
+    });
   }
 
   async close(): Promise<void> {
@@ -63,6 +84,31 @@ export class RequestCounter {
     await this.#queue.settled();
     for (const connection of this.#workers.keys()) connection.close();
     this.#workers.clear();
+  }
+
+  async #readWorkers(): Promise<void> {
+    await Promise.all([...this.#workers.keys()].map((connection) => this.#readWorker(connection)));
+    if (this.#isClosed || this.#workers.values().some(({ isStopping }) => !isStopping)) return;
+    await this.#readWorker(new WorkerConnection(this.#options.files.workerSocket, this.#options.clock));
+  }
+
+  /** Returns undefined if it is unknown which requests wait. Workers without open requests are not asked. */
+  async #listWaiting(): Promise<WaitingRequest[] | undefined> {
+    if (this.#workers.size === 0 || --this.#reportsUntilListing > 0) return undefined;
+    const busy = [...this.#workers].filter(([, { servers }]) => servers.values().some((one) => countOpen(one) > 0));
+    const streams = busy
+      .flatMap(([, { backends }]) => [...backends.values()])
+      .reduce((sum, one) => sum + one.inFlight, 0);
+    this.#reportsUntilListing = streams / streamsPerReportMax;
+    try {
+      const lists = busy.map(async ([connection, reading]) =>
+        parseWaiting((await connection.ask([streamsCommand])).join(), reading),
+      );
+      return (await Promise.all(lists)).flat();
+    } catch (error) {
+      this.#options.log.debug({ err: error }, "cannot list the proxy's streams");
+      return undefined;
+    }
   }
 
   async #readWorker(connection: WorkerConnection): Promise<void> {
@@ -98,6 +144,7 @@ export class RequestCounter {
   #add(requests: readonly RequestStats[]): void {
     const routed = new Set(this.#options.services().map(({ id }) => id));
     const kept = this.#totals.filter(({ serviceId }) => routed.has(serviceId));
+    for (const id of this.#results.keys()) if (!routed.has(id)) this.#results.delete(id);
     this.#unreported = sumRequests([...this.#unreported, ...requests]);
     this.#totals = sumRequests([...kept, ...requests.map((stats) => ({ ...stats, tasks: {} }))]);
   }

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock as clock } from '../../../proto/base/index.ts';
 import { latencyBoundsMs, sumRequests } from '../../../proto/model/routes/request-stats.ts';
 import type { LogSource } from '../../logs/index.ts';
+import { responseTimeoutMinutes } from '../proxy/forwarding.ts';
 import { AccessLogs, parseAccessLine } from './access-log.ts';
 import { frontendLogRules, latencyBuckets, requestRules, requestSections } from './haproxy-config.ts';
 import { RequestCounter } from './request-counter.ts';
@@ -45,7 +46,7 @@ async function startProxy(t: TestContext) {
   const config = [
     ['global', `chroot ${root}`, `stats socket ${files.workerSocket} level admin expose-fd listeners`, 'maxconn 100'],
     ['defaults', 'mode http', 'balance roundrobin', 'option redispatch 1'],
-    ['connect', 'client', 'server'].map((name) => `timeout ${name} 1m`),
+    ['connect', 'client', 'server'].map((name) => `timeout ${name} ${responseTimeoutMinutes}m`),
     requestSections({ hasAccessLog: true }),
     ['frontend http', `bind unix@${root}/http.sock`, ...frontendLogRules(true), 'use_backend %[req.hdr(host)]'],
     backend('shop', true),
@@ -126,7 +127,7 @@ test('every request is counted once across reloads, also one that an old worker 
   const reported = sumRequests([...first, ...(await counter.take())]);
   assert.deepEqual(reported[0]?.responses, [0, 10, 0, 3, 3]);
   assert.deepEqual(reported[0].tasks, { web1: { requests: 16, errors: 3, rejected: 3 } });
-  assert.deepEqual(counter.totals, [{ ...reported[0], tasks: {} }]);
+  assert.deepEqual(counter.totals, [{ ...reported[0], tasks: {}, total: { requests: 16, errors: 3 } }]);
   assert.deepEqual(await counter.take(), []);
 });
 

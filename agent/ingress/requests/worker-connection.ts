@@ -25,11 +25,13 @@ export class WorkerConnection {
     const cancel = this.#clock.after(answerTimeoutMs, () => this.#socket.destroy(new Error('HAProxy does not answer')));
     this.#socket.write(`${lines.join('\n')}\n`);
     try {
-      for (let text = ''; ;) {
+      for (let text = '', end = ''; ;) {
         const { value } = await this.#chunks.next();
         if (value === undefined) throw new Error('HAProxy closed the connection');
         text += value;
-        const answers = text.endsWith(prompt) ? text.split(prompt) : [];
+        // Look only at the end, because searching the text would copy all of a long answer for each chunk.
+        end = (end + value).slice(-prompt.length);
+        const answers = end === prompt ? text.split(prompt) : [];
         if (answers.length > lines.length) return answers.slice(-commands.length - 1, -1);
       }
     } finally {

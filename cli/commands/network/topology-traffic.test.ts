@@ -54,7 +54,7 @@ test('adds up tasks and outside clients, and shows denials and the requests of t
       ' job db 5432/tcp - 0 0B 0B 3 denied by allow-from of db',
       ' web cahce dns - - - - 4 SERVFAIL',
       ' web db 5432/tcp direct 2 0B 0B',
-      ' ingress proxy → web: 10 requests, 2 with a 5xx status',
+      ' ingress proxy → web: 10 requests, 2 failed',
       '',
     ],
   );

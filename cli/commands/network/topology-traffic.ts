@@ -1,5 +1,5 @@
 import type { Node, Service } from '../../../proto/model/index.ts';
-import { statusClasses, sumRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
+import { countRequests, sumRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   failureCount,
@@ -131,11 +131,10 @@ export class TrafficTotals {
 
   result(nodes: readonly Node[], services: readonly Service[] = []): Traffic<FlowRow> {
     const [sinceMs, untilMs] = [this.sinceMs, this.#untilMs];
-    const requests = this.#requests.map(({ service, responses }) => ({
-      service,
-      requests: responses.reduce((sum, count) => sum + count, 0),
-      errors: responses[statusClasses.indexOf('5xx')] ?? 0,
-    }));
+    const requests = this.#requests.map((stats) => {
+      const total = countRequests(stats);
+      return { service: stats.service, requests: total.requests, errors: total.errors };
+    });
     const ports = new Map(services.map((service) => [service.spec.name, service.ports]));
     return {
       sinceMs,

@@ -1,19 +1,20 @@
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import {
-  countResponses,
   countSlow,
   earlierRelease,
   errorShare,
+  expectsUnanswered,
   isElevated,
   noRequests,
   requestsMin,
   slowMsMin,
+  withoutUnanswered,
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isFinal, isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
 import { isConnectTimeout } from '../../../proto/model/legacy/error-kinds.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
-import type { RequestStats } from '../../../proto/model/routes/request-stats.ts';
+import { countRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
@@ -21,7 +22,7 @@ import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
 import { covered, durationText, flapMs, suggest, unknown, type Check, type Description } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { Repairs, stateAfterRepair } from '../repairs.ts';
-import { RequestHistory, type PastReports } from '../request-history.ts';
+import { RequestHistory, type Bucket, type PastReports } from '../request-history.ts';
 import {
   countSince,
   errors,
@@ -48,15 +49,14 @@ const kinds: readonly Kind[] = [
   {
     kind: 'requests-failing',
     symptom: errors,
-    isShownBy: ({ responses }) => countResponses(responses).errors > 0,
+    isShownBy: (stats) => countRequests(stats).errors > 0,
     state: 'failing many requests',
     recovery: 'its requests no longer fail',
   },
   {
     kind: 'requests-slow',
     symptom: slowResponses,
-    isShownBy: ({ latencies, opened = 0, abandoned = 0 }) =>
-      countSlow(latencies, slowMsMin).errors > 0 || opened > 0 || abandoned > 0,
+    isShownBy: ({ latencies }) => countSlow(latencies, slowMsMin).errors > 0,
     state: 'slow',
     recovery: 'it responds as fast as usual',
   },
@@ -98,6 +98,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   const aftermath = new Aftermath();
   const repairs = new Repairs();
   let startedAtMs: number | undefined;
+  const bucketsOf = (view: View, id: string, nowMs: number): Bucket[] =>
+    expectsUnanswered(view.get('SERVICE', id)?.spec.labels ?? {})
+      ? history.of(id, nowMs).map((bucket) => ({ ...bucket, counts: withoutUnanswered(bucket.counts) }))
+      : history.of(id, nowMs);
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
     if (verdict.state === 'failing' && isConnectTimeout(verdict.description.cause)) timeouts.set(service.id, nowMs);
@@ -121,15 +125,20 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
     /** Whether each service had an open entry when this leader first judged it. */
     const wasOpen = new Map<string, boolean>();
     /** Judges an incident that began in an outage. The time before this leader's term counts as one, unless the entry was open then. */
-    const afterRepair = (id: string, incident: Incident, nowMs: number): ReturnType<typeof stateAfterRepair> => {
+    const afterRepair = (
+      view: View,
+      id: string,
+      incident: Incident,
+      nowMs: number,
+    ): ReturnType<typeof stateAfterRepair> => {
       const isBeforeTerm = wasOpen.get(id) === false && incident.startMs < (startedAtMs ?? 0);
       const repairedAtMs = repairs.repairedAtMs(incident) ?? (isBeforeTerm ? startedAtMs : undefined);
       if (repairedAtMs === undefined) return 'continues';
-      return stateAfterRepair(history.of(id, nowMs), incident, { repairedAtMs, nowMs });
+      return stateAfterRepair(bucketsOf(view, id, nowMs), incident, { repairedAtMs, nowMs });
     };
     /** Whether requests showed the symptom before the last reports, which may have the errors of a restart that has just begun. */
-    const wasFailing = (id: string, nowMs: number): boolean =>
-      isSuspected(history.of(id, nowMs), kind.symptom, endedAt.get(id) ?? 0, nowMs - 2 * reportPeriodMs);
+    const wasFailing = (view: View, id: string, nowMs: number): boolean =>
+      isSuspected(bucketsOf(view, id, nowMs), kind.symptom, endedAt.get(id) ?? 0, nowMs - 2 * reportPeriodMs);
     return {
       kind: kind.kind,
       delayMs: () => flapMs,
@@ -140,13 +149,13 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         if (kind === kinds[0]) repairs.observeLinks(report, nowMs);
         return [];
       },
-      observeStats(view, { requests: reported, nodeId }, nowMs) {
+      observeStats(view, { requests: reported }, nowMs) {
         // A service's last requests are reported after its removal, when nothing would forget them again.
         const requests = reported.filter(({ serviceId }) => view.get('SERVICE', serviceId) !== undefined);
         repairs.observeNodes(view, nowMs);
         // The checks share the history, so only the first one adds to it.
         const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
-        if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs, nodeId);
+        if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs);
         if (kind === kinds[0]) aftermath.add(requests, nowMs);
         if (kind === kinds[0]) failedTasks.add(requests, nowMs);
         return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
@@ -169,7 +178,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const isIdle =
           !view.tasksOfService(id).some(isServing) &&
           !isCrashing(view, service) &&
-          (incidents.has(id) || idleSince.has(id) || wasFailing(id, nowMs));
+          (incidents.has(id) || idleSince.has(id) || wasFailing(view, id, nowMs));
         if (isIdle) idleSince.set(id, Math.min(idleSince.get(id) ?? nowMs, nowMs));
         else idleSince.delete(id);
         const isRestarting = nowMs - (idleSince.get(id) ?? -Infinity) < restartMs;
@@ -189,10 +198,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           ofDomains.judge(view, id, { nowMs, isOpen: false }).state === 'failing'
         )
           return { ...covered, expiresAtMs };
-        const buckets = history.of(id, nowMs);
+        const buckets = bucketsOf(view, id, nowMs);
         const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
-        const sequel = incident && afterRepair(id, incident, nowMs);
+        const sequel = incident && afterRepair(view, id, incident, nowMs);
         if (sequel === 'undecided' && !incidents.has(id)) return { ...unknown, expiresAtMs };
         if (
           incident !== undefined &&
@@ -341,7 +350,10 @@ function describe(
 ): Description {
   const { id, spec, update } = service;
   const percent = (one: RequestCounts): string => `${Number((100 * errorShare(one)).toPrecision(2))}%`;
-  const what = slowMs === undefined ? 'got a 5xx status or no response' : `took longer than ${slowMs / 1000}s`;
+  const hangs = 2 * (counts.unanswered ?? 0) > counts.errors;
+  const failed = hangs ? 'failed, mostly by waiting for an answer in vain' : 'got a 5xx status or no response';
+  const stats = suggest('service stats', '--since', '1h', spec.name);
+  const what = slowMs === undefined ? failed : `took longer than ${slowMs / 1000}s`;
   // A past that was about as bad, or worse, is no evidence of a fault.
   const usual =
     past.requests >= requestsMin && isElevated(counts, past) ? `, compared with ${percent(past)} before` : '';
@@ -356,10 +368,8 @@ function describe(
     object: spec.name,
     title: `${routesText(routes)} ${state}`,
     cause: `${counts.errors} of ${counts.requests} requests (${percent(counts)}) in the last ${durationText(durationMs)} ${what}${usual}${hint}`,
-    remedy:
-      slowMs === undefined
-        ? suggest('service logs', '--tail', '50', spec.name)
-        : suggest('service stats', '--since', '1h', spec.name),
+    remedy: slowMs === undefined ? suggest('service logs', '--tail', '50', spec.name) : stats,
+    ...(hangs && { insteadOfLog: stats }),
     serviceIds: [id],
     grade: errorShare(counts) >= 0.5 ? 1 : 0,
     causedBy: ['crash-loop', 'restarting', 'tasks-failing', 'domain-failing'].map((cause) => `${cause}/${id}`),

@@ -9,7 +9,7 @@ interface Trial {
   readonly isOver: boolean;
   /** The share of the requests that the canary must get; 0 if clients stick to their tasks. */
   readonly percent: number;
-  /** Describes the requests that seem to hang. The counts leave them out, because they have no status. */
+  /** Describes the requests that are still open, if the previous version does not explain them. */
   readonly unanswered?: string | undefined;
 }
 

@@ -1,9 +1,14 @@
 import type { Clock } from '../../../proto/base/index.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, countResponses, isClearlyWorse, requestsMin } from '../../../proto/model/health/request-health.ts';
+import { addCounts, isClearlyWorse, requestsMin } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../../proto/model/health/telemetry.ts';
 import { OpenRequests } from '../../../proto/model/routes/open-requests.ts';
-import { addLatencies, addUnanswered, statusClasses } from '../../../proto/model/routes/request-stats.ts';
+import {
+  addLatencies,
+  addOpenCounts,
+  countRequests,
+  statusClasses,
+} from '../../../proto/model/routes/request-stats.ts';
 import type { Store } from '../../store/index.ts';
 
 /** The new tasks of an update are judged by their requests of this last period. */
@@ -41,8 +46,8 @@ export function isClearlyBetter(sample: RequestCounts, reference: RequestCounts)
   return isClearlyWorse(unserved(reference), unserved(sample));
 }
 
-function hasRequests({ requests, opened = 0, abandoned = 0 }: RequestCounts): boolean {
-  return requests > 0 || opened !== 0 || abandoned > 0;
+function hasRequests({ requests, opened = 0 }: RequestCounts): boolean {
+  return requests > 0 || opened !== 0;
 }
 
 /** The requests per millisecond from the first entry until the last, averaged over at least `periodMsMin`. */
@@ -96,7 +101,7 @@ export class RequestTally {
     for (const stats of requests) {
       const { serviceId, responses, latencies, tasks } = stats;
       const rejected = responses[statusClasses.indexOf('4xx')] ?? 0;
-      const total = { ...countResponses(responses), rejected, ...addUnanswered(stats) };
+      const total = { ...countRequests(stats), rejected, ...addOpenCounts(stats) };
       if (![total, ...Object.values(tasks)].some(hasRequests)) continue;
       const entries = this.#entries.get(serviceId) ?? [];
       entries.push({ receivedAtMs, total, latencies, tasks });

@@ -4,6 +4,7 @@ import { createRandom, systemClock } from '../../../proto/base/index.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
 import { latencyBoundsMs } from '../../../proto/model/routes/request-stats.ts';
+import { UnansweredRequests } from '../../../proto/model/routes/unanswered.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { baselineRequests } from './baseline-requests.ts';
 import { judgeCanary } from './canary-verdict.ts';
@@ -46,7 +47,9 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
   let { pollers = 0 } = options;
   const random = createRandom(seed);
   let nowMs = 0;
-  let pending: { endMs: number; isSlow: boolean }[] = [];
+  let pending: { id: string; startMs: number; endMs: number; isSlow: boolean }[] = [];
+  let started = 0;
+  const proxy = new UnansweredRequests();
   const requests = new RequestTally({ ...systemClock, now: () => nowMs });
   const report = (taskId: string, release: Release, factor: number, reconnects = 0): void => {
     const before = pending.length;
@@ -55,7 +58,12 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
     for (let atMs = gapMs(); atMs < reportPeriodMs; atMs += gapMs())
       starts.push({ atMs, isSlow: random() < (release.share ?? 0.5) });
     for (const { atMs, isSlow } of starts)
-      pending.push({ endMs: nowMs + atMs + (isSlow ? release.takesMs : Math.min(40, release.takesMs)), isSlow });
+      pending.push({
+        id: `${started++}`,
+        startMs: nowMs + atMs,
+        endMs: nowMs + atMs + (isSlow ? release.takesMs : Math.min(40, release.takesMs)),
+        isSlow,
+      });
     nowMs += reportPeriodMs;
     const ended = pending.filter(({ endMs }) => endMs <= nowMs);
     pending = pending.filter(({ endMs }) => endMs > nowMs);
@@ -80,7 +88,11 @@ function deploy(seed: number, old: Release, next: Release, options: Options): { 
     };
     const tasks = { [taskId]: { requests: answered, errors: 0, ...unanswered } };
     const stats = { serviceId: 'web', service: 'web', responses: [0, answered, 0, 0, 0], latencies, tasks };
-    requests.observe({ requests: [{ ...stats, ...unanswered, open: pending.length + pollers }] });
+    const waiting = pending
+      .filter(({ isSlow }) => !(isSlow && release.sendsHeaders))
+      .map(({ id, startMs }) => ({ id, serviceId: 'web', taskId, waitedMs: nowMs - startMs }));
+    const counted = proxy.count([{ ...stats, ...unanswered, open: pending.length + pollers }], waiting, nowMs);
+    requests.observe({ requests: counted });
   };
   while (nowMs < deployMs) report('old', old, 1);
   const update = {
@@ -131,7 +143,8 @@ const hangs = { takesMs: Infinity };
 const polls = { takesMs: 25_000 };
 const streams = { takesMs: 200_000, sendsHeaders: true };
 const impatient = { takesMs: 8000, isAborted: true };
-const failed = /^failed: \d+ of \d+ requests got no complete response from the new version/;
+const endedPolls = { takesMs: 30_000, isAborted: true };
+const failed = /^failed: \d+ of \d+ requests .* the new version.*; if these requests are meant to stay open/;
 const accepted = /^accepted$/;
 
 for (const [name, old, next, options, expected] of [
@@ -159,6 +172,7 @@ for (const [name, old, next, options, expected] of [
   ['long polls pass while the traffic triples', polls, polls, { rise: 3 }, accepted],
   ['long downloads that reconnect pass', streams, streams, {}, accepted],
   ['clients that were always impatient pass', impatient, impatient, {}, accepted],
+  ['long polls that their clients end pass while the traffic triples', endedPolls, endedPolls, { rise: 3 }, accepted],
   ['the fix for requests that hang passes', { takesMs: 900_000 }, fast, {}, accepted],
 ] as const)
   test(name, () => {

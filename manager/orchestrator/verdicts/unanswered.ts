@@ -10,6 +10,7 @@ import {
   mayBeWorse,
   requestsMin,
   slowMsMin,
+  withoutUnanswered,
 } from '../../../proto/model/health/request-health.ts';
 import { latencyBoundsMs } from '../../../proto/model/routes/request-stats.ts';
 
@@ -41,9 +42,10 @@ export interface Finding {
 const drasticFactor = 4;
 const drasticMsMin = 1000;
 
-/** Counts the requests that were left open or that their clients gave up on as errors. */
-function asErrors({ requests, opened = 0, abandoned = 0 }: RequestCounts): RequestCounts {
-  const errors = Math.max(0, opened) + abandoned;
+/** Counts the requests that were left open as errors. The unanswered ones are among them. */
+function asErrors(counts: RequestCounts): RequestCounts {
+  const { requests, opened = 0 } = withoutUnanswered(counts);
+  const errors = Math.max(0, opened);
   return { requests: requests + errors, errors };
 }
 
@@ -61,8 +63,11 @@ function countHanging({ baseline, opened, open, latencies, periodMs }: Waits): n
   return Math.max(0, Math.floor(Math.min(opened, open - usualOpen - 2 * Math.sqrt(usualOpen)) - extraSlow));
 }
 
-/** Finds new tasks that leave more requests without a complete response than the previous release did. */
-export function findUnanswered(waits: Waits): Finding | undefined {
+/**
+ * Finds new tasks that leave more requests open than the previous release did. A response that stops after its headers is no failed request,
+ * because a stream looks the same, so it shows only in this comparison.
+ */
+export function findIncomplete(waits: Waits): Finding | undefined {
   const [before, old, latest] = [asErrors(waits.baseline.requests), asErrors(waits.old), asErrors(waits.latest)];
   const all = asErrors({ ...waits.window, opened: countHanging(waits) });
   const isLarge = errorShare(all) >= failingShare;

@@ -4,10 +4,14 @@ import {
   addCounts,
   countSlow,
   errorShare,
+  expectsUnanswered,
   failingShare,
   isClearlyWorse,
   isFailing,
+  isUsuallyUnanswered,
   requestsMin,
+  timeoutStatus,
+  withoutUnanswered,
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
@@ -29,7 +33,7 @@ import { windowMs, type RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { findErrors, type Errors } from './server-errors.ts';
 import { isGood, type Slot } from '../slot.ts';
-import { findBacklog, findSlowness, findUnanswered, type Waits } from './unanswered.ts';
+import { findBacklog, findSlowness, findIncomplete, type Waits } from './unanswered.ts';
 
 interface Context {
   readonly service: Service;
@@ -41,6 +45,8 @@ interface Context {
 export interface VisitorCheck extends RegressionCheck {
   /** Describes the requests that got no complete response, if the previous release does not explain them. */
   readonly unanswered?: string | undefined;
+  /** Whether the unanswered requests count against the new tasks, because the previous release does not explain them. */
+  readonly countsUnanswered?: boolean;
 }
 
 /** The last part of the window. It shows whether errors have stopped, as they do when an app has finished starting. */
@@ -63,8 +69,7 @@ const errorDoubt = 'watching the requests, because more of them fail on the new 
 const rejectionDoubt =
   'watching the requests, because more of them get a 4xx status from the new version than from the previous one';
 
-/** The value of the label `expect-status` that allows requests to stay unanswered. It is the status Request Timeout. */
-const timeoutStatus = 408;
+const waitRemedy = `if these requests are meant to stay open, set the label ${label.expectStatus.key} to ${timeoutStatus}`;
 const waitDoubt = 'watching the requests, because visitors wait longer for the new version than for the previous one';
 
 /** Returns a check that holds the update while the new tasks' requests look worse, and fails a task whose time to start is over. */
@@ -75,10 +80,16 @@ export function visitorCheck(
   failsProbe: (task: Task) => boolean,
 ): VisitorCheck {
   const { service, isDirty, requests, nowMs } = context;
-  const { requests: baseline, outage, specVersion = 0, periodMs = 0 } = service.baseline ?? {};
-  if (baseline === undefined || requests === undefined) return () => undefined;
+  const {
+    requests: past,
+    outage: pastOutage,
+    specVersion = 0,
+    periodMs = 0,
+    openRequests = 0,
+  } = service.baseline ?? {};
+  if (past === undefined || requests === undefined) return () => undefined;
   const { startedAtMs, canary } = currentUpdate(service, slots, isDirty, nowMs);
-  const count = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
+  const countAll = (tasks: readonly Task[], sinceMs = nowMs - windowMs, untilMs = Infinity): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
     // A task that the update keeps has served other labels before, and its first report may still include those requests.
     const isKept = tasks.some((task) => !isDirty(task) && task.status.goodSinceMs < startedAtMs);
@@ -90,6 +101,15 @@ export function visitorCheck(
     return reported.reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
   };
   const updated = slots.flatMap(({ runners }) => runners).filter((task) => isGood(task) && !isDirty(task));
+  const countsUnanswered =
+    !expectsUnanswered(service.spec.labels) &&
+    !isUsuallyUnanswered(
+      { requests: countAll(updated), periodMs: windowMs },
+      { requests: past, periodMs, openRequests },
+    );
+  const judged = (counts: RequestCounts): RequestCounts => (countsUnanswered ? counts : withoutUnanswered(counts));
+  const count: typeof countAll = (...range) => judged(countAll(...range));
+  const [baseline, outage] = [judged(past), pastOutage && judged(pastOutage)];
   // The sample is awaited only after a canary's trial. A task stays marked as a canary for a moment longer.
   const fresh = updated.filter((task) => task.canaryPercent === undefined || canary?.state !== 'CANARY_RUNNING');
   const previous = slots.flatMap(({ tasks }) =>
@@ -142,8 +162,7 @@ export function visitorCheck(
   const usualMs = sampleMsOf(perMs, isVisited && !isFailing(outage ?? reference));
   const sampleMs = !isExpected && hintsAtRejection(count(fresh), reference) ? windowMs : usualMs;
   // Without earlier requests, long polls cannot be told from requests that hang.
-  const ignoresWaits =
-    readLabel(service.spec.labels, label.expectStatus) === timeoutStatus || reference.requests < failedRequestsMin;
+  const ignoresWaits = expectsUnanswered(service.spec.labels) || reference.requests < failedRequestsMin;
   const hasLongRequests =
     isVisited && !ignoresWaits && countSlow(service.baseline?.latencies ?? [], longRequestMs).errors > 1;
   // A canary's trial uses up neither the time for the sample nor that for a doubt, because the canary may have had hardly any requests.
@@ -175,21 +194,24 @@ export function visitorCheck(
     periodMs: nowMs - sinceMs,
   });
   const waits = waitsOf(updated);
-  const [unanswered, slowness, backlog] = [findUnanswered(waits), findSlowness(waits), findBacklog(waits)];
+  const [unanswered, slowness, backlog] = [findIncomplete(waits), findSlowness(waits), findBacklog(waits)];
   const watchedMs = nowMs - Math.max(updatedAtMs, countedSinceMs, trialEndMs);
   const awaitsBacklog = backlog !== undefined && watchedMs < trialMs + (backlog.isGrowing ? doubtMsMax : windowMs);
-  const hang = findUnanswered(waitsOf(updated.filter(isStarted)));
+  const hang = findIncomplete(waitsOf(updated.filter(isStarted)));
   const checkWaits: RegressionCheck = (task) => {
     if (ignoresWaits) return undefined;
-    const remedy = `if these requests are meant to stay open, set the label ${label.expectStatus.key} to ${timeoutStatus}`;
-    if (hang?.isClear && isStarted(task) && isWindowFull) return { cause: `${hang.text}; ${remedy}`, isFinal: true };
+    if (hang?.isClear && isStarted(task) && isWindowFull)
+      return { cause: `${hang.text}; ${waitRemedy}`, isFinal: true };
     const isWatched = nowMs >= Math.max(task.status.goodSinceMs, countedSinceMs) + windowMs;
     const isOpen = awaitsBacklog || (unanswered !== undefined && !(isWatched && isStarted(task)));
     return isOpen || (slowness?.isClear === false && !isWatched) ? { doubt: waitDoubt, isFinal: false } : undefined;
   };
   const startedErrors = errorsOf(updated.filter(isStarted));
   const checkCounts: RegressionCheck = (task) => {
-    if (startedErrors?.isClear && isStarted(task)) return { cause: startedErrors.text, isFinal: true };
+    if (startedErrors?.isClear && isStarted(task)) {
+      const waited = total.unanswered === undefined ? '' : `; some waited for an answer in vain; ${waitRemedy}`;
+      return { cause: `${startedErrors.text}${waited}`, isFinal: true };
+    }
     if (errors?.isCurrent && (!isStarted(task) || watchedMs < trialMs + doubtMsMax))
       return { doubt: errorDoubt, isFinal: false };
     return isSampling && fresh.includes(task) ? { isFinal: false } : undefined;
@@ -219,6 +241,7 @@ export function visitorCheck(
     ...warn(isThin && thinness),
   ];
   const notes = {
+    countsUnanswered,
     warning: warnings.length > 0 ? warnings.join('; ') : undefined,
     unanswered: ignoresWaits ? undefined : (unanswered ?? backlog)?.text,
   };

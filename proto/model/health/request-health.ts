@@ -3,7 +3,9 @@
  * health check and the dashboard all use them, so that they agree.
  */
 import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
-import { addTwoCounts, failedRequestsMin, latencyBoundsMs, quantile, statusClasses } from '../routes/request-stats.ts';
+import { label, readLabel } from '../labels/table.ts';
+import type { Labels } from '../labels/types.ts';
+import { addTwoCounts, failedRequestsMin, latencyBoundsMs, quantile } from '../routes/request-stats.ts';
 
 export const noRequests: RequestCounts = { requests: 0, errors: 0 };
 
@@ -23,10 +25,37 @@ export function addCounts(...all: readonly RequestCounts[]): RequestCounts {
   return all.reduce((a, b) => addTwoCounts(a, b), noRequests);
 }
 
-/** Converts `RequestStats.responses` to counts. Only a 5xx status is an error, because any client can cause a 4xx status. */
-export function countResponses(responses: readonly number[]): RequestCounts {
-  const requests = responses.reduce((sum, count) => sum + count, 0);
-  return { requests, errors: responses[statusClasses.indexOf('5xx')] ?? 0 };
+/** The value of the label `expect-status` that allows requests to stay unanswered. It is the status Request Timeout. */
+export const timeoutStatus = 408;
+
+export function expectsUnanswered(labels: Labels): boolean {
+  return readLabel(labels, label.expectStatus) === timeoutStatus;
+}
+
+export interface RequestPeriod {
+  readonly requests: RequestCounts;
+  readonly periodMs: number;
+}
+
+/**
+ * Whether a service's past explains its unanswered requests, because a long poll that its client ends looks like a request that hangs. Such
+ * polls may grow with the traffic, or be all that is left at night, and the `openRequests` of the past may all reconnect at once.
+ */
+export function isUsuallyUnanswered(
+  now: RequestPeriod,
+  past: RequestPeriod & { readonly openRequests?: number },
+): boolean {
+  if (past.requests.requests < failedRequestsMin) return true;
+  const scale = Math.max(
+    now.requests.requests / past.requests.requests,
+    past.periodMs > 0 ? now.periodMs / past.periodMs : 0,
+  );
+  return (now.requests.unanswered ?? 0) < 2 * ((past.requests.unanswered ?? 0) * scale + (past.openRequests ?? 0));
+}
+
+/** The counts for a verdict on a service whose unanswered requests are no fault. */
+export function withoutUnanswered({ unanswered = 0, ...counts }: RequestCounts): RequestCounts {
+  return { ...counts, requests: counts.requests - unanswered, errors: counts.errors - unanswered };
 }
 
 export function errorShare({ requests, errors }: RequestCounts): number {

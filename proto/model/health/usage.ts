@@ -2,7 +2,7 @@
 import type { ReadUsageRequest as UsageRequest } from '../../gen/tallship/v1/ReadUsageRequest.ts';
 import type { UsageSample } from '../../gen/tallship/v1/UsageSample.ts';
 import type { UsageSeries } from '../../gen/tallship/v1/UsageSeries.ts';
-import { quantile, statusClasses, type RequestRates } from '../routes/request-stats.ts';
+import { countRequests, quantile, type RequestRates } from '../routes/request-stats.ts';
 import { historyMs, reportPeriodMs, type NodeReport } from './telemetry.ts';
 
 export type { UsageRequest, UsageSample, UsageSeries };
@@ -125,11 +125,13 @@ export class UsageTotals {
       add(isOfTasks ? task : { key: service, name: service }, used(container));
     }
     const share = lengthMs / (endMs - startMs);
-    for (const { service, responses, latencies } of isOfTasks ? [] : requests) {
+    for (const reported of isOfTasks ? [] : requests) {
+      const { service, latencies } = reported;
       if (!isSelected(service)) continue;
+      const total = countRequests(reported);
       const counts = {
-        requests: share * responses.reduce((sum, count) => sum + count, 0),
-        errors: share * (responses[statusClasses.indexOf('5xx')] ?? 0),
+        requests: share * total.requests,
+        errors: share * total.errors,
         latencies: latencies.map((count) => share * count),
       };
       add({ key: service, name: service }, counts);

@@ -198,7 +198,7 @@ export const label = {
     {
       needs,
       effect:
-        'Set this if a good release [fails its deploy](deployments.md#services-with-a-domain) because it now answers with this status, such as 401 for a new login. Use 408 if it fails because requests stay open, as long polls do.',
+        'Set this if a good release [fails its deploy](deployments.md#services-with-a-domain) because it now answers with this status, such as 401 for a new login. Use 408 if requests are meant to stay open, as long polls are.',
     },
   ),
   canary: service('tallship.domain.canary', 3, integer('a share from "1%" to "50%"', 50, /^(\d+) ?%$/), {

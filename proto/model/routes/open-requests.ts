@@ -12,22 +12,19 @@ export class OpenRequests {
   /** For each service, the sums that no later one has reached, starting with the highest. */
   readonly #peaks = new Map<string, { readonly atMs: number; readonly open: number }[]>();
 
-  /** Adds a node's report. Returns by how much it has raised each service's peak of the last ten minutes. */
-  observe(nodeId: string, requests: readonly RequestStats[], nowMs: number): Map<string, number> {
+  /** Adds a node's report. */
+  observe(nodeId: string, requests: readonly RequestStats[], nowMs: number): void {
     const own = new Map(requests.flatMap(({ serviceId, open }) => (open ? [[serviceId, open] as const] : [])));
     if (own.size > 0) this.#nodes.set(nodeId, { atMs: nowMs, open: own });
     else this.#nodes.delete(nodeId);
     for (const [id, { atMs }] of this.#nodes) if (Math.abs(nowMs - atMs) > staleMs) this.#nodes.delete(id);
     for (const [id, peaks] of this.#peaks)
       if (Math.abs(nowMs - (peaks.at(-1)?.atMs ?? 0)) > keptMs) this.#peaks.delete(id);
-    const rises = new Map<string, number>();
     for (const id of own.keys()) {
       const open = this.current(id, nowMs);
       const peaks = (this.#peaks.get(id) ?? []).filter(({ atMs }) => Math.abs(nowMs - atMs) <= keptMs);
-      rises.set(id, Math.max(0, open - (peaks[0]?.open ?? 0)));
       this.#peaks.set(id, [...peaks.filter((peak) => peak.open > open), { atMs: nowMs, open }]);
     }
-    return rises;
   }
 
   current(serviceId: string, nowMs: number): number {

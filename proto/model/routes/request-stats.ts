@@ -13,7 +13,7 @@ export const statusClasses = ['1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 /** A service's request rate, error rate and latencies. The nullable fields are null if there were no requests. */
 export interface RequestRates {
   readonly requestsPerSecond: number;
-  /** The percentage of responses with a 5xx status. */
+  /** The percentage of requests that failed; see `countRequests`. */
   readonly errorPercent: number | null;
   readonly latencyP50Ms: number | null;
   readonly latencyP95Ms: number | null;
@@ -24,10 +24,18 @@ export function accessLogId(serviceId: string): string {
   return `access${serviceId.slice('access'.length)}`;
 }
 
-type Unanswered = Pick<RequestCounts, 'opened' | 'abandoned'>;
+/**
+ * Counts a service's requests, and as `errors` those that failed. A request fails if it gets a 5xx status, is broken off, or gets no answer
+ * (`unanswered.ts`). A 4xx status is no failure, because any client can cause one. Every view and every verdict counts with this function.
+ */
+export function countRequests({ responses, total }: Pick<RequestStats, 'responses' | 'total'>): RequestCounts {
+  return total ?? { requests: sumOf(responses), errors: responses[statusClasses.indexOf('5xx')] ?? 0 };
+}
 
-/** Adds up the counts of unanswered requests, and leaves out those that are 0. */
-export function addUnanswered(a: Unanswered, b: Unanswered = {}): Unanswered {
+type OpenCounts = Pick<RequestCounts, 'opened' | 'abandoned'>;
+
+/** Adds up the counts of opened and abandoned requests, and leaves out those that are 0. */
+export function addOpenCounts(a: OpenCounts, b: OpenCounts = {}): OpenCounts {
   const opened = (a.opened ?? 0) + (b.opened ?? 0);
   const abandoned = (a.abandoned ?? 0) + (b.abandoned ?? 0);
   return { ...(opened !== 0 && { opened }), ...(abandoned > 0 && { abandoned }) };
@@ -36,12 +44,14 @@ export function addUnanswered(a: Unanswered, b: Unanswered = {}): Unanswered {
 export function addTwoCounts(a: RequestCounts, b: RequestCounts | undefined): RequestCounts {
   const rejected = (a.rejected ?? 0) + (b?.rejected ?? 0);
   const rejectedKnown = (a.rejectedKnown ?? 0) + (b?.rejectedKnown ?? 0);
+  const unanswered = (a.unanswered ?? 0) + (b?.unanswered ?? 0);
   return {
     requests: a.requests + (b?.requests ?? 0),
     errors: a.errors + (b?.errors ?? 0),
     ...(rejected > 0 && { rejected }),
     ...(rejectedKnown > 0 && { rejectedKnown }),
-    ...addUnanswered(a, b),
+    ...(unanswered > 0 && { unanswered }),
+    ...addOpenCounts(a, b),
   };
 }
 
@@ -49,13 +59,15 @@ export function addTwoCounts(a: RequestCounts, b: RequestCounts | undefined): Re
 export function sumRequests(all: Iterable<RequestStats>): RequestStats[] {
   const sums = new Map<string, RequestStats>();
   for (const stats of all) {
-    const { responses = [], latencies = [], tasks: before = {} } = sums.get(stats.serviceId) ?? {};
+    const sum = sums.get(stats.serviceId);
+    const { responses = [], latencies = [], tasks: before = {} } = sum ?? {};
     const tasks = { ...before };
     for (const [id, counts] of Object.entries(stats.tasks)) tasks[id] = addTwoCounts(counts, tasks[id]);
     const { opened: _opened, abandoned: _abandoned, ...rest } = stats;
     sums.set(stats.serviceId, {
       ...rest,
-      ...addUnanswered(stats, sums.get(stats.serviceId)),
+      ...addOpenCounts(stats, sum),
+      ...((stats.total ?? sum?.total) && { total: addTwoCounts(countRequests(stats), sum && countRequests(sum)) }),
       responses: add(responses, stats.responses),
       latencies: add(latencies, stats.latencies),
       tasks,
@@ -66,18 +78,20 @@ export function sumRequests(all: Iterable<RequestStats>): RequestStats[] {
 
 /** A service's request rates over all nodes, computed from one report of each node. The reports may cover periods of different lengths. */
 export function requestRates(reports: readonly NodeReport[], service: string): RequestRates {
-  const perSecond = (key: 'responses' | 'latencies'): number[] =>
-    reports.reduce<number[]>((sums, { startMs, endMs, requests }) => {
-      const counts = requests.find((one) => one.service === service)?.[key] ?? [];
-      const seconds = Math.max(1, (endMs - startMs) / 1000);
-      return add(sums, counts, 1 / seconds);
-    }, []);
-  const [responses, latencies] = [perSecond('responses'), perSecond('latencies')];
-  const requestsPerSecond = sumOf(responses);
+  let [requestsPerSecond, errorsPerSecond] = [0, 0];
+  let latencies: number[] = [];
+  for (const report of reports) {
+    const stats = report.requests.find((one) => one.service === service);
+    if (stats === undefined) continue;
+    const seconds = Math.max(1, (report.endMs - report.startMs) / 1000);
+    const { requests, errors } = countRequests(stats);
+    requestsPerSecond += requests / seconds;
+    errorsPerSecond += errors / seconds;
+    latencies = add(latencies, stats.latencies, 1 / seconds);
+  }
   return {
     requestsPerSecond,
-    errorPercent:
-      requestsPerSecond === 0 ? null : (100 * (responses[statusClasses.indexOf('5xx')] ?? 0)) / requestsPerSecond,
+    errorPercent: requestsPerSecond === 0 ? null : (100 * errorsPerSecond) / requestsPerSecond,
     latencyP50Ms: quantile(latencies, 0.5),
     latencyP95Ms: quantile(latencies, 0.95),
   };

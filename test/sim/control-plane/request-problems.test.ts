@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { ingressOverview, setMaintenance } from '../../../manager/routes/index.ts';
 import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
+import { UnansweredRequests, type WaitingRequest } from '../../../proto/model/routes/unanswered.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { chain, labels, service, Stack } from './stack.ts';
@@ -15,8 +16,10 @@ interface Traffic {
   readonly failed?: number;
   /** The ID of the task that served the failed requests. */
   readonly failedBy?: string;
-  /** The number of open requests, by the seconds since the visit began. */
-  readonly open?: (seconds: number) => number;
+  /** The requests that begin to wait, and that the service never answers. */
+  readonly hanging?: number;
+  /** The long polls that begin. The service answers each after 25 seconds. */
+  readonly polls?: number;
 }
 
 async function start(t: TestContext, replicas = 1) {
@@ -37,27 +40,34 @@ async function start(t: TestContext, replicas = 1) {
       .problems()
       .map(({ title, cause }) => `${title}: ${cause}`)
       .join('\n');
+  const proxy = new UnansweredRequests();
+  let waiting: (WaitingRequest & { readonly takesMs: number })[] = [];
   /** Sends traffic through every proxy. Returns the kinds that were listed, once for each change. */
   const visit = async (
     seconds: number,
-    { ok = 0, slow = 0, notFound = 0, failed = 0, failedBy, open }: Traffic,
+    { ok = 0, slow = 0, notFound = 0, failed = 0, failedBy, hanging = 0, polls = 0 }: Traffic,
   ): Promise<string[]> => {
     const seen: string[] = [];
     for (let at = 0; at < seconds; at += 5) {
       await cluster.clock.advance(5000);
+      const begun = Array.from({ length: hanging + polls }, (_, index) => ({
+        id: `${cluster.clock.now()}/${index}`,
+        serviceId,
+        taskId: undefined,
+        waitedMs: 0,
+        takesMs: index < hanging ? Infinity : 25_000,
+      }));
+      const aged = [...waiting.map((one) => ({ ...one, waitedMs: one.waitedMs + 5000 })), ...begun];
+      waiting = aged.filter(({ waitedMs, takesMs }) => waitedMs < takesMs);
+      const polled = aged.length - waiting.length;
       const latencies = Array.from(
         { length: 19 },
-        (_, bucket) => ({ 5: ok + notFound + failed, 14: slow })[bucket] ?? 0,
+        (_, bucket) => ({ 5: ok + notFound + failed, 14: slow, 17: polled })[bucket] ?? 0,
       );
-      const requests = [
-        {
-          serviceId,
-          responses: [0, ok + slow, 0, notFound, failed],
-          latencies,
-          ...(failedBy && { tasks: { [failedBy]: { requests: failed, errors: failed } } }),
-          ...(open && { open: open(at), opened: open(at) - open(at - 5) }),
-        },
-      ];
+      const responses = [0, ok + slow + polled, 0, notFound, failed];
+      const tasks = failedBy ? { [failedBy]: { requests: failed, errors: failed } } : {};
+      const stats = { serviceId, service: 'web', responses, latencies, tasks };
+      const requests = proxy.count([stats], waiting, cluster.clock.now());
       for (const { nodeId } of cluster.agents)
         notified.reportStats(
           decode('NodeReport', encode('NodeReport', { nodeId, endMs: cluster.clock.now(), requests })),
@@ -118,11 +128,32 @@ test('errors end soon after the tasks were replaced with working ones', async (t
 });
 
 test('a site whose requests hang is listed, but not one whose long polls reconnect', async (t) => {
-  const { lines, visit } = await start(t);
-  await visit(120, { ok: 10, open: () => 50 });
-  assert.deepEqual(await visit(60, { ok: 10, open: (seconds) => Math.max(0, Math.min(50, seconds)) }), ['']);
-  assert.deepEqual(await visit(45, { ok: 5, open: (seconds) => 55 + seconds }), ['', 'requests-slow']);
-  assert.match(lines(), /^shop.test is slow/);
+  const { notified, lines, visit } = await start(t);
+  await visit(25, { polls: 2 });
+  assert.deepEqual(await visit(300, { ok: 10, polls: 2 }), ['']);
+  assert.deepEqual([await visit(30, { ok: 10 }), await visit(5, { ok: 10, polls: 10 })], [[''], ['']]);
+  assert.deepEqual(await visit(60, { ok: 10, polls: 2 }), ['']);
+  assert.deepEqual(await visit(70, { ok: 5, polls: 2, hanging: 5 }), ['', 'requests-failing']);
+  assert.match(lines(), /^shop.test is failing many requests: .* waiting for an answer/);
+  assert.equal(notified.problems()[0]?.command, 'tsctl service stats --since 1h web');
+  assert.deepEqual(await visit(130, { ok: 10, polls: 2 }), ['requests-failing', '']);
+});
+
+test('long polls that never get an answer are no problem by day or night, and hide no other failures', async (t) => {
+  const { visit } = await start(t);
+  for (const traffic of [{ ok: 10, hanging: 5 }, { ok: 30, hanging: 15 }, { hanging: 10 }, { ok: 10, hanging: 5 }])
+    assert.deepEqual(await visit(150, traffic), ['']);
+  assert.deepEqual(await visit(40, { ok: 7, failed: 3, hanging: 5 }), ['', 'requests-failing']);
+  assert.deepEqual(await visit(110, { ok: 10, hanging: 5 }), ['requests-failing', '']);
+});
+
+test('a label ends the entry about requests that are meant to get no answer', async (t) => {
+  const { cluster, serviceId, visit } = await start(t);
+  await visit(120, { ok: 10 });
+  assert.deepEqual(await visit(45, { ok: 10, hanging: 5 }), ['', 'requests-failing']);
+  const expected = { 'tallship.domain.expect-status': '408' };
+  await cluster.update(serviceId, (spec) => ({ ...spec, labels: { ...spec.labels, ...expected } }));
+  assert.equal((await visit(60, { ok: 10, hanging: 5 })).at(-1), '');
 });
 
 test("a route's state after an update has only the errors of the new release", async (t) => {

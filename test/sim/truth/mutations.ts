@@ -8,7 +8,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'failing requests are not noticed',
     seed: 19,
     file: `${checks}/requests.ts`,
-    find: 'countResponses(responses).errors > 0',
+    find: 'countRequests(stats).errors > 0',
     replace: 'false',
   },
   {

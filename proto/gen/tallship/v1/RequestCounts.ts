@@ -26,6 +26,10 @@ export interface RequestCountsInput {
    * The number of requests that ended because the client gave up waiting. It is absent if there were none.
    */
   'abandoned'?: (number | string | Long);
+  /**
+   * The part of `errors` that waited for a response in vain; see proto/model/routes/unanswered.ts. It is absent if there were none.
+   */
+  'unanswered'?: (number | string | Long);
 }
 
 export interface RequestCounts {
@@ -51,4 +55,8 @@ export interface RequestCounts {
    * The number of requests that ended because the client gave up waiting. It is absent if there were none.
    */
   'abandoned'?: (number);
+  /**
+   * The part of `errors` that waited for a response in vain; see proto/model/routes/unanswered.ts. It is absent if there were none.
+   */
+  'unanswered'?: (number);
 }

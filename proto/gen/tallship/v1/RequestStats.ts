@@ -35,6 +35,10 @@ export interface RequestStatsInput {
    * The sum of `RequestCounts.abandoned` over all tasks.
    */
   'abandoned'?: (number | string | Long);
+  /**
+   * The requests with the unanswered ones, each counted once. It is absent if `responses` says the same. Read it with `countRequests`.
+   */
+  'total'?: (_tallship_v1_RequestCountsInput);
 }
 
 /**
@@ -68,4 +72,8 @@ export interface RequestStats {
    * The sum of `RequestCounts.abandoned` over all tasks.
    */
   'abandoned'?: (number);
+  /**
+   * The requests with the unanswered ones, each counted once. It is absent if `responses` says the same. Read it with `countRequests`.
+   */
+  'total'?: (_tallship_v1_RequestCounts);
 }

@@ -15,8 +15,8 @@ export interface UsageSampleInput {
   'cpuCores'?: (number | string);
   'memoryBytes'?: (number | string | Long);
   /**
-   * The number of requests to a service's domains, and of those with a 5xx status. A report that spans several steps is divided among
-   * them, so these are not always whole numbers.
+   * The number of requests to a service's domains, and of those with a 5xx status or no answer. A report that spans several steps is
+   * divided among them, so these are not always whole numbers.
    */
   'requests'?: (number | string);
   'errors'?: (number | string);
@@ -39,8 +39,8 @@ export interface UsageSample {
   'cpuCores': (number);
   'memoryBytes': (number);
   /**
-   * The number of requests to a service's domains, and of those with a 5xx status. A report that spans several steps is divided among
-   * them, so these are not always whole numbers.
+   * The number of requests to a service's domains, and of those with a 5xx status or no answer. A report that spans several steps is
+   * divided among them, so these are not always whole numbers.
    */
   'requests': (number);
   'errors': (number);

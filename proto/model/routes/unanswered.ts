@@ -1,0 +1,128 @@
+/**
+ * Decides which requests get no answer. A request is unanswered once it has waited for its response headers longer than its service takes
+ * to answer, or if its client gives up a wait that was unusually long. Each proxy's agent decides that, and all views add up the result.
+ */
+import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
+import { countSlow } from '../health/request-health.ts';
+import { addLatencies, countRequests, latencyBoundsMs, quantile, type RequestStats } from './request-stats.ts';
+
+/** A request that a task has received whole, and whose response headers have not arrived. */
+export interface WaitingRequest {
+  readonly id: string;
+  readonly serviceId: string;
+  readonly taskId: string | undefined;
+  readonly waitedMs: number;
+}
+
+/** A limit is the latency within which a `share` of the service's answers have come, and at least `msMin`. */
+const limits = {
+  /** For a request that still waits. The share is so high that a service's long polls and slow reports are within it. */
+  overdue: { share: 0.999, msMin: 10_000 },
+  /** For a request whose client has left. A visitor who leaves sooner has cancelled it. */
+  givenUp: { share: 0.95, msMin: 2000 },
+} as const;
+/** Stands for the latencies beyond the histogram's last bound. */
+const limitMsMax = 120_000;
+/** The time constant with which past latencies fade, so that the late answers of an incident do not excuse the next one for long. */
+const fadeMs = 3600_000;
+const idleMsMax = 7 * 24 * 3600_000;
+
+interface Wait extends WaitingRequest {
+  readonly isCounted: boolean;
+}
+
+interface ServiceState {
+  readonly atMs: number;
+  readonly latencies: readonly number[];
+  readonly waits: ReadonlyMap<string, Wait>;
+}
+
+/** Follows the waiting requests of one proxy from report to report. */
+export class UnansweredRequests {
+  readonly #services = new Map<string, ServiceState>();
+  #isFirst = true;
+
+  /** Adds the unanswered requests to an interval's statistics. `waiting` are the requests that wait at its end. */
+  count(requests: readonly RequestStats[], waiting: readonly WaitingRequest[], nowMs: number): RequestStats[] {
+    const byService = Map.groupBy(waiting, ({ serviceId }) => serviceId);
+    if (this.#isFirst) for (const [id, own] of byService) this.#services.set(id, inherit(own, nowMs));
+    this.#isFirst = false;
+    for (const [id, { atMs }] of this.#services) if (nowMs - atMs > idleMsMax) this.#services.delete(id);
+    return requests.map((stats) => this.#countService(stats, byService.get(stats.serviceId) ?? [], nowMs));
+  }
+
+  #countService(stats: RequestStats, waiting: readonly WaitingRequest[], nowMs: number): RequestStats {
+    const before = this.#services.get(stats.serviceId);
+    const weight = Math.exp(-Math.abs(nowMs - (before?.atMs ?? nowMs)) / fadeMs);
+    const latencies = addLatencies(stats.latencies, before?.latencies.map((count) => count * weight) ?? []);
+    const [overdueMs, givenUpMs] = [limitOf(latencies, limits.overdue), limitOf(latencies, limits.givenUp)];
+    const wasCounted = ({ id }: WaitingRequest): boolean => before?.waits.get(id)?.isCounted === true;
+    const waits = new Map(
+      waiting.map((one) => [one.id, { ...one, isCounted: wasCounted(one) || one.waitedMs >= overdueMs }]),
+    );
+    this.#services.set(stats.serviceId, { atMs: nowMs, latencies, waits });
+    const overdue = [...waits.values()].filter((one) => one.isCounted && !wasCounted(one));
+    const ended = [...(before?.waits.values() ?? [])].filter(
+      ({ id, isCounted, waitedMs }) => !waits.has(id) && (isCounted || waitedMs >= givenUpMs),
+    );
+    if (overdue.length + ended.length === 0) return stats;
+    const slowAnswers = countSlow(stats.latencies, Math.min(givenUpMs, Math.max(...latencyBoundsMs))).errors;
+    const tasks = { ...stats.tasks };
+    for (const id of new Set([...overdue, ...ended].flatMap(({ taskId }) => taskId ?? []))) {
+      const isOwn = ({ taskId }: Wait): boolean => taskId === id;
+      const own = { overdue: overdue.filter(isOwn), ended: ended.filter(isOwn), slowAnswers };
+      const counts = tasks[id] ?? { requests: 0, errors: 0 };
+      tasks[id] = { ...counts, ...settle(counts, counts.abandoned ?? 0, own) };
+    }
+    return {
+      ...stats,
+      tasks,
+      total: settle(countRequests(stats), stats.abandoned ?? 0, { overdue, ended, slowAnswers }),
+    };
+  }
+}
+
+/**
+ * The state of a service whose requests wait when the agent starts. They are all that is known of its past, and the previous agent has
+ * counted those that are overdue.
+ */
+function inherit(waiting: readonly WaitingRequest[], atMs: number): ServiceState {
+  const buckets = Map.groupBy(waiting, ({ waitedMs }) => latencyBoundsMs.filter((ms) => ms <= waitedMs).length);
+  return {
+    atMs,
+    latencies: [...latencyBoundsMs, 0].map((_, at) => buckets.get(at)?.length ?? 0),
+    waits: new Map(waiting.map((one) => [one.id, { ...one, isCounted: one.waitedMs >= limits.overdue.msMin }])),
+  };
+}
+
+function limitOf(latencies: readonly number[], { share, msMin }: (typeof limits)[keyof typeof limits]): number {
+  const usualMs = quantile(latencies, share) ?? 0;
+  return Math.max(msMin, latencyBoundsMs.find((boundMs) => boundMs > usualMs) ?? limitMsMax);
+}
+
+interface Changes {
+  /** The requests that have become overdue in the interval. */
+  readonly overdue: readonly Wait[];
+  /** The long waits that have ended in the interval. */
+  readonly ended: readonly Wait[];
+  readonly slowAnswers: number;
+}
+
+/**
+ * Adds the unanswered requests to the responses of an interval, and takes out the responses to requests that were counted earlier, such as
+ * the proxy's 504. The proxy does not say how a single wait has ended, so that follows from the interval's aborts, errors and slow answers.
+ */
+function settle({ requests, errors }: RequestCounts, aborts: number, changes: Changes): RequestCounts {
+  const { overdue, ended, slowAnswers } = changes;
+  const counted = ended.filter(({ isCounted }) => isCounted).length;
+  const lateAborts = Math.min(counted, aborts);
+  const lateErrors = Math.min(counted - lateAborts, errors);
+  const lateAnswers = Math.min(counted - lateAborts - lateErrors, slowAnswers, requests - errors);
+  const givenUp = Math.min(aborts - lateAborts, ended.length - counted - (slowAnswers - lateAnswers));
+  const unanswered = overdue.length + Math.max(0, givenUp);
+  return {
+    requests: requests + unanswered - lateErrors - lateAnswers,
+    errors: errors + unanswered - lateErrors,
+    ...(unanswered > 0 && { unanswered }),
+  };
+}
