@@ -98,7 +98,7 @@ export async function openAgent(
     holdWriters: (grown): void => containers && holdWriters({ runtime: containers, volumes, log }, grown),
   });
   const volumes = await openVolumeStore({ ...store, pool, usersOf });
-  const lookups = new LookupCounter();
+  const lookups = new LookupCounter(clock);
   const network = await openHostNetwork(config, clock, log, lookups);
   const attachments = new Attachments({ network, ...context });
   const userNamespace = config.remapUsers === undefined ? {} : { userNamespace: subordinateIds(config.remapUsers) };

@@ -142,3 +142,11 @@ export function reverseAddress(name: string): string | undefined {
     return undefined;
   return formatAddress({ family: 6, value: BigInt(`0x${parts.join('')}`) });
 }
+
+/** The names of the DNS response codes, indexed by number (RFC 1035, section 4.1.1). */
+const codeNames: readonly string[] = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'];
+
+export function responseCode(answer: Buffer): string {
+  const number = answer.readUInt8(3) & 0x0f;
+  return codeNames[number] ?? `RCODE${number}`;
+}

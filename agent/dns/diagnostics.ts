@@ -2,8 +2,8 @@ import { RECURSION_DESIRED, decode, encode } from 'dns-packet';
 import type { Clock } from '../../proto/base/index.ts';
 import type { ResolverTest } from '../../proto/model/index.ts';
 import type { ForwardServer } from '../network/index.ts';
+import { responseCode } from './answer.ts';
 import { forwardQuery } from './forward.ts';
-import { responseCode } from './lookup-counter.ts';
 
 const copies = 3;
 

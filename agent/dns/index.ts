@@ -5,6 +5,7 @@ import { NameServer, stopSocketHolder } from './server.ts';
 
 export { LookupCounter } from './lookup-counter.ts';
 export { lookUp, testUpstream } from './diagnostics.ts';
+export { serversBehindStub } from './upstream-monitor.ts';
 
 /** Name servers for containers, each in its container's network namespace, all answered by this process. */
 export function createNameServers(lookups: LookupCounter | undefined, clock: Clock): NameServers {

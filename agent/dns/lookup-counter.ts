@@ -1,16 +1,17 @@
-/** The names of the DNS response codes, indexed by number (RFC 1035, section 4.1.1). */
-const codeNames: readonly string[] = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'];
-
-export function responseCode(answer: Buffer): string {
-  const number = answer.readUInt8(3) & 0x0f;
-  return codeNames[number] ?? `RCODE${number}`;
-}
+import type { Clock } from '../../proto/base/index.ts';
+import { responseCode } from './answer.ts';
+import { UpstreamMonitor } from './upstream-monitor.ts';
 
 /** Counts the answers of all containers' DNS servers. */
 export class LookupCounter {
   /** The number of answers since the agent started, by response code. */
   readonly totals = new Map<string, number>();
+  readonly upstreams: UpstreamMonitor;
   onFailure: ((containerId: string, name: string, code: string) => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.upstreams = new UpstreamMonitor(clock);
+  }
 
   count(containerId: string, name: string, answer: Buffer): void {
     const code = responseCode(answer);

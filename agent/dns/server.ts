@@ -100,9 +100,13 @@ export class NameServer {
       let failure: Buffer | undefined;
       for (const server of servers) {
         const answer = await forwardQuery({ packet, transport, server, namespace, clock: this.#clock });
-        if (answer !== undefined && !isFailure(answer)) return answer;
+        if (answer !== undefined && !isFailure(answer)) {
+          this.#lookups?.upstreams.noteAnswer(servers);
+          return answer;
+        }
         failure ??= answer;
       }
+      this.#lookups?.upstreams.noteFailure(this.#options, query.question.name);
       return failure;
     } finally {
       this.#forwards--;

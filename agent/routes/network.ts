@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Clock } from '../../proto/base/index.ts';
 import type { HostAudit, TcpMeasurement } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { lookUp, testUpstream } from '../dns/index.ts';
+import { lookUp, serversBehindStub, testUpstream } from '../dns/index.ts';
 import { ownContainer, type Exchange, type OwnApi } from '../engine-api/index.ts';
 import type { TcpTest } from '../network/diagnostics/tcp-test.ts';
 import { listenersIn, probeAll, type HostNetwork } from '../network/index.ts';
@@ -99,13 +99,18 @@ async function audit(
   clock: Clock,
 ): Promise<HostAudit> {
   const diagnostics = await network.diagnostics();
+  const isOfHost = container === '';
   const tests =
     name === undefined
       ? []
       : diagnostics.upstreams(container).map(async ({ container, namespace, servers }) => ({
           container,
           explicit: servers.some(({ inside }) => inside),
-          servers: await Promise.all(servers.map((server) => testUpstream(namespace, server, name, clock))),
+          servers: await Promise.all(
+            [...servers, ...(isOfHost ? serversBehindStub(servers) : [])].map((server) =>
+              testUpstream(namespace, server, name, clock),
+            ),
+          ),
         }));
   const [resolvers, problems] = await Promise.all([Promise.all(tests), diagnostics.audit(container)]);
   return {

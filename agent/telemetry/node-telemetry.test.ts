@@ -8,6 +8,7 @@ import { VirtualClock, createLog } from '../../proto/base/index.ts';
 import type { PathHealth } from '../../proto/model/network/path-health.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { decode } from '../../proto/rpc/index.ts';
+import { LookupCounter } from '../dns/index.ts';
 import type { Bus } from '../session/index.ts';
 import { NodeTelemetry, type TelemetryOptions } from './node-telemetry.ts';
 
@@ -24,7 +25,7 @@ async function reportOnce(paths: PathHealth[]): Promise<{ reports: NodeReport[];
   } as unknown as Bus;
   const options = {
     flows: false,
-    lookups: {},
+    lookups: new LookupCounter(new VirtualClock()),
     network: { model: { nodes: [], sandboxes: new Map() }, pathHealth: (): PathHealth[] => paths },
     runtime: { list: (): never[] => [] },
     runDirectory,

@@ -145,7 +145,13 @@ export class NodeTelemetry {
     };
     const interval = { ...flows, paths, runsProxy: proxied !== undefined };
     const audit = this.#stopping.signal.aborted ? undefined : this.#auditor.next(interval);
-    this.droppedRecords += flow.publish({ ...header, ...flows, paths, ...(audit && { audit }) });
+    const { lookups, runtime } = this.#options;
+    const silentDnsServers = lookups.upstreams.next().map(({ addresses, containerIds }) => {
+      const containers = runtime.list();
+      const services = new Set(containerIds.map((id) => serviceOfContainer(containers, id)));
+      return { addresses, services: [...services].filter((name) => name !== '') };
+    });
+    this.droppedRecords += flow.publish({ ...header, ...flows, paths, silentDnsServers, ...(audit && { audit }) });
     const { stats, containers } = this.#sampler.sample();
     stat.publish({ ...header, stats: { ...stats, ...this.#options.otherStats?.() }, containers, requests });
   }

@@ -18,6 +18,8 @@ export const problemKinds = {
   'port-blocked':
     "A published TCP port does not answer the nodes' probes. This is only a risk unless visitors are known to be affected.",
   'connections-failing': "Many of a service's connections to one destination are refused, unanswered or denied.",
+  'dns-server-down':
+    "Containers' lookups of outside names fail, and none of their DNS servers answers. While no service is affected, this is a risk.",
   'lookups-failing': 'The DNS lookups of a name that a service needs keep failing.',
   'disk-low': "A node's disk is nearly full.",
   'pool-low': "The pool that holds a node's replicated volumes is nearly full, and cannot grow.",

@@ -406,6 +406,7 @@ import type * as SftpTarget_ from './tallship/v1/SftpTarget.ts';
 import type * as ShortfallList_ from './tallship/v1/ShortfallList.ts';
 import type * as ShutdownProgress_ from './tallship/v1/ShutdownProgress.ts';
 import type * as ShutdownRequest_ from './tallship/v1/ShutdownRequest.ts';
+import type * as SilentDnsServers_ from './tallship/v1/SilentDnsServers.ts';
 import type * as SlotMount_ from './tallship/v1/SlotMount.ts';
 import type * as SnapshotChunk_ from './tallship/v1/SnapshotChunk.ts';
 import type * as SnapshotEnd_ from './tallship/v1/SnapshotEnd.ts';
@@ -901,6 +902,7 @@ export interface MessageTypes {
   ShortfallList: { input: ShortfallList_.ShortfallListInput; output: ShortfallList_.ShortfallList };
   ShutdownProgress: { input: ShutdownProgress_.ShutdownProgressInput; output: ShutdownProgress_.ShutdownProgress };
   ShutdownRequest: { input: ShutdownRequest_.ShutdownRequestInput; output: ShutdownRequest_.ShutdownRequest };
+  SilentDnsServers: { input: SilentDnsServers_.SilentDnsServersInput; output: SilentDnsServers_.SilentDnsServers };
   SlotMount: { input: SlotMount_.SlotMountInput; output: SlotMount_.SlotMount };
   SnapshotChunk: { input: SnapshotChunk_.SnapshotChunkInput; output: SnapshotChunk_.SnapshotChunk };
   SnapshotEnd: { input: SnapshotEnd_.SnapshotEndInput; output: SnapshotEnd_.SnapshotEnd };

@@ -124,7 +124,7 @@ export function isOfRepository({ kind }: OpenProblem): boolean {
 }
 
 export function isOfNetwork({ kind }: OpenProblem): boolean {
-  return /^(node-down|link-|network-|kernel-table-|connections-|lookups-|port-|proxy-blocked)/.test(kind);
+  return /^(node-down|link-|network-|kernel-table-|connections-|dns-|lookups-|port-|proxy-blocked)/.test(kind);
 }
 
 /** Whether an entry is about the nodes' own networks and links, and not about the traffic on them. */

@@ -283,6 +283,47 @@ test('a lookup counts if the name is needed or has started to fail, but not if i
   assert.deepEqual(lines(), []);
 });
 
+test('a dead DNS server is one entry for all nodes, and the failed lookups stand under it', async (t) => {
+  const { notified, report, lines, parse } = await start(t);
+  const silent = (services: string[]): NodeReportInput => ({
+    silentDnsServers: [{ addresses: ['10.0.0.2'], services }],
+  });
+  const failing = { ...silent(['shop_web']), ...lookup('pay.test', 'SERVFAIL') };
+  await report(310, { flows: [good] });
+  await report(100, failing);
+  notified.reports.notify(parse({ nodeId: 'b', ...silent([]) }));
+  await report(5, failing);
+  assert.equal(
+    lines(notified.problems('shop'))[0],
+    'the DNS server 10.0.0.2 does not answer: containers on a, b cannot look up names outside the cluster: tsctl network check',
+  );
+  assert.deepEqual(
+    notified.problems().map(({ kind, causedBy }) => [kind, causedBy]),
+    [
+      ['dns-server-down', undefined],
+      ['lookups-failing', 'dns-server-down/10.0.0.2'],
+    ],
+  );
+  await notified.elect();
+  assert.deepEqual(await report(100, failing), ['dns-server-down', 'lookups-failing']);
+  await report(100, {});
+  assert.deepEqual(lines(), []);
+  assert.equal(notified.payloads().filter(({ kind }) => kind === 'dns-server-down').length, 2);
+});
+
+test('a dead DNS server is a risk while no service needs it, and stays acknowledged', async (t) => {
+  const { notified, report } = await start(t);
+  await notified.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+  const silent = (...services: string[]): NodeReportInput => ({
+    silentDnsServers: [{ addresses: ['10.0.0.2'], services }],
+  });
+  assert.deepEqual(await report(60, silent()), []);
+  assert.ok(notified.risks().some(({ kind }) => kind === 'dns-server-down'));
+  assert.deepEqual(await report(60, silent('shop_web')), ['dns-server-down']);
+  await notified.store.update((tx) => notified.detector.acknowledge(tx, 'dns-server-down/10.0.0.2', { undo: false }));
+  for (const input of [silent(), silent('shop_web', 'shop_db')]) assert.deepEqual(await report(600, input), []);
+});
+
 test("a node's audit is listed once it is confirmed, and an audit that fails is not a pass", async (t) => {
   const { notified, report, lines } = await start(t);
   const table = { name: 'conntrack', entries: 90, limit: 100, sysctl: 'net.netfilter.nf_conntrack_max' };

@@ -8,6 +8,7 @@ import { dependenciesOf, namesService, type View } from '../../store/index.ts';
 import { covered, flapMs, suggest, type Check, type Description, type Remedy, type Verdict } from '../check.ts';
 import { startRemedy } from '../checks/causes.ts';
 import { logsRemedy, serviceOf, serviceRemoved } from '../checks/services.ts';
+import type { DnsServerCheck } from './dns-servers.ts';
 import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
 import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';
 
@@ -44,7 +45,7 @@ export function connectionsFailing(traffic: Traffic): Check {
   };
 }
 
-export function lookupsFailing(traffic: Traffic): Check {
+export function lookupsFailing(traffic: Traffic, ofDns: DnsServerCheck): Check {
   const judge: Judge = (view, source, subject, context) => {
     const client = traffic.clientOf(subject);
     const lookup = client?.lookups.get(subject);
@@ -54,12 +55,10 @@ export function lookupsFailing(traffic: Traffic): Check {
     if (!context.isOpen && !isExpectedToResolve(view, { source, target, client, lookup })) return undefined;
     const isEarly = !lookup.streak.isFailing(context, releaseMs);
     if (isEarly && (isDeploying(view, source) || (target !== undefined && isReleasing(view, target)))) return undefined;
-    return failing(
-      view,
-      { source, target, streak: lookup.streak },
-      describeLookup(view, source, target, lookup),
-      context,
-    );
+    const causedBy =
+      target === undefined && lookup.code === 'SERVFAIL' ? ofDns.causesOf(view, source.id) : problemsOf(target);
+    const description = { ...describeLookup(view, source, target, lookup), causedBy };
+    return failing(view, { source, target, streak: lookup.streak }, description, context);
   };
   return {
     ...trafficCheck(traffic, 'lookups', judge),
@@ -256,7 +255,6 @@ function describeLookup(view: View, source: Service, target: Service | undefined
     title: `service ${source.spec.name} cannot look up ${name}`,
     ...adviceOf(view, { source, target, symptom: `${reason} (${code})`, address: name }),
     serviceIds: [source.id],
-    causedBy: problemsOf(target),
   };
 }
 

@@ -67,7 +67,7 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
   ['proxy-failed proxy-blocked', { ...ofService, ...ofNode }, [...host, ...service]],
   ['crash-loop restarting tasks-failing job-late update-failed deploy-stuck port-closed', ofService, service],
   ['connections-failing lookups-failing requests-failing requests-slow import-unfinished', ofService, service],
-  ['domain-failing port-blocked', { ...ofService, nodeIds: ['a'] }, service],
+  ['domain-failing port-blocked dns-server-down', { ...ofService, nodeIds: ['a'] }, service],
   ['certificate-failed certificate-expiring', { ...ofService, object: 'shop.test' }, [...service, 'certificates']],
   [
     'volume-unavailable data-missing failover copy-late',

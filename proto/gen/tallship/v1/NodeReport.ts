@@ -8,6 +8,7 @@ import type { NodeStatsInput as _tallship_v1_NodeStatsInput, NodeStats as _talls
 import type { ContainerStatsInput as _tallship_v1_ContainerStatsInput, ContainerStats as _tallship_v1_ContainerStats } from '../../tallship/v1/ContainerStats.ts';
 import type { RequestStatsInput as _tallship_v1_RequestStatsInput, RequestStats as _tallship_v1_RequestStats } from '../../tallship/v1/RequestStats.ts';
 import type { NodeAuditInput as _tallship_v1_NodeAuditInput, NodeAudit as _tallship_v1_NodeAudit } from '../../tallship/v1/NodeAudit.ts';
+import type { SilentDnsServersInput as _tallship_v1_SilentDnsServersInput, SilentDnsServers as _tallship_v1_SilentDnsServers } from '../../tallship/v1/SilentDnsServers.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -65,6 +66,10 @@ export interface NodeReportInput {
    * The latest result of the node's own checks. It is set only in reports on the subject `ts.flow.<node>.report`.
    */
   'audit'?: (_tallship_v1_NodeAuditInput);
+  /**
+   * It is set only in reports on the subject `ts.flow.<node>.report`.
+   */
+  'silentDnsServers'?: (_tallship_v1_SilentDnsServersInput)[];
 }
 
 /**
@@ -122,4 +127,8 @@ export interface NodeReport {
    * The latest result of the node's own checks. It is set only in reports on the subject `ts.flow.<node>.report`.
    */
   'audit'?: (_tallship_v1_NodeAudit);
+  /**
+   * It is set only in reports on the subject `ts.flow.<node>.report`.
+   */
+  'silentDnsServers': (_tallship_v1_SilentDnsServers)[];
 }
