@@ -76,7 +76,7 @@ export interface Service extends Named {
 export interface Requests {
   readonly perSecond: number;
   readonly count: number;
-  /** The number of responses with a 5xx status. */
+  /** The number of requests that got a 5xx status or no answer. */
   readonly errors: number;
   readonly latencyP95Ms?: number | undefined;
 }

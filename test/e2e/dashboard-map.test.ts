@@ -194,21 +194,21 @@ describe(
     it('draws requests, errors and latency, and graphs a day of them with its deploys', async () => {
       await show({ services: 25 });
       await onMap('group shop:').getByText('12/s · 38 ms').waitFor();
-      await onMap('group billing:').locator('.failed').getByText('37% 5xx').waitFor();
+      await onMap('group billing:').locator('.failed').getByText('37% failed').waitFor();
       await click('group billing:');
-      await onMap(/^domain billing.example.com: \d+\/s, 37% 5xx, 1.2 s$/).waitFor();
-      await onMap('billing.example.com: 37% 5xx').and(page.locator('.edge.failed')).waitFor();
+      await onMap(/^domain billing.example.com: \d+\/s, 37% failed, 1.2 s$/).waitFor();
+      await onMap('billing.example.com: 37% failed').and(page.locator('.edge.failed')).waitFor();
       assert.deepEqual(await page.evaluate(findFlaws), []);
       await click('service billing_web:');
       await inPanel('Problems').getByText('37% of the requests to billing_web fail').waitFor();
       await inPanel('Deploys').getByText('revision 6').waitFor();
       assert.match(
         await inPanel('Graphs').innerText(),
-        /Requests\s+\d+\/s[^]*5xx errors\s+\d\d%[^]*Latency p95[^]*CPU[^]*Memory[^]*average of 5 min/,
+        /Requests\s+\d+\/s[^]*Errors\s+\d\d%[^]*Latency p95[^]*CPU[^]*Memory[^]*average of 5 min/,
       );
       await inPanel('Graphs').locator('.u-over').first().hover();
       await inPanel('Graphs')
-        .getByText(/^5xx errors 0%/)
+        .getByText(/^Errors 0%/)
         .waitFor();
       await inPanel('Graphs').getByRole('button', { name: '6 h' }).click();
       await inPanel('Deploys').getByText('revision 6').waitFor({ state: 'detached' });

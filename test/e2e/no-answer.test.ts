@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { followRemedy, listEntries } from '../remedies/follow-remedy.ts';
 import { deploy, eventually, onHost, openOwnCluster, tsctl, type Cluster } from './cluster.ts';
-import { box, pushImage } from '../../deploy/stacks/push-image.ts';
 import { onCallAt } from './on-call.ts';
 
-const shop = String.raw`mkdir -p /w/cgi-bin; echo ok >/w/index.html
+const shop = String.raw`busybox mkdir -p /w/cgi-bin; echo ok >/w/index.html
   printf '#!/bin/sh\nbusybox sleep 300\n' >/w/cgi-bin/order; busybox chmod +x /w/cgi-bin/order; busybox httpd -f -p 8000 -h /w`;
 const labels = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '8000', 'tallship.domain.https': 'off' };
 let cluster: Cluster;
@@ -18,8 +18,8 @@ function shell(script: string): Promise<string> {
 
 before(async () => {
   cluster = await openOwnCluster('no-answer', { hostCount: 1, managerCount: 1 });
-  await pushImage(cluster.lab, box);
-  const run = (script: string): object => ({ image: cluster.image, init: true, command: ['sh', '-c', script] });
+  const image = await pushImage(cluster.lab, { name: 'test/shell:1', programs: [], command: ['sh'] });
+  const run = (script: string): object => ({ image, init: true, command: ['sh', '-c', script] });
   await shell('for protocol in udp tcp; do iptables -I OUTPUT -p $protocol --dport 53 -j DROP; done');
   await deploy(cluster, 'shop', {
     services: {

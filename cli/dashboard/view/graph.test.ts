@@ -121,7 +121,7 @@ test('the line from a domain follows the share of failed requests, once there ar
   };
   assert.deepEqual(
     [line(0, 0), line(4, 4), line(100_000, 5), line(100, 9), line(100, 37)],
-    ['unknown: ', 'unknown: ', 'unknown: ', 'degraded: 9.0% 5xx', 'failed: 37% 5xx'],
+    ['unknown: ', 'unknown: ', 'unknown: ', 'degraded: 9.0% failed', 'failed: 37% failed'],
   );
 });
 

@@ -31,10 +31,10 @@ export function requestHealth(requests: Requests | undefined): Health {
 }
 
 export function describeErrors(requests: Requests): string {
-  return `${percent(errorPercentOf(requests) ?? 0)} 5xx`;
+  return `${percent(errorPercentOf(requests) ?? 0)} failed`;
 }
 
-/** The rate, the share of errors if there are any, and the latency, such as `12/s`, `37% 5xx` and `120 ms`. */
+/** The rate, the share of errors if there are any, and the latency, such as `12/s`, `37% failed` and `120 ms`. */
 export function requestFigures(requests: Requests): string[] {
   if (requests.count === 0) return ['no requests'];
   return [

@@ -10,7 +10,7 @@ import type { Page } from './parts.tsx';
 
 const requestMetrics: readonly Metric[] = [
   { title: 'Requests', field: 'requestsPerSecond', format: perSecond },
-  { title: '5xx errors', field: 'errorPercent', format: percent, tone: 'failed' },
+  { title: 'Errors', field: 'errorPercent', format: percent, tone: 'failed' },
   { title: 'Latency p95', field: 'latencyP95Ms', format: latency, second: ['latencyP50Ms', 'p50'] },
 ];
 const resourceMetrics: readonly Metric[] = [

@@ -82,7 +82,7 @@ export function DomainTable(props: TableProps): VNode {
       ],
     },
     figure('Requests', (requests) => requests.perSecond, perSecond),
-    figure('5xx errors', errorPercentOf, percent),
+    figure('Errors', errorPercentOf, percent),
     figure('Latency p95', ({ latencyP95Ms }) => latencyP95Ms, latency),
   ];
   const summary = (shown: readonly Row[]): VNode => (
