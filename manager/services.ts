@@ -83,6 +83,7 @@ export function createServices({
   const control = createControl({
     store,
     latestReports,
+    probes: () => detector()?.probes,
     raft: { status: () => raft.status(), linearizableRead: (signal) => lease.confirm(signal) },
     leasedRead: () => lease.read(),
     openTunnel,

@@ -62,13 +62,17 @@ export async function waitForServices(
   const serviceIds = services.map(({ id }) => id);
   const goalOf = ({ spec }: Service): Goal | undefined =>
     options.jobs?.includes(spec.name) ? 'completed' : options.until;
+  const progressOf = (live: Live, tasks: ReadonlyMap<string, Task[]>): Progress[] =>
+    services.map((service) => {
+      const [own, now] = [tasks.get(service.id) ?? [], live.SERVICE.get(service.id)];
+      return options.isRestart && now ? judgeRestart(now, service, own) : judgeIn(now, service, own, goalOf(service));
+    });
   try {
+    let last: Live | undefined;
     for await (const live of watchLive(control, { kinds: ['SERVICE', 'TASK'], serviceIds }, outcome.signal)) {
+      last = live;
       const tasks = Map.groupBy(live.TASK.values(), ({ serviceId }) => serviceId);
-      const progress = services.map((service) => {
-        const [own, now] = [tasks.get(service.id) ?? [], live.SERVICE.get(service.id)];
-        return options.isRestart && now ? judgeRestart(now, service, own) : judgeIn(now, service, own, goalOf(service));
-      });
+      const progress = progressOf(live, tasks);
       for (const service of services) {
         const recent = (tasks.get(service.id) ?? []).filter(({ id }) => !options.endedTaskIds?.includes(id));
         // After printing a warning, start a new block of progress lines below it.
@@ -80,6 +84,18 @@ export async function waitForServices(
         watched.flatMap((service) => crashWatchOf(live, service, tasks.get(service.id) ?? []) ?? []),
       );
       outcome.consider(services, progress, options.settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));
+    }
+    if (last !== undefined && outcome.hasStalled) {
+      const watched = [...last.TASK.values()];
+      // A watch gives only the reason why a task waits. A list adds the present ways out.
+      const listed = await control.list('TASK', { serviceIds }).catch(() => watched);
+      outcome.restate(
+        services,
+        progressOf(
+          last,
+          Map.groupBy(listed, ({ serviceId }) => serviceId),
+        ),
+      );
     }
     outcome.throwIfFailed(outcome.failedTask && (await fetchTaskLog(io, control, outcome.failedTask)));
   } finally {
@@ -181,6 +197,14 @@ function lineOf({ spec }: Service, progress: Progress | undefined, withDetail: b
   return `${progressLine(spec, progress)}${withDetail && state === 'working' && detail !== '' ? ` (${detail})` : ''}`;
 }
 
+/** The services that have not converged, each with the text that says why. */
+function openOf(services: readonly Service[], progress: readonly Progress[]): (Progress & { text: string })[] {
+  return services.flatMap(({ spec }, index) => {
+    const own = progress[index];
+    return own === undefined || own.state === 'done' ? [] : [{ ...own, text: progressProblem(spec, own) }];
+  });
+}
+
 /** Ends the wait when the services have settled, one has failed, progress has stalled or the timeout expires. */
 class Outcome {
   readonly #clock: Clock;
@@ -191,6 +215,8 @@ class Outcome {
   #summary = '';
   #monitoredUntilMs = 0;
   #isConverged = false;
+  #isUnplaced = false;
+  #stalled: { readonly code: 'timeout' | 'failedPrecondition'; readonly prefix: string } | undefined;
   /** The crash whose watch ends last, and when that is on this machine's clock. */
   #crash: (CrashWatch & { readonly endMs: number }) | undefined;
   #failure: AppError | undefined;
@@ -239,10 +265,8 @@ class Outcome {
     settleMs: number,
     monitor: MonitorWindow,
   ): void {
-    const open = services.flatMap(({ spec }, index) => {
-      const own = progress[index];
-      return own === undefined || own.state === 'done' ? [] : [{ ...own, text: progressProblem(spec, own) }];
-    });
+    const open = openOf(services, progress);
+    this.#isUnplaced = open.some(({ isUnplaced }) => isUnplaced);
     const failed = open.find(({ state }) => state === 'failed');
     this.failedTask = (failed ?? open.find(({ failedTask }) => failedTask !== undefined))?.failedTask;
     if (failed !== undefined) {
@@ -261,11 +285,28 @@ class Outcome {
     const watchMs = Math.max(settleMs, monitor.untilMs - monitor.fromMs);
     if (this.#isConverged) this.#cancelTimer = this.#clock.after(watchMs, () => this.#succeed());
     else if (open.every(({ isUnplaced }) => isUnplaced))
-      this.#cancelTimer = this.#clock.after(stuckMs, () => this.#fail('failedPrecondition', summary));
+      this.#cancelTimer = this.#clock.after(stuckMs, () => this.#stall('failedPrecondition', ''));
   }
 
   #timeOut(): void {
-    this.#fail('timeout', `not converged: ${this.#summary}`);
+    this.#stall('timeout', 'not converged: ');
+  }
+
+  #stall(code: 'timeout' | 'failedPrecondition', prefix: string): void {
+    if (this.#isUnplaced) this.#stalled = { code, prefix };
+    this.#fail(code, prefix + this.#summary);
+  }
+
+  /** Whether the wait has ended while a task had no node. */
+  get hasStalled(): boolean {
+    return this.#stalled !== undefined;
+  }
+
+  /** Words the failure of a wait that has stalled from newer tasks. */
+  restate(services: readonly Service[], progress: readonly Progress[]): void {
+    const texts = openOf(services, progress).map(({ text }) => text);
+    if (this.#stalled !== undefined && texts.length > 0)
+      this.#fail(this.#stalled.code, this.#stalled.prefix + texts.join('; '));
   }
 
   #fail(code: 'timeout' | 'failedPrecondition', text: string): void {

@@ -10,6 +10,7 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createCredential, createToken, listCredentials, revokeCredential, updateCredential } from '../ca/index.ts';
 import { planRemoval } from '../deployments/index.ts';
+import { describeWithWays, type Present, type Probes } from '../health/index.ts';
 import { listPreviews } from '../previews/index.ts';
 import { listData, listShortfalls } from '../protection/index.ts';
 import type { RaftNode } from '../raft/index.ts';
@@ -37,6 +38,7 @@ import { redactedVariables, stackVariables, updateVariables } from './stacks/sta
 import { serveSync } from './objects/sync.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { listVolumeCopies } from './data/leftovers.ts';
+import { withWaysOfCopies, withWaysOfDeployment, withWaysOfTask } from './data/ways-out.ts';
 import { finishImport } from './stacks/imports.ts';
 import { adoptVolume, forgetVolume, mergeVolume, moveVolume, planVolumes, updateVolume } from './data/volumes.ts';
 import { watchDeployment } from './stacks/watch-deployment.ts';
@@ -59,6 +61,8 @@ export interface ControlOptions {
   /** Returns the metrics in the Prometheus text format. */
   readonly readMetrics: () => Promise<string>;
   readonly latestReports?: LatestReports;
+  /** What the leader has found out about hosts and the backup repository. The ways to recover data depend on it. */
+  readonly probes?: () => Probes | undefined;
 }
 
 type Methods = Partial<Implementation<'Control'>>;
@@ -74,19 +78,22 @@ function objectMethods({
   openTunnel,
   checkpointSteps,
   restoreSteps,
+  probes,
   leasedRead = () => raft.linearizableRead(),
 }: ControlOptions) {
   const pages = new ListPages(systemClock);
   return {
     async Get({ kind, reference }) {
       const known = knownKind(kind);
-      return present(known, find(store.view(), known, reference), raft.status());
+      const view = store.view();
+      return withWaysOfTask(present(known, find(view, known, reference), raft.status()), { view, probes: probes?.() });
     },
     async List(request) {
       if (request.pageToken) return pages.next(request.pageToken);
       const kind = knownKind(request.kind);
       const view = store.view();
       const status = raft.status();
+      const now = { view, probes: probes?.() };
       const objects = select(view, kind, request)
         .values()
         .map((object): StoredObject => {
@@ -94,7 +101,7 @@ function objectMethods({
           const { service } = shown;
           return service && request.taskCounts
             ? { service: { ...service, taskCounts: view.taskCounts(service) } }
-            : shown;
+            : withWaysOfTask(shown, now);
         });
       return request.pageToken === undefined ? { objects: [...objects] } : pages.first(objects);
     },
@@ -179,7 +186,8 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
   } satisfies Methods;
 }
 
-function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restoreSteps }: ControlOptions) {
+function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restoreSteps, probes }: ControlOptions) {
+  const now = (): Present => ({ view: store.view(), probes: probes?.() });
   // Serializes the submissions for each stack. Two submissions for a new stack write no common object, so the store would not detect a
   // conflict between them.
   const submissions = new KeyedLock();
@@ -197,7 +205,10 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restore
           submitDeployment(store, raft, request, actorOf(context), { checksLocks: true });
         return desired?.preview ? previewCount.run('', submit) : submit();
       }),
-    WatchDeployment: (request, { signal }) => watchDeployment({ store, raft, clock: systemClock }, request, signal),
+    async *WatchDeployment(request, { signal }) {
+      for await (const status of watchDeployment({ store, raft, clock: systemClock }, request, signal))
+        yield withWaysOfDeployment(status, now());
+    },
     async PlanRemoval({ stack, externalVolumes }) {
       const plan = planRemoval(store.view(), stack, externalVolumes);
       return { ...plan, copies: withProtection(plan.copies, store.view(), Date.now()) };
@@ -227,10 +238,12 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restore
       return { warnings };
     },
     ListVolumes: async ({ serviceIds }) => ({
-      copies: listVolumeCopies(store.view()),
+      copies: withWaysOfCopies(listVolumeCopies(store.view()), now()),
       anonymous: anonymousHolders(store.view(), serviceIds),
     }),
-    ListData: async ({ serviceIds }) => ({ data: listData(store.view(), serviceIds, Date.now()) }),
+    ListData: async ({ serviceIds }) => ({
+      data: listData(store.view(), serviceIds, Date.now(), (fault) => describeWithWays(fault, now())),
+    }),
     ListShortfalls: async () => listShortfalls(store.view()),
     PlanVolumes: async (request) => planVolumes(store, request),
     ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context), latestReports),

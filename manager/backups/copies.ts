@@ -3,11 +3,13 @@ import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.
 import { backupLabelsOf, type BackupLabels } from '../../proto/model/backups/backup-labels.ts';
 import { isBindSource, type Copy, type Node, type Service, type Volume } from '../../proto/model/index.ts';
 import { holdsCopy } from '../../proto/model/backups/restore.ts';
+import { seeWaysOut } from '../../proto/model/data/recovery-advice.ts';
+import { describeFault } from '../../proto/model/health/faults/fault.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { dataOf } from '../volumes/inventory/data-inventory.ts';
 import { currentNodes, entryOn, isMissing, isRolledBack, localSource } from '../volumes/inventory/node-inventory.ts';
 import { slotOfCopy } from '../volumes/recovery/marks.ts';
-import { explainUnavailable } from '../volumes/placement/pin-messages.ts';
+import { lossOf } from '../volumes/placement/data-faults.ts';
 import { settingsOf } from '../volumes/settings/index.ts';
 import { Volumes } from '../volumes/volumes.ts';
 
@@ -95,7 +97,8 @@ function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): Dat
   const slot = copy.isGlobal && volume.accessMode !== 'ACCESS_SINGLE_COPY' ? undefined : slotOfCopy(volume, nodeId);
   const node = view.get('NODE', nodeId);
   if (node !== undefined) return copyOn(view, users, node, source, copy).map((found) => ({ ...found, slot }));
-  const error = explainUnavailable(source, nodeId, new Volumes(view))?.reason ?? '';
+  const loss = lossOf(source, nodeId, new Volumes(view));
+  const error = loss === undefined ? '' : `${describeFault(loss)}; ${seeWaysOut}`;
   return [
     { source, nodeId, hostname, slot, isDatabase: false, error, ...usage(view, users.get(source), source, source) },
   ];

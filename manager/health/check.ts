@@ -30,10 +30,6 @@ export interface Description extends Text {
    * severity rises.
    */
   readonly grade?: number;
-  /** `cause` without the advice on giving up a node that is down. It is shown instead while there is a step that brings the node back. */
-  readonly fact?: string;
-  /** Set if `cause` may offer a restore. It is the text without that offer, and is shown while the backups cannot be read. */
-  readonly withoutRestore?: string | undefined;
   /** The IDs of the problems that would explain this one, such as `node-down/ID`. It is shown under the first of them that is listed. */
   readonly causedBy?: readonly string[];
   /** The stack that the problem belongs to. The default is the stack of the services in `serviceIds`. */

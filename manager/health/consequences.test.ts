@@ -29,7 +29,7 @@ test('backups on a node whose host still answers get the advice of that node', a
   await notified.store.update((tx) => tx.put('BACKUP_CONFIG', { id: backupConfigId, target }));
   await setNode(notified, 'a', 'DOWN');
   await notified.expectListed(30_000, ['node-down a', 'backup-unreachable backups']);
-  assert.match(notified.problems()[1]?.cause ?? '', /start that host/);
+  assert.equal(notified.problems()[1]?.remedy?.kind, 'backup configure');
   notified.isHostAlive = () => true;
   await notified.clock.advance(30_000);
   const { cause, command } = notified.problems()[1] ?? assert.fail();

@@ -11,7 +11,7 @@ import { clusterVersion, type Batch, type Store, type Transaction, type View } f
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
 import { unlessRehearsed } from './checks/backups.ts';
 import { ProxyReports } from './checks/domains.ts';
-import { createChecks } from './checks/index.ts';
+import { createChecks, probesOf } from './checks/index.ts';
 import { HostProbes } from './host-probes.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
 import {
@@ -25,6 +25,7 @@ import {
   type Listing,
   type Root,
 } from './record-findings.ts';
+import type { Probes } from './remedies/index.ts';
 import { RepositoryProbe } from './repository-probe.ts';
 import type { PastReports } from './request-history.ts';
 import { audienceOf } from './message-queue.ts';
@@ -52,7 +53,7 @@ export interface DetectorOptions {
 }
 
 /** What the API needs of the leader's detector. */
-export type HealthList = Pick<Detector, 'list' | 'gap' | 'acknowledge'>;
+export type HealthList = Pick<Detector, 'list' | 'gap' | 'acknowledge' | 'probes'>;
 
 interface Judged {
   readonly id: string;
@@ -75,6 +76,7 @@ const catchUpMs = 30_000;
  * verdict that has held for long enough.
  */
 export class Detector {
+  readonly probes: Probes;
   readonly #options: DetectorOptions;
   readonly #checks: readonly Check[];
   readonly #checksByKind: ReadonlyMap<string, Check>;
@@ -122,6 +124,7 @@ export class Detector {
     const { openRepository: open } = options;
     const repositoryProbe = open && new RepositoryProbe({ store, clock, log, open, onChange: () => this.judgeAll() });
     this.#repositoryProbe = repositoryProbe;
+    this.probes = probesOf(hostProbes, repositoryProbe);
     const { pastStats, raft } = options;
     this.#checks = createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft });
     this.#checksByKind = new Map(this.#checks.map((check) => [check.kind, check]));

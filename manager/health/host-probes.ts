@@ -8,13 +8,13 @@ const reportAgeMsMax = 20_000;
 
 /**
  * What is left of a node that is down. `agent` means that its agent still sends reports, `host` that only its kernel answers, and `nothing`
- * that neither does.
+ * that neither does. It is `pending` until the first probe has ended, and `unknown` if the host cannot be probed.
  */
-export type SignOfLife = 'agent' | 'host' | 'nothing' | 'unknown';
+export type SignOfLife = 'agent' | 'host' | 'nothing' | 'pending' | 'unknown';
 
 interface Probe {
   readonly startedAtMs: number;
-  readonly isAlive: boolean | undefined;
+  readonly sign: SignOfLife;
 }
 
 /** Finds out how much of a node that is down still answers, which decides the advice for that node and for everything that waits for it. */
@@ -43,17 +43,19 @@ export class HostProbes {
   signOf({ id, status }: Node): SignOfLife {
     const nowMs = this.#clock.now();
     if (nowMs - (this.#reportedAtMs.get(id) ?? -Infinity) < reportAgeMsMax) return 'agent';
-    const { startedAtMs = -Infinity, isAlive } = { ...this.#probes.get(id) };
-    if (Math.abs(nowMs - startedAtMs) >= probePeriodMs) void this.#probe(id, status.address, isAlive);
-    if (isAlive === undefined) return 'unknown';
-    return isAlive ? 'host' : 'nothing';
+    if (this.#isHostAlive === undefined) return 'unknown';
+    const { startedAtMs = -Infinity, sign = 'pending' } = { ...this.#probes.get(id) };
+    if (Math.abs(nowMs - startedAtMs) >= probePeriodMs) void this.#probe(id, this.#isHostAlive(status.address), sign);
+    return sign;
   }
 
-  async #probe(nodeId: string, address: string, wasAlive: boolean | undefined): Promise<void> {
-    if (this.#isHostAlive === undefined) return;
-    const probe = { startedAtMs: this.#clock.now(), isAlive: wasAlive };
+  async #probe(nodeId: string, answer: Promise<boolean>, previous: SignOfLife): Promise<void> {
+    const probe = { startedAtMs: this.#clock.now(), sign: previous };
     this.#probes.set(nodeId, probe);
-    const isAlive = await this.#isHostAlive(address).catch(() => undefined);
-    if (this.#probes.get(nodeId) === probe) this.#probes.set(nodeId, { ...probe, isAlive });
+    const sign = await answer.then(
+      (isAlive): SignOfLife => (isAlive ? 'host' : 'nothing'),
+      (): SignOfLife => 'unknown',
+    );
+    if (this.#probes.get(nodeId) === probe) this.#probes.set(nodeId, { ...probe, sign });
   }
 }

@@ -51,8 +51,14 @@ export class RepositoryProbe {
     this.#options = options;
   }
 
+  /** Whether a restore can read the repository, as far as the probes tell. */
+  get access(): 'open' | 'in-doubt' | 'unreachable' {
+    if (this.#selectCurrent() && this.#fault !== undefined) return 'unreachable';
+    return this.#isInDoubt ? 'in-doubt' : 'open';
+  }
+
   /** Whether a backup or a restore has failed, and the probe that tells whether the repository is to blame has not ended. */
-  get isInDoubt(): boolean {
+  get #isInDoubt(): boolean {
     return this.#running?.followsFailure === true;
   }
 
@@ -122,7 +128,7 @@ export class RepositoryProbe {
 
   #end(failures: number, error: string): void {
     const { clock, log, onChange } = this.#options;
-    const [before, wasInDoubt] = [this.#fault, this.isInDoubt];
+    const [before, wasInDoubt] = [this.#fault, this.#isInDoubt];
     const isFaulty = failures >= (before === undefined ? failuresMin : 1);
     this.#fault = isFaulty ? { error, sinceMs: before?.sinceMs ?? Math.floor(clock.now()) } : undefined;
     [this.#failures, this.#running] = [failures, undefined];

@@ -2,6 +2,7 @@ import type { HookRole } from '../../proto/model/services/pre-start.ts';
 import type { LastBaseline } from '../../proto/gen/tallship/v1/LastBaseline.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 
 /**
  * A change that the orchestrator has planned. Each action is applied separately to the latest state, and only if its precondition still
@@ -52,7 +53,7 @@ export type Action =
       readonly type: 'evict' | 'writeOff';
       readonly taskId: string;
       readonly reason: string;
-      readonly fact?: string | undefined;
+      readonly fault?: Fault | undefined;
     }
   /** Readopts an evicted task whose node has returned. The task keeps running, and its replacements are removed. */
   | { readonly type: 'adopt'; readonly taskId: string; readonly replacementIds: readonly string[] }

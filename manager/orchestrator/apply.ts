@@ -10,7 +10,7 @@ import {
 import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/cluster/outage.ts';
 import { portOfSpec, portOfTask, withDomainPort } from '../../proto/model/routes/routes.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
-import type { WaitReason } from '../../proto/model/services/wait-reason.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import { awaitsHooks, withSharedHooks } from '../../proto/model/services/pre-start.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { claimRoutes, findDuplicateRoutes } from '../routes/index.ts';
@@ -19,7 +19,6 @@ import {
   dependenciesOf,
   memberServices,
   saveHostname,
-  sinceVersion5,
   takeTurn,
   type Transaction,
 } from '../store/index.ts';
@@ -84,7 +83,9 @@ export function applyAction(
         tx.update('TASK', { ...task, ...(action.reason !== undefined && { waitsFor: action.reason }) });
       });
     case 'evict':
-      return withTask(tx, action.taskId, (task) => evictTask(tx, task, action, nowMs));
+      return withTask(tx, action.taskId, (task) =>
+        evictTask(tx, task, withError(task, action.reason, action.fault), nowMs),
+      );
     case 'writeOff':
       return withTask(tx, action.taskId, (task) => writeOffTask(tx, task, action.reason));
     case 'adopt':
@@ -139,17 +140,16 @@ function stopTask(tx: Transaction, task: Task, desiredState: 'SHUTDOWN' | 'REMOV
   else if (compareTaskStates(task.desiredState, desiredState) < 0) tx.patch('TASK', task.id, { desiredState });
 }
 
-function evictTask(tx: Transaction, task: Task, { reason, fact }: WaitReason, nowMs: number): void {
+function evictTask(tx: Transaction, task: Task, status: Task['status'], nowMs: number): void {
   if (isFinal(task.status.state) || !(isWanted(task) || isAdoptable(task))) return;
   const evictedAtMs = task.evictedAtMs ?? nowMs;
-  const status = { ...withError(task, reason), ...(fact !== undefined && sinceVersion5(tx.view, { fact })) };
   tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN', evictedAtMs, status });
 }
 
-/** The task's status with another error, and without the `fact` of the previous one. */
-function withError(task: Task, error: string): Task['status'] {
-  const { fact: _, ...status } = task.status;
-  return { ...status, error };
+/** The task's status with another error, and without the fault of the previous one. The agent's verdict on the container stays. */
+function withError(task: Task, error: string, fault?: Fault): Task['status'] {
+  const { fact: _fact, fault: _fault, ...status } = task.status;
+  return { ...status, error, ...(fault && { fault }) };
 }
 
 function writeOffTask(tx: Transaction, stored: Task, error: string): void {

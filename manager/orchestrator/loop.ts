@@ -6,7 +6,6 @@ import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { awaitsHooks, hasPassedHooks, hasSharedHooks } from '../../proto/model/services/pre-start.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import {
-  backupFactsOf,
   claimedSlots,
   clusterVersion,
   jobBlockingStop,
@@ -250,13 +249,8 @@ class DirtyServices {
       if (event.action === 'removed' || !isRoutineStart(event.object, view)) this.#now.add(serviceId);
       else this.#routine.add(serviceId);
     }
-    // When a volume or its failover state changes, replan the tasks on down nodes that hold a copy. Such a task may be waiting for the
-    // volume to be given up, and its status says whether the volume will fail over.
-    const isFailoverNews =
-      event.kind === 'VOLUME_SETTINGS' ||
-      (event.kind === 'REPLICATION' && event.object.failoverError !== event.previous?.failoverError);
-    const failingOver = isFailoverNews ? view.get('VOLUME', event.object.id) : undefined;
-    for (const { nodeId } of (event.kind === 'VOLUME' ? (event.previous ?? event.object) : failingOver)?.copies ?? []) {
+    // When a volume changes, replan the tasks on down nodes that hold a copy. Such a task may be waiting for the volume to be given up.
+    for (const { nodeId } of event.kind === 'VOLUME' ? (event.previous ?? event.object).copies : []) {
       if (view.get('NODE', nodeId)?.status.state !== 'READY') this.#addNode(nodeId, view);
     }
     // Replan updating services when a deployment fails, because their updates then stop waiting for slow-starting tasks.
@@ -266,9 +260,6 @@ class DirtyServices {
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {
       this.#addNode(event.object.id, view);
-      // The status of a task that waits for a node offers a restore only while the node with the backups is up.
-      if (backupFactsOf(view, event.object.id).hasRepository === true)
-        for (const { id, status } of view.list('NODE')) if (status.state === 'DOWN') this.#addNode(id, view);
       for (const service of view.globalServices()) this.#now.add(service.id);
     }
   }

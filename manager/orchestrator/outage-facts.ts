@@ -1,10 +1,10 @@
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import { managedPathOf } from '../../proto/model/images/content.ts';
 import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data/data-mounts.ts';
-import { dataMountsOf, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
+import { dataMountsOf, describeSource, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/cluster/outage.ts';
-import { explainDown } from '../../proto/model/data/recovery-advice.ts';
-import { backupFactsOf, storageOf, type View } from '../store/index.ts';
+import type { Data } from '../../proto/model/health/faults/data.ts';
+import { storageOf, type View } from '../store/index.ts';
 
 /** Looks up the cluster state, beyond a task's own service, that determines what happens to a task whose node is down. */
 export class OutageFacts {
@@ -20,25 +20,10 @@ export class OutageFacts {
     return evictionDelayMs + evictionPosition * massEvictionIntervalMs;
   }
 
-  /** Returns the ID of a volume or bind directory that ties the task to its node, if there is one. */
-  pinOf(task: Task): string | undefined {
-    return this.#volumesOf(task).find(({ copies }) => copies.some(({ nodeId }) => nodeId === task.nodeId))?.id;
-  }
-
-  /** Describes the user's options for a volume or bind directory whose node is down. */
-  choicesFor(source: string, { id, description: { hostname }, updatedAtMs: lostAtMs }: Node): string {
-    const replication = this.#view.get('REPLICATION', source);
-    const labels = this.#view.get('VOLUME_SETTINGS', source)?.labels;
-    return explainDown({
-      source,
-      hostname,
-      lostAtMs,
-      replication,
-      labels,
-      ...backupFactsOf(this.#view, id),
-      volume: this.#view.get('VOLUME', source),
-      serviceOf: (name) => this.#view.byName('SERVICE', name),
-    });
+  /** Returns a volume or bind directory that ties the task to its node, if there is one. */
+  pinOf(task: Task): Data | undefined {
+    const volume = this.#volumesOf(task).find(({ copies }) => copies.some(({ nodeId }) => nodeId === task.nodeId));
+    return volume && { source: volume.id, data: describeSource(volume.id, volume.anonymous) };
   }
 
   /** Whether the task can write data that outlives it. Volumes that the image declares are known only from the node's storage report. */

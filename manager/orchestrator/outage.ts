@@ -1,15 +1,8 @@
 import { pastTime } from '../../proto/base/index.ts';
-import {
-  compareTaskStates,
-  describeSource,
-  isWanted,
-  optionsOf,
-  type Node,
-  type Service,
-  type Task,
-} from '../../proto/model/index.ts';
+import { compareTaskStates, isWanted, optionsOf, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { holdsLease, isAdoptable } from '../../proto/model/cluster/outage.ts';
-import { withAdvice, type WaitReason } from '../../proto/model/services/wait-reason.ts';
+import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
+import { hasOtherFault } from '../../proto/model/health/recorded-faults.ts';
 import type { Plan } from './action.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { isDrained, type FindNode, type Slot } from './slot.ts';
@@ -72,8 +65,9 @@ function planLost(task: Task, slot: Slot, context: Context): boolean {
   const wasRunning = task.desiredState === 'RUNNING' && compareTaskStates(task.status.state, 'STARTING') >= 0;
   if (node !== undefined && (wasRunning || isAdoptable(task)) && mayReturn(task, slot, context)) {
     const wait = slot.runners.length === 0 ? explainWait(task, node, context) : undefined;
-    const reason = wait?.reason ?? `node ${node.description.hostname} is down`;
-    if (wasRunning || task.status.error !== reason) plan.add({ type: 'evict', taskId: task.id, reason, ...wait });
+    const { reason = `node ${node.description.hostname} is down`, fault } = { ...wait };
+    if (wasRunning || task.status.error !== reason || hasOtherFault(task.status, fault))
+      plan.add({ type: 'evict', taskId: task.id, reason, ...wait });
     return wait !== undefined;
   }
   const reason = holdsLease(task) ? 'its node is unreachable; waiting for its lease to expire' : '';
@@ -105,22 +99,21 @@ function isReported(task: Task, context: Context): boolean {
 }
 
 /** Returns why an evicted task gets no replacement yet, or undefined if it may be replaced. */
-function explainWait(task: Task, node: Node, context: Context): WaitReason | undefined {
-  const { hostname } = node.description;
-  const wait = explainPolicy(task, node, context);
-  const source = context.outage.pinOf(task);
-  if (source === undefined) {
-    if (wait === undefined) return undefined;
-    const fact = `node ${hostname} is down`;
-    return waitsForUser(task, context) ? withAdvice(fact, wait) : { reason: `${fact}; ${wait}` };
+function explainWait(task: Task, node: Node, context: Context): { reason: string; fault?: Fault } | undefined {
+  const host = { nodeId: node.id, hostname: node.description.hostname };
+  const waitFor = (fault: Fault): { reason: string; fault: Fault } => ({ reason: describeFault(fault), fault });
+  const isAwaited = waitsForUser(task, context);
+  const delay = isAwaited ? undefined : explainDelay(task, node, context);
+  const data = context.outage.pinOf(task);
+  if (data === undefined) {
+    if (isAwaited) return waitFor({ kind: 'node-awaited', params: host });
+    return delay === undefined ? undefined : { reason: `node ${host.hostname} is down; ${delay}` };
   }
   // A task that has both data on its node and a static address is not replaced. The replacement would take the address from the task, yet
   // could not run on any other node.
-  if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
-  return withAdvice(
-    `${describeSource(source)} is on ${hostname}, which is down`,
-    context.outage.choicesFor(source, node),
-  );
+  const hasStaticAddress = task.spec.networks.some(({ ipv4, ipv6 }) => ipv4 !== '' || ipv6 !== '');
+  if (!isAwaited && delay === undefined && !hasStaticAddress) return undefined;
+  return waitFor({ kind: 'data-unavailable', params: { ...data, ...host, state: 'down' } });
 }
 
 /**
@@ -131,11 +124,8 @@ function waitsForUser(task: Task, { service }: Context): boolean {
   return optionsOf(service).outagePolicy !== 'OUTAGE_REPLACE' && !holdsLease(task);
 }
 
-function explainPolicy(task: Task, node: Node, context: Context): string | undefined {
+function explainDelay(task: Task, node: Node, context: Context): string | undefined {
   const { outage, nowMs } = context;
-  if (waitsForUser(task, context)) {
-    return `bring it back, or replace the task with \`tsctl node update --availability drain ${node.description.hostname}\``;
-  }
   if (holdsLease(task)) return "waiting for the task's lease to expire";
   const delayMs = outage.evictionDelayOf(node);
   if (delayMs === 0 || hasPassed(pastTime(task.evictedAtMs ?? nowMs, nowMs) + delayMs, context)) return undefined;

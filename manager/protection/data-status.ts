@@ -9,24 +9,28 @@ import {
 } from '../../proto/model/backups/backups.ts';
 import type { Node, Service } from '../../proto/model/index.ts';
 import { divergedAdvice } from '../../proto/model/data/recovery-advice.ts';
-import type { WaitReason } from '../../proto/model/services/wait-reason.ts';
+import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
 import { dataCopiesOf, dumpCandidates, type DataCopy } from '../backups/index.ts';
 import { membersOn } from '../scheduler/index.ts';
 import type { View } from '../store/index.ts';
 import { keptDataOf, type DataEntry } from '../volumes/inventory/data-inventory.ts';
 import { holdOn } from '../volumes/hold.ts';
 import { currentNodes, hasUnrecordedData, stateOn, successorOf } from '../volumes/inventory/node-inventory.ts';
-import { explainUnavailable } from '../volumes/placement/pin-messages.ts';
-import { isReady } from '../volumes/move/state.ts';
+import { lossOf } from '../volumes/placement/data-faults.ts';
 import { protectionOf, shortfallsByVolume } from '../volumes/settings/index.ts';
 import { Volumes } from '../volumes/volumes.ts';
 import { explainNoBackups, explainUnreachable, hasBackups } from './shortfalls.ts';
 
 /**
  * The protection status of the services' data: one row for each copy of each volume or directory. Data without a copy gets one row without
- * a node.
+ * a node. `explain` words the fault of a copy that is lost.
  */
-export function listData(view: View, serviceIds: readonly string[], nowMs: number): DataStatus[] {
+export function listData(
+  view: View,
+  serviceIds: readonly string[],
+  nowMs: number,
+  explain: (fault: Fault) => string = describeFault,
+): DataStatus[] {
   const services =
     serviceIds.length === 0 ? view.list('SERVICE') : serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
   const entries = services.filter(({ removing }) => !removing).flatMap((service) => entriesOf(service, view));
@@ -56,7 +60,7 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
       const ofCopies = shortfalls.get(source)?.length ? shortfalls.get(source) : [error, ...ofStandbys];
       const ofBackups = exclusion === '' && (noBackups ?? (copy && (copy.error || explainUnreachable(copy, view))));
       const unsaved = exclusion === '' && copy && explainUnsaved(service, copy, runs);
-      const loss = copy && explainLoss(copy, view);
+      const loss = copy && awaitedLossOf(copy, view);
       return {
         service,
         source,
@@ -70,13 +74,13 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
         exclusion,
         problems: [
           ...new Set([
-            loss?.reason,
+            loss && explain(loss),
             copy && explainSharedNode(service, copy, view),
             ...(ofCopies ?? []),
             ofBackups || unsaved,
           ]),
         ].flatMap((text) => text || []),
-        ...(loss?.fact !== undefined && { fact: loss.fact }),
+        ...(loss && { fact: describeFault(loss) }),
         otherData: describeOtherData(source, view),
       };
     });
@@ -109,15 +113,12 @@ function exclusionOf(copy: DataCopy, dumps: readonly (readonly DataCopy[])[]): s
   return candidates.length === 1 ? '' : `${copy.skipped}, but its dump may have this data`;
 }
 
-/**
- * If the copy's node is lost, returns the same explanation that a task waiting for the copy shows. An anonymous volume without a database
- * gets none, because it follows the service's named data.
- */
-function explainLoss({ source, nodeId }: DataCopy, view: View): WaitReason | undefined {
+/** Why a copy that a slot needs is lost. An anonymous volume without a database has no fault, because it follows the service's named data. */
+export function awaitedLossOf({ source, nodeId }: Pick<DataCopy, 'source' | 'nodeId'>, view: View): Fault | undefined {
   const { claims, anonymous, database } = { ...view.get('VOLUME', source) };
   if (anonymous !== undefined && database === undefined) return undefined;
   const isClaimed = claims?.some((claim) => claim.nodeId === nodeId);
-  return isClaimed && !isReady(nodeId, view) ? explainUnavailable(source, nodeId, new Volumes(view)) : undefined;
+  return isClaimed ? lossOf(source, nodeId, new Volumes(view)) : undefined;
 }
 
 export function explainSharedNode(service: string, { nodeId, hostname }: DataCopy, view: View): string | undefined {

@@ -1,2 +1,9 @@
-export { divergedVolumesOf, explainSharedNode, listData, newestBackupOf, separateHoldersOf } from './data-status.ts';
+export {
+  awaitedLossOf,
+  divergedVolumesOf,
+  explainSharedNode,
+  listData,
+  newestBackupOf,
+  separateHoldersOf,
+} from './data-status.ts';
 export { listShortfalls, repositoryHostOf, shortfallsOfLeaving } from './shortfalls.ts';

@@ -1,6 +1,7 @@
 import { isWanted } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { acceptsTasks } from '../../proto/model/cluster/shutdown.ts';
+import { faultFields, withoutFault } from '../../proto/model/health/recorded-faults.ts';
 import { identityOf, sinceVersion5, type Transaction } from '../store/index.ts';
 import type { Decision } from './decision.ts';
 
@@ -10,10 +11,10 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   if (task?.status.state !== 'PENDING' || !isWanted(task)) {
     throw new AppError('conflict', `task ${decision.task.id} is no longer pending`);
   }
-  const { obstacle: _, fact: __, ...status } = task.status;
+  const status = withoutFault(task.status);
   if (decision.type === 'explain') {
-    const { message, fact, obstacle } = decision;
-    const details = sinceVersion5(tx.view, { ...(obstacle && { obstacle }), ...(fact !== undefined && { fact }) });
+    const { message, fault } = decision;
+    const details = fault && sinceVersion5(tx.view, faultFields(fault));
     tx.patch('TASK', task.id, { status: { ...status, message, blocked: true, ...details } });
     if (decision.stopFirst === true)
       tx.patch('TASK', task.id, { storage: { required: [], adopted: [], warning: '', stopFirst: true } });

@@ -1,5 +1,5 @@
-import type { TaskObstacle } from '../../proto/gen/tallship/v1/TaskObstacle.ts';
 import type { Task } from '../../proto/model/index.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import type { Reservation } from '../store/index.ts';
 
 export interface Assignment {
@@ -14,8 +14,7 @@ export interface Explanation {
   readonly type: 'explain';
   readonly task: Task;
   readonly message: string;
-  readonly fact?: string | undefined;
-  readonly obstacle?: TaskObstacle | undefined;
+  readonly fault?: Fault | undefined;
   /** If true, the task's predecessor must stop before the task can be placed. See `TaskStorage.stopFirst`. */
   readonly stopFirst?: boolean;
 }

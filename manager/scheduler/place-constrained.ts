@@ -36,9 +36,8 @@ export class ConstrainedPlacer {
   place(task: Task): Decision {
     const { model, view } = this.#pass;
     const constraint = this.#data.constraintOf(task, this.#user);
-    const { nodes, reason, fact, obstacle, home, stopFirst = false } = constraint;
-    if (nodes.length === 0 && reason !== '')
-      return { type: 'explain', task, message: reason, fact, obstacle, stopFirst };
+    const { nodes, reason, fault, home, stopFirst = false } = constraint;
+    if (nodes.length === 0 && reason !== '') return { type: 'explain', task, message: reason, fault, stopFirst };
     const own = reason !== '' && nodes.length === 1 ? nodes[0] : nodes.find((node) => node === home);
     if (own !== undefined && this.#fits(own)) {
       this.#previous = undefined;
@@ -61,7 +60,7 @@ export class ConstrainedPlacer {
       type: 'explain',
       task,
       message: [candidates.reasons.describe(), reason].filter(Boolean).join(': '),
-      obstacle,
+      fault,
     };
   }
 

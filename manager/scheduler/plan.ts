@@ -1,4 +1,5 @@
 import { runAtOnce, type Steps } from '../../proto/base/sliced-work.ts';
+import { faultFields, hasOtherFault } from '../../proto/model/health/recorded-faults.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { sinceVersion5, type DataPass, type View } from '../store/index.ts';
 import { findCandidates, requirementsOf, takeFor } from './candidates.ts';
@@ -42,9 +43,9 @@ function reserve(assignment: Assignment, model: SchedulerModel): Assignment {
   return { ...assignment, task };
 }
 
-function isChange({ task, message, fact, obstacle, stopFirst = false }: Explanation, view: View): boolean {
-  const stored = sinceVersion5(view, { fact, obstacle });
-  if (stored.obstacle !== task.status.obstacle || stored.fact !== task.status.fact) return true;
+function isChange({ task, message, fault, stopFirst = false }: Explanation, view: View): boolean {
+  const { obstacle } = { ...(fault && sinceVersion5(view, faultFields(fault))) };
+  if (obstacle !== task.status.obstacle || hasOtherFault(task.status, fault)) return true;
   return message !== task.status.message || (stopFirst && task.storage?.stopFirst !== true);
 }
 

@@ -26,4 +26,3 @@ export {
   runningJobs,
   runningJobsOf,
 } from './running-jobs.ts';
-export { backupFactsOf } from './backup-facts.ts';

@@ -2,8 +2,8 @@
  * A change to the store that runs in a transaction. The types in this file are the whole interface between the scheduler and
  * `manager/volumes`.
  */
-import type { TaskObstacle } from '../../proto/gen/tallship/v1/TaskObstacle.ts';
 import type { Node, Service, Task, VolumeUser } from '../../proto/model/index.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import type { ChangeEvent } from './apply.ts';
 import type { Transaction } from './transaction.ts';
 import type { View } from './view.ts';
@@ -39,10 +39,8 @@ export interface DataConstraint {
   readonly nodes: readonly Node[];
   /** Why the other nodes are ruled out. It is empty if no node is ruled out. */
   readonly reason: string;
-  /** `reason` without its advice. See `TaskStatus.fact`. */
-  readonly fact?: string | undefined;
-  /** The machine-readable category of `reason`. */
-  readonly obstacle?: TaskObstacle | undefined;
+  /** The fault that `reason` describes, if there is one. */
+  readonly fault?: Fault | undefined;
   /** If true, the task's predecessor must stop even though the task is still waiting for a node. */
   readonly stopFirst?: boolean;
   /** Sets of preferred node IDs, most important first. Each set narrows the choice, unless that would leave no node. */

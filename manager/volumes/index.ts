@@ -7,6 +7,7 @@ export { beginMove } from './move/begin.ts';
 export { startMover } from './move/mover.ts';
 export { applyMoveRequest, moveStatusOf } from './move/request.ts';
 export type { LatestReports } from './recovery/other-writer.ts';
+export { waitFaultOf } from './legacy/wait-fault.ts';
 export { reasonsToStay } from './placement/placement.ts';
 export { followProjectData, keepProjectData } from './changes/project-data.ts';
 export { changeWarnings, DataPreview } from './changes/data-preview.ts';

@@ -1,4 +1,3 @@
-import { promotableStandbys } from '../../proto/model/data/recovery-advice.ts';
 import { isSpecChanged } from '../../proto/model/services/up-to-date.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import {
@@ -202,19 +201,9 @@ class VolumeTracker implements DataRules {
   }
 }
 
-/**
- * The fields of a replication record that can hold a task back or appear in its status message. Most changes only record a new snapshot,
- * and need no scheduling pass.
- */
-function placementPartOf(record: Replication): unknown[] {
-  const { promotion, convertingNodeId, failoverError, promoteError } = record;
-  return [
-    promotion,
-    convertingNodeId,
-    failoverError,
-    promoteError,
-    promotableStandbys(record).map(({ nodeId }) => nodeId),
-  ];
+/** The fields of a replication record that can hold a task back. Most changes only record a new snapshot, and need no scheduling pass. */
+function placementPartOf({ promotion, convertingNodeId }: Replication): unknown[] {
+  return [promotion, convertingNodeId];
 }
 
 function identityOf({ status, description: { hostname, storage } }: Node): unknown[] {

@@ -362,6 +362,7 @@ import type * as RestoreDump_ from './tallship/v1/RestoreDump.ts';
 import type * as RestoreItem_ from './tallship/v1/RestoreItem.ts';
 import type * as RestoreReference_ from './tallship/v1/RestoreReference.ts';
 import type * as RestoreRepository_ from './tallship/v1/RestoreRepository.ts';
+import type * as RestoreScope_ from './tallship/v1/RestoreScope.ts';
 import type * as RestoreStackRevisionRequest_ from './tallship/v1/RestoreStackRevisionRequest.ts';
 import type * as RestoreStackRevisionResponse_ from './tallship/v1/RestoreStackRevisionResponse.ts';
 import type * as RestoreStatus_ from './tallship/v1/RestoreStatus.ts';
@@ -858,6 +859,7 @@ export interface MessageTypes {
   RestoreItem: { input: RestoreItem_.RestoreItemInput; output: RestoreItem_.RestoreItem };
   RestoreReference: { input: RestoreReference_.RestoreReferenceInput; output: RestoreReference_.RestoreReference };
   RestoreRepository: { input: RestoreRepository_.RestoreRepositoryInput; output: RestoreRepository_.RestoreRepository };
+  RestoreScope: { input: RestoreScope_.RestoreScopeInput; output: RestoreScope_.RestoreScope };
   RestoreStackRevisionRequest: { input: RestoreStackRevisionRequest_.RestoreStackRevisionRequestInput; output: RestoreStackRevisionRequest_.RestoreStackRevisionRequest };
   RestoreStackRevisionResponse: { input: RestoreStackRevisionResponse_.RestoreStackRevisionResponseInput; output: RestoreStackRevisionResponse_.RestoreStackRevisionResponse };
   RestoreStatus: { input: RestoreStatus_.RestoreStatusInput; output: RestoreStatus_.RestoreStatus };

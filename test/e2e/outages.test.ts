@@ -64,7 +64,7 @@ test('a hung agent loses only the task whose lease expires', async () => {
   await onWorker('kill -STOP "$(cat /run/lab/agent.pid)"');
   await eventually('a replacement runs', async () => (await replicasOf(cluster, 'short'))[0]?.host === 'h1');
   assert.equal(await isAlive('short'), false);
-  const waiting = /app_data is on h2, which is down; its host still answers, so run `tsctl [^`]+`$/m;
+  const waiting = /app_data is on h2, which is down; its host still answers, so restart its agent with `tsctl [^`]+`$/m;
   await eventually('the task says how to bring h2 back', async () =>
     waiting.test(await tsctl(cluster, ['service', 'ps', 'app_db'])),
   );

@@ -28,7 +28,6 @@ import { matcherOf } from '../../output/match.ts';
 import { withoutDigest } from '../image/names.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
-import { withListedAdvice } from '../shared/listed-advice.ts';
 import { findNode } from '../shared/nodes.ts';
 import { concerning, isForReading, noteProblemsOfServices, noteSelected, problemsIfKnown } from '../shared/problems.ts';
 
@@ -285,7 +284,7 @@ export async function showTasks(
     const all = await tasks(requestOf(flags));
     const shown = isForReader && isTable && !asksForHistory ? await withoutHistory(context, all) : all;
     hidden = all.length - shown.length;
-    return taskRows(context, isForReading(flags) ? (await withListedAdvice(context, shown)).tasks : shown);
+    return taskRows(context, shown);
   };
   await showList(context, { listing: { ...taskListing, columns }, load, from: 'cluster' }, { ...flags, filter });
   if (hidden > 0)

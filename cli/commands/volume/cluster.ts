@@ -62,9 +62,9 @@ function standbyText({ hostname, ageMs }: StandbyStatus): string {
   return `${hostname} (${ageMs === undefined ? 'no copy yet' : ago(0, ageMs)})`;
 }
 
-function errorText({ protection }: VolumeCopy): string {
+function errorText({ protection, problem }: VolumeCopy): string {
   const ofStandbys = protection?.standbys.map(({ hostname, error }) => error && `copy on ${hostname}: ${error}`) ?? [];
-  return [protection?.error, ...ofStandbys].filter(Boolean).join('; ');
+  return [problem, protection?.error, ...ofStandbys].filter(Boolean).join('; ');
 }
 
 /** Lists the copies of all volumes in the cluster. The list is empty if the managers are too old to track volumes. */

@@ -4,6 +4,7 @@
  */
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import { hasStack, isGranted } from '../../../proto/model/rights/rights.ts';
+import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
 import type { View } from '../../store/index.ts';
 import { stacksOfVolume } from '../../volumes/index.ts';
 import { prefixesOf } from './name-refusals.ts';
@@ -59,7 +60,7 @@ function isStack(view: View, name: string): boolean {
   return (
     view.get('STACK', name) !== undefined ||
     (['SERVICE', 'VOLUME', 'DEPLOYMENT'] as const).some((kind) => view.lookup(kind, 'stack', name).length > 0) ||
-    view.list('RESTORE').some(({ status }) => status.stacks.includes(name) || status.subject.split(' ')[1] === name)
+    view.list('RESTORE').some((one) => one.status.stacks.includes(name) || restoreScopeOf(one).stack === name)
   );
 }
 

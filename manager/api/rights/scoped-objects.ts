@@ -111,6 +111,11 @@ function withConcealedMessages(view: View, scope: CredentialScope, object: Objec
     const messages = { update, ...(autoscale && { autoscale }), ...(unallocated && { unallocated }) };
     return { service: { ...service, ...conceal(view, scope, messages) } };
   }
-  if (task) return { task: { ...task, status: conceal(view, scope, task.status ?? {}) } };
+  if (task) {
+    // The fault of a task without a node may name another stack's service or volume, and names are concealed only in sentences.
+    const { fault, ...status } = { ...task.status };
+    const own = fault && status.state !== 'PENDING' && { fault };
+    return { task: { ...task, status: conceal(view, scope, { ...status, ...own }) } };
+  }
   return network ? { network: { ...network, error: conceal(view, scope, network.error ?? '') } } : object;
 }

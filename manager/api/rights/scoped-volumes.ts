@@ -38,7 +38,7 @@ export function withVisibleUsers(
   scope: CredentialScope,
   { stack, ...copy }: VolumeCopyInput,
 ): VolumeCopyInput {
-  const { source = '', services = [], images = {}, heldByImport, protection, leftover } = copy;
+  const { source = '', services = [], images = {}, heldByImport, protection, leftover, problem } = copy;
   const isVisible = (name: string): boolean => {
     const service = view.byName('SERVICE', name);
     if (service !== undefined) return isObjectVisible(view, scope, 'SERVICE', service);
@@ -52,6 +52,7 @@ export function withVisibleUsers(
     images: Object.fromEntries(Object.entries(images).filter(([name]) => isVisible(name))),
     ...(heldByImport && { heldByImport: { names: heldByImport.names?.filter(isVisible) ?? [] } }),
     ...(protection && { protection: conceal(view, scope, protection) }),
+    ...(problem !== undefined && { problem: conceal(view, scope, problem) }),
     ...(leftover && { leftover: conceal(view, scope, leftover) }),
   };
 }

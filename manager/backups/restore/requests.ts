@@ -31,7 +31,7 @@ import { retriedBy, warnOfFailedRelease } from './retry.ts';
 import type { RestorerOptions } from './run.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
 import { cancelRestore, makeCurrent } from './transitions.ts';
-import { undoItems, undoSubjectOf } from './undo.ts';
+import { undoItems } from './undo.ts';
 
 type RequestsOptions = Pick<RestorerOptions, 'store' | 'clock' | 'steps' | 'writer'> &
   Pick<CatalogOptions, 'onUnreadable'> & {
@@ -195,7 +195,9 @@ export class RestoreRequests {
       ].concat(warning),
     };
     const writers = request.name === '' ? writersAmong(view, state.list('service')) : {};
-    return { restore: complete(request.id, { repository, work, status, writers }, view), builds };
+    const { source, listedName = source, stack, name } = request;
+    const scope = { source: listedName, stack, name, cluster: source + stack === '' };
+    return { restore: complete(request.id, { repository, work, status, writers, scope }, view), builds };
   }
 
   #draftUndo({ id, undo, dryRun }: StartRestoreRequest): Draft {
@@ -209,8 +211,8 @@ export class RestoreRequests {
         return (node && explainAbsence(view, node, from)) ?? [];
       })
       .map((loss) => `the undo cannot work: ${loss}`);
-    const status = { subject: undoSubjectOf(earlier.id), items, warnings };
-    return { restore: complete(id, { status }, view), builds: [] };
+    const status = { subject: `what restore ${earlier.id.slice(0, 12)} replaced`, items, warnings };
+    return { restore: complete(id, { status, scope: { undo: earlier.id } }, view), builds: [] };
   }
 }
 

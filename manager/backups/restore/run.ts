@@ -12,12 +12,12 @@ import {
   type RestoreReply,
 } from '../../../proto/model/backups/restore.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
 import type { StackWriter } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { describeTask, retrySteps, runStep, stepLimitsMs, untilStopped, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../../volumes/inventory/node-inventory.ts';
 import { isDown } from '../../volumes/move/state.ts';
-import { describeScope } from './choose.ts';
 import { changeOf, createServices, deploymentsOf } from './create.ts';
 import { completeStep } from './for-deployments.ts';
 import { loadersOf, loaderSpec, loaderTask, type LoaderRequest, type LoaderRole, type Staged } from './loader.ts';
@@ -140,7 +140,7 @@ export class RestoreRun {
    * cluster down.
    */
   #failOn(name: string, error: unknown): never {
-    if (this.#restore.status.subject !== describeScope({ source: '', stack: '' })) throw error;
+    if (!restoreScopeOf(this.#restore).cluster) throw error;
     const { code, message } = toAppError(error);
     throw new AppError(code, `${name}: ${message}; to restore the rest, add --skip ${name}`, error);
   }

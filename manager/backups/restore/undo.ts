@@ -3,6 +3,8 @@ import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import type { Restore, RestoreItem } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import type { RestoreScope } from '../../../proto/gen/tallship/v1/RestoreScope.ts';
+import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
 import { explainAbsence } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { describeAll, stateOn, successorOf } from '../../volumes/inventory/node-inventory.ts';
@@ -11,13 +13,10 @@ import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';
 import { isUp } from './state.ts';
 
-export function undoSubjectOf(id: string): string {
-  return `what restore ${id.slice(0, 12)} replaced`;
-}
-
 /** The restore that has undone the one with this ID. */
 function undoOf(view: View, id: string): Restore | undefined {
-  return view.list('RESTORE').find(({ status }) => status.isSwitched && status.subject === undoSubjectOf(id));
+  const undoes = ({ undo }: RestoreScope): boolean => undo !== '' && id.startsWith(undo);
+  return view.list('RESTORE').find((one) => one.status.isSwitched && undoes(restoreScopeOf(one)));
 }
 
 /** Where the data is that a restore has replaced. */

@@ -13,10 +13,15 @@ import {
 } from '../../../proto/model/backups/backups.ts';
 import { rehearsalProblem, removalProblem } from '../../../proto/model/backups/rehearsal.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { repositoryHostOf } from '../../protection/index.ts';
+import { lossOf as faultOfCopy } from '../../volumes/placement/data-faults.ts';
+import { Volumes } from '../../volumes/volumes.ts';
 import { hasStackData, isOfStack } from '../../backups/index.ts';
 import type { View } from '../../store/index.ts';
 import { nameOf, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
-import { deletedDataAdvice, isDeleted, lostRepositoryHost } from './data-advice.ts';
+import type { Probes } from '../remedies/index.ts';
+import { withStep } from '../remedies/ways.ts';
+import { isDeleted } from './missing-data.ts';
 import { fullDirectoryAdvice } from './full-directory.ts';
 
 /** How often the backups are checked again, because a backup can become late without any change in the store. */
@@ -98,7 +103,7 @@ function describe(
   view: View,
   config: BackupConfig,
   runs: readonly BackupRun[],
-  { cause, nowMs }: { cause: string; nowMs: number },
+  { cause, nowMs, probes }: { cause: string; nowMs: number; probes: Probes },
 ): Description {
   const last = lastOf(runs);
   const failed = failedItemsOf(last);
@@ -108,23 +113,18 @@ function describe(
     `backup-unreachable/${backupConfigId}`,
     ...explaining.map(({ source }) => `data-missing/${source}`),
   ];
-  // The error of an item whose node was removed lists the ways to recover its data.
-  const isOrphaned = failed.some(({ nodeId }) => nodeId !== '' && view.get('NODE', nodeId) === undefined);
-  const entry = {
-    object: backupConfigId,
-    title: 'backups are late or failing',
-    cause,
-    causedBy,
-    volumes: last?.error === '' ? failed.flatMap(({ sources }) => sources.map(({ source }) => source)) : [],
-    ...(isOrphaned && { withoutRestore: 'the last backup lacks the data of a node that was removed' }),
-  };
-  const host = lostRepositoryHost(view);
-  if (host !== undefined) {
+  const volumes = last?.error === '' ? failed.flatMap(({ sources }) => sources.map(({ source }) => source)) : [];
+  const entry = { object: backupConfigId, title: 'backups are late or failing', cause, causedBy, volumes };
+  const host = repositoryHostOf(view)?.node;
+  if (host?.status.state === 'DOWN') {
     const wait = `no backup works until ${nameOf(host)}, which has the backup directory, is back`;
     return { ...entry, remedy: suggest('backup ls'), wait };
   }
   const [loss] = explaining;
-  if (loss !== undefined) return { ...entry, ...deletedDataAdvice(view, loss.node, loss.source) };
+  if (loss !== undefined) {
+    const fault = faultOfCopy(loss.source, loss.node.id, new Volumes(view));
+    return withStep({ ...entry, remedy: suggest('backup ls') }, fault, { view, probes });
+  }
   // While data is missing, another backup would fail too, and could displace an older one. The items show each failure instead.
   const isDataMissing = failedItemsOf(lastOf(view.list('BACKUP_RUN'))).some((item) => lossOf(view, item) !== undefined);
   const usual =
@@ -140,7 +140,7 @@ function describeForStack(
   view: View,
   config: BackupConfig,
   runs: readonly BackupRun[],
-  { stack, nowMs }: { stack: string; nowMs: number },
+  { stack, nowMs, probes }: { stack: string; nowMs: number; probes: Probes },
 ): Description | undefined {
   const last = lastOf(runs);
   const failed = failedItemsOf(last);
@@ -150,13 +150,13 @@ function describeForStack(
   const own = runs.map((run): BackupRun => (run === last && isByItem ? { ...run, items, state } : run));
   const cause = backupProblem(config, own, nowMs);
   if (cause === undefined) return undefined;
-  const description = describe(view, config, own, { cause, nowMs });
+  const description = describe(view, config, own, { cause, nowMs, probes });
   if (isByItem && items.length > 0) return { ...description, stack };
   // The entry gets no stack here, because credentials that are limited to stacks must not see the errors of the repository.
   return hasStackData(view, stack) ? description : undefined;
 }
 
-export const backupFailed: Check = {
+export const backupFailed = (probes: Probes): Check => ({
   kind: 'backup-failed',
   // Wait a minute before notifying, because after an outage the new leader needs a moment to start the overdue backup.
   delayMs: (_, state) => (state === 'ok' ? 0 : 60_000),
@@ -175,14 +175,14 @@ export const backupFailed: Check = {
     if (cause === undefined)
       return { ...(runs.every(isFinished) ? { state: 'ok', cause: 'backups work again' } : unknown), expiresAtMs };
     const forStack = (current: View, stack: string): Description | undefined =>
-      describeForStack(current, config, runs, { stack, nowMs });
+      describeForStack(current, config, runs, { stack, nowMs, probes });
     return {
       state: 'failing',
-      description: { ...describe(view, config, runs, { cause, nowMs }), forStack },
+      description: { ...describe(view, config, runs, { cause, nowMs, probes }), forStack },
       expiresAtMs,
     };
   },
-};
+});
 
 export const rehearsalFailed: Check = {
   kind: 'rehearsal-failed',

@@ -2,6 +2,7 @@ import type { RaftNode } from '../../raft/index.ts';
 import type { Check } from '../check.ts';
 import type { HostProbes } from '../host-probes.ts';
 import { withNetworkChecks } from '../network/index.ts';
+import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
@@ -11,7 +12,7 @@ import { withCauses, withFailedDependency } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
-import { withHostAdvice } from './host-advice.ts';
+import { withHostState, withRevival } from './host-advice.ts';
 import { dockerCopyRunning, importUnfinished } from './imports.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
@@ -23,7 +24,6 @@ import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
 import { requestChecks } from './requests.ts';
 import { restarting } from './restarts.ts';
-import { withRestoreAdvice } from './restore-advice.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
 import { withStaleProxies } from './stale-proxies.ts';
 import { tasksFailing } from './tasks.ts';
@@ -39,14 +39,18 @@ export interface CheckSources {
   readonly raft?: Pick<RaftNode, 'status'> | undefined;
 }
 
+export function probesOf(hosts: HostProbes, repository: RepositoryProbe | undefined): Probes {
+  return { signOf: (node) => hosts.signOf(node), repository: () => repository?.access ?? 'open' };
+}
+
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
 export function createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft }: CheckSources): Check[] {
   const denials = new Denials();
   const erring = new Set<string>();
   const ofDomains = domainFailing(proxyReports, denials, erring);
-  const ofData = (check: Check): Check => withRestoreAdvice(check, repositoryProbe);
+  const probes = probesOf(hostProbes, repositoryProbe);
   const checks: Check[] = [
-    withHostAdvice(nodeDown, hostProbes),
+    withHostState(nodeDown, hostProbes),
     hostSick,
     managerUnreachable(raft),
     managerNotVoting,
@@ -55,12 +59,12 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     diskLow(),
     poolLow(),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
-    withHostAdvice(floatingIpDown, hostProbes),
-    withHostAdvice(ofData(volumeUnavailable), hostProbes),
-    ofData(dataMissing),
+    withRevival(floatingIpDown, probes),
+    volumeUnavailable(probes),
+    dataMissing(probes),
     importUnfinished,
     dockerCopyRunning(),
-    ...[crashLoop, restarting, withHostAdvice(ofData(tasksFailing), hostProbes), jobLate].map(withCauses),
+    ...[crashLoop, restarting, tasksFailing(probes), jobLate].map(withCauses),
     withCauses({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
@@ -72,14 +76,14 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     withFailedDependency(deployFailed),
     updateFailed,
     deployStuck(),
-    withHostAdvice(moveFailed, hostProbes),
-    ofData(restoreFailed),
+    moveFailed(probes),
+    restoreFailed(probes),
     failover,
-    withHostAdvice(copyLate, hostProbes),
-    ofData(backupFailed),
+    withRevival(copyLate, probes),
+    backupFailed(probes),
     rehearsalFailed,
     notifyFailing,
-    ...createRiskChecks(repositoryProbe, hostProbes),
+    ...createRiskChecks(repositoryProbe, probes),
   ];
   return [...withNetworkChecks(checks, proxyReports), upgradeUnfinished, versionsMixed, networkUnencrypted];
 }

@@ -3,52 +3,58 @@
  * reported as `volume-unavailable`, and a failure to prepare a volume for replication as `copy-late`.
  */
 import { wasCancelled } from '../../../proto/model/legacy/error-kinds.ts';
-import { describeSource } from '../../../proto/model/index.ts';
+import { describeSource, isEqual } from '../../../proto/model/index.ts';
 import { failureListedMs } from '../../../proto/model/data/operations.ts';
 import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
+import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { suggest, tsctl, type Check, type Remedy, type Verdict } from '../check.ts';
-import { lostRepositoryHost } from './data-advice.ts';
+import { suggest, tsctl, type Check, type Verdict } from '../check.ts';
+import type { Probes } from '../remedies/index.ts';
+import { sourceOfMove } from '../remedies/operations.ts';
+import { stepRecheckMs, withStep } from '../remedies/ways.ts';
 
 const over: Verdict = { state: 'removed', cause: 'it was repeated, or is a day old' };
+/** How long the alert of a failed restore waits for the test of the repository, on which its remedy depends. */
+const doubtMs = 30_000;
 
 /** Whether a change can repair data, or decide whether an operation on it can be repeated. */
 function changesData({ kind, object, previous }: ChangeEvent): boolean {
   return kind === 'VOLUME' || (kind === 'NODE' && object.status.state !== previous?.status.state);
 }
 
-export const moveFailed: Check = {
+export const moveFailed = (probes: Probes): Check => ({
   kind: 'move-failed',
-  subjects: (view) => view.list('VOLUME_MOVE').map(({ id }) => id),
+  subjects: moveIds,
   affected: (event, view) =>
-    event.kind === 'VOLUME_MOVE' ? [event.object.id] : changesData(event) ? moveFailed.subjects(view) : [],
+    event.kind === 'VOLUME_MOVE' ? [event.object.id] : changesData(event) ? moveIds(view) : [],
   judge(view, id, { nowMs }) {
     const move = view.get('VOLUME_MOVE', id);
     if (move?.failedAtMs === undefined || nowMs >= move.failedAtMs + failureListedMs) return over;
     const { sources, members, error, failedAtMs } = move;
     const hostnameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
     const [from, to] = [hostnameOf(move.fromId), hostnameOf(move.toId)];
-    const source = sources.find((one) => view.get('VOLUME', one)?.anonymous === undefined) ?? sources[0] ?? '';
-    const { copies = [], anonymous } = { ...view.get('VOLUME', source) };
-    const isSplit = copies.filter(({ state }) => state !== 'COPY_STALE').length > 1;
+    const source = sourceOfMove(view, move);
+    const { anonymous } = { ...view.get('VOLUME', source) };
     const absentIds = [move.fromId, move.toId].filter((nodeId) => view.get('NODE', nodeId)?.status.state !== 'READY');
-    const retry = suggest('volume move', ...(isSplit ? ['--from', from] : []), source, to);
-    const description = {
+    const fault: Fault = { kind: 'move-failed', params: { id, error, from } };
+    const own = {
       object: source,
       title: `the move of ${describeSource(source, anonymous)} to ${to} failed`,
-      cause: `${error}; the data stays on ${from}`,
-      remedy: absentIds.length === 0 ? retry : suggest('node ls'),
+      cause: describeFault(fault),
+      remedy: suggest('node ls'),
       causedBy: absentIds.map((nodeId) => `node-down/${nodeId}`),
       serviceIds: members.map(({ serviceId }) => serviceId),
       volumes: sources,
     };
     const occurrence = { id, atMs: failedAtMs, end: undefined };
-    return { state: 'failing', description, occurrence, expiresAtMs: failedAtMs + failureListedMs };
+    const expiresAtMs = absentIds.length > 0 ? nowMs + stepRecheckMs : failedAtMs + failureListedMs;
+    return { state: 'failing', description: withStep(own, fault, { view, probes }), occurrence, expiresAtMs };
   },
-};
+});
 
-export const restoreFailed: Check = {
+export const restoreFailed = (probes: Probes): Check => ({
   kind: 'restore-failed',
   subjects: restoreIds,
   affected: (event, view) =>
@@ -64,21 +70,23 @@ export const restoreFailed: Check = {
     const { subject, error, items } = restore.status;
     const dismiss = tsctl('status', 'ack', `restore-failed/${id}`);
     const names = items.flatMap(({ claims }) => claims.map(({ service }) => service));
-    const description = {
+    const own = {
       object: subject,
       title: `the restore of ${subject} failed`,
       cause: `${error}; if the data needs no restore any more, an admin can run \`${dismiss}\``,
-      ...(retry === undefined
-        ? { remedy: nextRemedy(view, restore) }
-        : { remedy: suggest('operation wait', retry.id), wait: 'a later restore is running' }),
+      remedy: suggest('operation wait', retry?.id ?? id),
+      ...(retry !== undefined && { wait: 'a later restore is running' }),
       causedBy: [`backup-unreachable/${backupConfigId}`],
       serviceIds: [...new Set(names)].flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
       volumes: items.map(({ data }) => data.source),
     };
     const occurrence = { id, atMs: restore.updatedAtMs, end: undefined };
-    return { state: 'failing', description, occurrence, expiresAtMs };
+    const fault: Fault = { kind: 'restore-failed', params: { id, error } };
+    const description = retry === undefined ? withStep(own, fault, { view, probes }) : own;
+    const doubt = probes.repository() === 'in-doubt' && { delayMs: doubtMs, listDelayMs: 0 };
+    return { state: 'failing', description, occurrence, expiresAtMs, ...doubt };
   },
-};
+});
 
 /** Whether all the data of a failed restore has since got another current copy, or has come back with the node that was down. */
 function isRepaired(view: View, { status, startedAtMs, updatedAtMs, readyNodeIds }: Restore): boolean {
@@ -97,21 +105,8 @@ function isRepaired(view: View, { status, startedAtMs, updatedAtMs, readyNodeIds
   return status.items.length > 0 && status.items.every(isBack);
 }
 
-/**
- * Suggests repeating a restore that has changed nothing, which asks for confirmation first. After the switch, the restored data may have
- * newer writes, so the command only shows why the services did not start.
- */
-function nextRemedy(view: View, { id, status }: Restore): Remedy {
-  const { subject, backupId, isSwitched, stoppedServices } = status;
-  if (isSwitched) {
-    const names = stoppedServices.filter((name) => view.byName('SERVICE', name) !== undefined);
-    return names.length === 0 ? suggest('operation wait', id) : suggest('service ps', '--no-trunc', ...names);
-  }
-  if (lostRepositoryHost(view) !== undefined) return suggest('node ls');
-  const [, noun, name = '', copy] = /^(volume|stack) (\S+)(?: as (\S+))?$/.exec(subject) ?? [];
-  if (noun === undefined || view.get('BACKUP_RUN', backupId) === undefined) return suggest('backup ls');
-  const target = [...(copy === undefined ? [] : ['--as', copy]), ...(noun === 'stack' ? ['--stack'] : []), name];
-  return suggest('backup restore', '--backup', backupId, ...target);
+function moveIds(view: View): string[] {
+  return view.list('VOLUME_MOVE').map(({ id }) => id);
 }
 
 function restoreIds(view: View): string[] {
@@ -129,9 +124,9 @@ function repeats(later: Restore, earlier: Restore): boolean {
 }
 
 function covers(later: Restore, earlier: Restore): boolean {
-  const { subject, items } = later.status;
   if (later.startedAtMs <= earlier.startedAtMs) return false;
-  const sources = new Set(items.map(({ data }) => data.source));
+  const sources = new Set(later.status.items.map(({ data }) => data.source));
   const wanted = earlier.status.items.map(({ data }) => data.source);
-  return subject === earlier.status.subject || (wanted.length > 0 && wanted.every((source) => sources.has(source)));
+  const isRepeated = later.deploymentId === undefined && isEqual(restoreScopeOf(later), restoreScopeOf(earlier));
+  return isRepeated || (wanted.length > 0 && wanted.every((source) => sources.has(source)));
 }

@@ -10,7 +10,7 @@ import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { nameOf, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes } from '../host-probes.ts';
-import { hostAdviceOf } from './host-advice.ts';
+import { revivalOf } from '../remedies/nodes.ts';
 import { routesText } from './services.ts';
 
 /** Adds to the check of the domains that a proxy which still runs on a node that is down uses an outdated list of a service's tasks. */
@@ -34,10 +34,11 @@ export function withStaleProxies(check: Check, probes: HostProbes): Check {
       const expiresAtMs = Math.min(verdict.expiresAtMs ?? Infinity, context.nowMs + probePeriodMs);
       for (const node of nodes) {
         const sign = probes.signOf(node);
-        const step = sign === 'host' || sign === 'agent' ? hostAdviceOf(node, sign).step : undefined;
+        const step = sign === 'host' || sign === 'agent' ? revivalOf(node, sign) : undefined;
         if (step === undefined) continue;
         const found = describe(view, service, node, heardAtMs.get(node.id) ?? node.updatedAtMs);
-        if (found !== undefined) return { state: 'failing', description: { ...found, ...step }, expiresAtMs };
+        if (found !== undefined)
+          return { state: 'failing', description: { ...found, remedy: step.remedy }, expiresAtMs };
       }
       return { ...verdict, expiresAtMs };
     },

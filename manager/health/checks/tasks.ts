@@ -1,12 +1,15 @@
 import { isJob, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
+import { waitFaultOf } from '../../volumes/index.ts';
 import { covered, flapMs, suggest, type Check, type Description } from '../check.ts';
-import { mayOfferRestore, strandedRemedy } from './data-advice.ts';
+import type { Probes } from '../remedies/index.ts';
+import { stepRecheckMs, withStep } from '../remedies/ways.ts';
+import { downNodeAmong } from './host-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import { allServices, failureAdvice, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
 
@@ -19,7 +22,7 @@ const unreadyListDelayMs = 3000;
  * Detects slots that fail to serve, other than in a crash loop. A task that is only starting is not a fault, so a normal deploy is not
  * reported.
  */
-export const tasksFailing: Check = {
+export const tasksFailing = (probes: Probes): Check => ({
   kind: 'tasks-failing',
   delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
   subjects: allServices,
@@ -38,31 +41,37 @@ export const tasksFailing: Check = {
     if (optionsOf(service).schedule !== undefined && (fault === undefined || fault.kind === 'failed'))
       return judgeFailedRuns(view, id, context);
     if (fault === undefined) return { state: 'ok', cause: 'its tasks no longer fail' };
+    const wait = waitFaultOf(view, fault.task);
     const { name, mode } = service.spec;
     const { readyTasks, desiredTasks } = countTasks(view, service);
-    const description = {
+    const causedBy = causesOf(view, fault, wait);
+    const own = {
       object: name,
       title: isJob(mode)
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
       cause: fault.cause,
-      fact: fault.fact ?? fault.cause,
-      ...(mayOfferRestore(view, fault.task) && { withoutRestore: fault.fact }),
-      ...adviceOf(view, service, fault),
-      causedBy: causesOf(view, fault),
+      ...repairOf(service, fault),
+      causedBy,
       serviceIds: [id],
       isCritical: readyTasks === 0 && !isJob(mode),
     };
+    const awaited = wait ?? downNodeAmong(view, causedBy);
+    const verdict = {
+      state: 'failing',
+      description: withStep(own, awaited, { view, probes, service, task: fault.task }),
+      ...(awaited !== undefined && { expiresAtMs: context.nowMs + stepRecheckMs }),
+    } as const;
     // A slot that has been in a crash loop must not leave the list between two attempts.
-    if ((fault.task.crashes ?? 0) >= crashLoopFailuresMin) return { state: 'failing', description, listDelayMs: 0 };
-    return { state: 'failing', description, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
+    if ((fault.task.crashes ?? 0) >= crashLoopFailuresMin) return { ...verdict, listDelayMs: 0 };
+    return { ...verdict, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
   },
-};
+});
 
 /** The IDs of the problems that would explain a slot's fault. */
-function causesOf(view: View, { kind, task }: SlotFault): string[] {
+function causesOf(view: View, { kind, task }: SlotFault, wait: Fault | undefined): string[] {
   if (kind === 'node-down') return [`node-down/${task.nodeId}`];
-  if (kind !== 'unplaced') return [`restarting/${task.serviceId}`];
+  if (kind !== 'unplaced') return [`host-sick/${task.nodeId}`, `restarting/${task.serviceId}`];
   // A task without a node may be waiting for the node that has its data, or for the node on which its predecessor ran.
   const sources = dataMountsOf(task).map(({ source }) => source);
   const claims = sources.flatMap((source) => view.get('VOLUME', source)?.claims ?? []);
@@ -71,30 +80,21 @@ function causesOf(view: View, { kind, task }: SlotFault): string[] {
     .filter(({ slot, nodeId }) => slot === task.slot && slot !== 0 && nodeId !== '')
     .toSorted((a, b) => b.createdAtMs - a.createdAtMs);
   const nodeIds = [
+    ...(wait?.kind === 'data-unavailable' ? [wait.params] : []),
     ...claims.filter(({ service, slot }) => service === task.serviceName && slot === task.slot),
     previous ?? task,
   ].map(({ nodeId }) => nodeId);
   return [
     ...sources.map((source) => `volume-unavailable/${source}`),
-    ...nodeIds.flatMap((nodeId) => [`node-down/${nodeId}`, `disk-low/${nodeId}`]),
+    ...nodeIds.flatMap((nodeId) => [`node-down/${nodeId}`, `host-sick/${nodeId}`, `disk-low/${nodeId}`]),
   ];
 }
 
-function adviceOf(view: View, service: Service, fault: SlotFault): Pick<Description, 'remedy' | 'wait' | 'logSource'> {
-  return fault.kind === 'unplaced' && obstacleOf(fault.task.status) === 'OBSTACLE_DATA_HELD'
-    ? { remedy: suggest('operation ls'), wait: 'the task starts once the operation on its data has ended' }
-    : repairOf(view, service, fault);
-}
-
-function repairOf(
-  view: View,
-  service: Service,
-  { kind, task, resume }: SlotFault,
-): Pick<Description, 'remedy' | 'logSource'> {
+function repairOf(service: Service, { kind, task, resume }: SlotFault): Pick<Description, 'remedy' | 'logSource'> {
   if (resume !== undefined) return { remedy: resume };
   if (task.status.state === 'COMPLETE')
     return { remedy: suggest('service update', '--force', service.spec.name), logSource: task.id };
   return kind === 'unplaced' || kind === 'node-down'
-    ? { remedy: strandedRemedy(view, task) ?? suggest('service ps', '--no-trunc', task.serviceName) }
+    ? { remedy: suggest('service ps', '--no-trunc', task.serviceName) }
     : failureAdvice(service, task);
 }

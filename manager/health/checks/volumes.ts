@@ -1,21 +1,13 @@
 import type { Replication } from '../../../proto/gen/tallship/v1/Replication.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
-import { promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { volumeOptionsOf, type ReplicationOptions } from '../../../proto/model/data/replication-options.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { View } from '../../store/index.ts';
-import {
-  durationText,
-  flapMs,
-  nameOf,
-  suggest,
-  timeText,
-  tsctl,
-  unknown,
-  type Check,
-  type Description,
-  type Verdict,
-} from '../check.ts';
-import { lostDataRemedy } from './data-advice.ts';
+import { lossOf, placeOf, unavailabilityOf } from '../../volumes/placement/data-faults.ts';
+import { Volumes } from '../../volumes/volumes.ts';
+import { durationText, flapMs, nameOf, suggest, timeText, unknown, type Check, type Verdict } from '../check.ts';
+import type { Probes } from '../remedies/index.ts';
+import { stepRecheckMs, withStep } from '../remedies/ways.ts';
 
 /** A copy is late when it is older than two replication intervals plus this margin. */
 const copySlackMs = 60_000;
@@ -107,67 +99,45 @@ function lateCauses(
     shortage === ''
       ? [view.get('VOLUME', name)?.ownerNodeId ?? '', ...standbys.map(({ nodeId }) => nodeId)]
       : view.list('NODE').map(({ id }) => id);
-  return nodeIds.flatMap((id) => [`node-down/${id}`, `pool-low/${id}`]);
+  return nodeIds.flatMap((id) => [`node-down/${id}`, `host-sick/${id}`, `pool-low/${id}`]);
 }
 
-/** A promotion by hand is suggested only if none is running or due, because it could choose an older copy or skip the fence. */
-function recoveryOf(
-  view: View,
-  replication: Replication,
-  { failover }: ReplicationOptions,
-): Pick<Description, 'remedy' | 'wait' | 'fact'> & { cause?: string } {
-  const { id, promotion, failoverError, standbys } = replication;
-  if (promotion?.error === '') return { remedy: listRemedy, wait: 'a standby copy is taking over' };
-  if (promotableStandbys(replication).length === 0)
-    return {
-      remedy: standbys.some(({ snapshot }) => snapshot !== undefined) ? listRemedy : lostDataRemedy(view, id),
-    };
-  const owner = view.get('NODE', view.get('VOLUME', id)?.ownerNodeId ?? '');
-  if (owner?.status.state === 'DOWN' && isAgentStopped(owner)) {
-    // `withHostAdvice` replaces the command with a restart of the agent while the host answers.
-    const fact = `the agent on ${nameOf(owner)} was stopped, and no copy takes over, because that would lose the last writes`;
-    return {
-      fact,
-      cause: `${fact}; start the host, or if it is lost, run \`${tsctl('volume', 'promote', id)}\``,
-      remedy: listRemedy,
-    };
-  }
-  return failover === 'auto' && failoverError === ''
-    ? {
-        remedy: listRemedy,
-        wait: 'the automatic failover starts once the lost node can no longer write to the volume',
-      }
-    : { remedy: suggest('volume promote', id) };
+/** Why the owner's copy is unavailable. An owner that is up and has its copy is sick, or behind its standby copies. */
+function faultOfOwner(view: View, name: string, ownerId: string): Fault {
+  const volumes = new Volumes(view);
+  const fault = lossOf(name, ownerId, volumes) ?? unavailabilityOf(name, ownerId, volumes);
+  return fault ?? { kind: 'data-outdated', params: placeOf(name, ownerId, volumes) };
 }
 
-export const volumeUnavailable: Check = {
+export const volumeUnavailable = (probes: Probes): Check => ({
   ...ofVolumes,
   kind: 'volume-unavailable',
-  // A restore is suggested only while the node with the backups is up.
-  affected: (event, view) =>
-    event.kind === 'NODE' && event.object.status.state !== event.previous?.status.state
-      ? view.list('REPLICATION').flatMap(({ id, ownerLostAtMs }) => (ownerLostAtMs === undefined ? [] : id))
-      : ofVolumes.affected(event, view),
   delayMs: (_, state) => (state === 'ok' ? flapMs : recoveryMs),
-  judge: (view, name) =>
-    ifReplicated(view, name, (replication, options) => {
-      const { failover } = options;
+  judge: (view, name, { nowMs }) =>
+    ifReplicated(view, name, (replication, { failover }) => {
       const { ownerLostAtMs, failoverError, promoteError, promotion } = replication;
       if (ownerLostAtMs === undefined) return { state: 'ok', cause: 'the volume is available again' };
       const reason =
         promotion?.error || promoteError || failoverError || (failover === 'manual' ? 'failover is manual' : '');
-      const description = {
+      const ownerId = view.get('VOLUME', name)?.ownerNodeId ?? '';
+      const owner = view.get('NODE', ownerId);
+      const cause =
+        owner?.status.state === 'DOWN' && isAgentStopped(owner) && promotion === undefined
+          ? `the agent on ${nameOf(owner)} was stopped, and no copy takes over, because that would lose the last writes`
+          : `its node is down or has lost the data, and no copy has taken over${reason && `: ${reason}`}`;
+      const own = {
         object: name,
         title: `volume ${name} is unavailable`,
-        cause: `its node is down or has lost the data, and no copy has taken over${reason && `: ${reason}`}`,
-        ...recoveryOf(view, replication, options),
-        causedBy: [`node-down/${view.get('VOLUME', name)?.ownerNodeId ?? ''}`],
+        cause,
+        remedy: listRemedy,
+        causedBy: [`node-down/${ownerId}`, `host-sick/${ownerId}`],
         serviceIds: usersOf(view, name),
         isCritical: true,
       };
-      return { state: 'failing', description };
+      const description = withStep(own, faultOfOwner(view, name, ownerId), { view, probes });
+      return { state: 'failing', description, expiresAtMs: nowMs + stepRecheckMs };
     }),
-};
+});
 
 /** Reports a volume's failover. The problem lasts until the volume has all its copies again. */
 export const failover: Check = {
@@ -190,7 +160,7 @@ export const failover: Check = {
       ...(shortage + error === '' && {
         wait: `the volume is in use on ${last.to}, and the cluster is replacing the lost copy`,
       }),
-      causedBy: view.nodesWithHostname(last.from).map(({ id }) => `node-down/${id}`),
+      causedBy: view.nodesWithHostname(last.from).flatMap(({ id }) => [`node-down/${id}`, `host-sick/${id}`]),
       serviceIds: end === undefined ? usersOf(view, name) : [],
     };
     const occurrence = { id: last.id, atMs: last.atMs, end };

@@ -1,11 +1,22 @@
 import type { Fault, FaultKind } from '../../../proto/model/health/faults/fault.ts';
 import type { Remedy } from '../../../proto/model/health/remedy.ts';
-import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
+import type { Deployment, Node, Service, Task } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
+import type { SignOfLife } from '../host-probes.ts';
+
+/** What only the leader knows, because it tests it. */
+export interface Probes {
+  /** What is left of a node that is down. */
+  signOf(node: Node): SignOfLife;
+  /** The repository is `in-doubt` while it is tested after a failed backup or restore. */
+  repository(): 'open' | 'in-doubt' | 'unreachable';
+}
 
 /** The cluster as it is now, and the objects that a fault concerns. */
 export interface Present {
   readonly view: View;
+  /** Without it, no remedy gives up a node that is down or restores a backup. */
+  readonly probes?: Probes | undefined;
   readonly service?: Service | undefined;
   readonly task?: Task | undefined;
   readonly deployment?: Deployment | undefined;
@@ -20,6 +31,14 @@ export interface Advice {
   readonly wait?: string;
   /** The ID of the task whose log probably has the cause. */
   readonly logSource?: string;
+  /** What the command achieves, such as `give up the data`. Only a remedy that has it is listed among the ways out. */
+  readonly purpose?: string;
+  /** The commands to run before `remedy`. */
+  readonly before?: readonly Remedy[];
+  /** A way out that takes no command, such as `bring it back`. */
+  readonly manual?: string;
+  /** What prevents other ways out. */
+  readonly caveats?: readonly string[];
 }
 
 /** The remedies for the kinds of one subject, best first. */

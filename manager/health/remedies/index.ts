@@ -1,11 +1,14 @@
 /** Derives what to do about a fault. Nothing here is stored, because the right advice changes with the cluster. Each subject has a file. */
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
+import { dataRemedies } from './data.ts';
+import { nodeRemedies } from './nodes.ts';
+import { operationRemedies } from './operations.ts';
 import { taskRemedies } from './tasks.ts';
 
-export type { Advice, Present } from './advice.ts';
+export type { Advice, Present, Probes } from './advice.ts';
 
-const remedies: Remedies = { ...taskRemedies };
+const remedies: Remedies = { ...nodeRemedies, ...dataRemedies, ...operationRemedies, ...taskRemedies };
 
 /** The remedies for a fault, best first: those that repair it, and then those that show its cause. This is a pure function. */
 export function remediesOf(fault: Fault, present: Present): readonly Advice[] {

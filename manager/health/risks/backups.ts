@@ -88,9 +88,8 @@ function judgeHost({ node, path }: { node: Node | undefined; path: string }): Ve
     return { state: 'failing', description: { ...unreachable, cause, remedy: configureHelp, grade: 1 } };
   }
   if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
-  const fact = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}`;
-  const cause = `${fact}; start that host, or configure another repository`;
-  const description = { ...unreachable, cause, fact, remedy: configureHelp, causedBy: [`node-down/${node.id}`] };
+  const cause = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}`;
+  const description = { ...unreachable, cause, remedy: configureHelp, causedBy: [`node-down/${node.id}`] };
   return { state: 'failing', description };
 }
 

@@ -1,6 +1,6 @@
 import type { Check } from '../check.ts';
-import { withHostAdvice } from '../checks/host-advice.ts';
-import type { HostProbes } from '../host-probes.ts';
+import { withRevival } from '../checks/host-advice.ts';
+import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupOnSameHost, backupPaused, backupUnprotected, backupUnreachable, noBackup } from './backups.ts';
 import { clockSkew } from './clocks.ts';
@@ -14,10 +14,10 @@ import { singleHost } from './single-host.ts';
 import { bindFilling, diskFilling, poolFilling } from './space.ts';
 
 /** The checks for protection that has lapsed and for harm that is coming, for one leader term. They follow the checks of their causes. */
-export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined, hostProbes: HostProbes): Check[] {
+export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined, probes: Probes): Check[] {
   return [
     backupPaused,
-    withHostAdvice(backupUnreachable(repositoryProbe), hostProbes),
+    withRevival(backupUnreachable(repositoryProbe), probes),
     lostWrites(),
     separateVolume,
     dataLeftBehind,

@@ -2,8 +2,9 @@ import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.t
 import { newestFirst } from '../../../proto/model/backups/backups.ts';
 import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { isJob } from '../../../proto/model/index.ts';
+import { repositoryHostOf } from '../../protection/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
-import { backupFactsOf, storageOf, type View } from '../../store/index.ts';
+import { storageOf, type View } from '../../store/index.ts';
 import { nameOf, suggest, suggestOn, tsctl, type Check } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { isMember, minuteMs, risk, riskDelays } from './risk.ts';
@@ -47,10 +48,9 @@ export const dataLeftBehind: Check = {
     const advice = isReachable
       ? 'save the earlier files if you need them'
       : `save the earlier files once ${host} is back`;
-    const { runs, lostRepositoryHost } = backupFactsOf(view, node.id);
-    const backup = newestFirst(runs).find((run) => backupTimesOf(source, [run]).length > 0);
+    const backup = newestFirst(view.list('BACKUP_RUN')).find((run) => backupTimesOf(source, [run]).length > 0);
     const restore =
-      backup === undefined || lostRepositoryHost !== undefined
+      backup === undefined || repositoryHostOf(view)?.node?.status.state === 'DOWN'
         ? ''
         : `, or replace the present files from a backup with \`${tsctl('backup', 'restore', '--backup', backup.id.slice(0, 12), source)}\``;
     const description = {

@@ -6,7 +6,7 @@ import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts'
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { RootCause } from '../../../proto/gen/tallship/v1/RootCause.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
-import type { HealthList } from '../../health/index.ts';
+import type { HealthList, Probes } from '../../health/index.ts';
 import type { Store } from '../../store/index.ts';
 import { setTarget, startNotifier } from '../index.ts';
 import type { SendWebhook } from '../webhook.ts';
@@ -23,6 +23,13 @@ type TestClock = Clock & { advance(durationMs: number): Promise<void> };
 interface Others {
   abdicate(): Promise<void>;
   lead(): void;
+}
+
+const notifiers = new WeakMap<Store, Notified>();
+
+/** What the probes of a store's leader find. Without a notifier, no host that is down answers, and the repository opens. */
+export function probesFor(store: Store): Probes {
+  return notifiers.get(store)?.probes ?? { signOf: () => 'nothing', repository: () => 'open' };
 }
 
 /** A notifier on a simulated clock, with the JSON target `main`, which is not told of risks. */
@@ -56,6 +63,7 @@ export class Notified {
     this.clock = clock;
     this.#others = others;
     this.#running = this.#lead();
+    notifiers.set(store, this);
   }
 
   static async start(t: TestContext, store: Store, clock: TestClock, others?: Others): Promise<Notified> {
@@ -100,6 +108,10 @@ export class Notified {
   get detector(): HealthList {
     this.asked.resolve();
     return this.#running;
+  }
+
+  get probes(): Probes {
+    return this.#running.probes;
   }
 
   problems(stack = ''): OpenProblem[] {

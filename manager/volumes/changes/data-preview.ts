@@ -13,13 +13,16 @@ import {
   type DataMount,
   type VolumeUser,
 } from '../../../proto/model/index.ts';
+import { seeWaysOut } from '../../../proto/model/data/recovery-advice.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { View } from '../../store/index.ts';
 import { findContradiction, isLocal } from '../placement/affinity.ts';
 import { anonymousReplicaProblems } from './anonymous-changes.ts';
 import { copiesOf } from '../inventory/copies.ts';
 import { hostPeersOf } from '../placement/host-ties.ts';
 import { copyOn, Volumes } from '../volumes.ts';
-import { explainAmbiguity, explainUnavailable, explainUnusable } from '../placement/pin-messages.ts';
+import { ambiguityOf, unavailabilityOf, unusabilityOf } from '../placement/data-faults.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from '../placement/pin.ts';
 import { explainStateful } from '../placement/stateful.ts';
 import { serverErrors } from './server-errors.ts';
@@ -113,7 +116,7 @@ export class DataPreview {
       const problem = this.#pinsBySlot(user)
         .map((pins) => findContradiction(user, pins.filter(holdsData), volumes))
         .find(Boolean);
-      return problem === undefined ? [] : [`service ${user.spec.name}: ${problem}`];
+      return problem === undefined ? [] : [`service ${user.spec.name}: ${explainSeparation(problem)}`];
     });
   }
 
@@ -178,12 +181,14 @@ export class DataPreview {
 
   #pinWarnings(pin: Pin): string[] {
     const volumes = this.#volumes;
-    if (pin.type === 'ambiguous') return [explainAmbiguity(pin, volumes)];
+    const choice = `choose one with ${command('volume', 'adopt', pin.source, 'NODE')}, or ${seeWaysOut}`;
+    if (pin.type === 'ambiguous') return [`${describeFault(ambiguityOf(pin, volumes))}; ${choice}`];
     if (pin.type !== 'data') return [];
     return pin.nodeIds.flatMap((nodeId) => {
       const node = volumes.view.get('NODE', nodeId);
-      const unusable = node === undefined ? undefined : explainUnusable(pin.source, node, volumes)?.reason;
-      return explainUnavailable(pin.source, nodeId, volumes)?.reason ?? unusable ?? [];
+      const fault = unavailabilityOf(pin.source, nodeId, volumes) ?? (node && unusabilityOf(pin.source, node, volumes));
+      if (fault === undefined) return [];
+      return fault.kind === 'data-held' ? describeFault(fault) : `${describeFault(fault)}; ${seeWaysOut}`;
     });
   }
 
@@ -258,4 +263,11 @@ export function changeWarnings(view: View, serviceIds: readonly string[]): strin
 
 function namesOf(uses: readonly Use[]): string[] {
   return uses.map(({ user }) => user.spec.name);
+}
+
+/** A refused change leaves no task whose remedies could be read later, so the refusal names the move. */
+function explainSeparation({ params: { source, cause, eligible, detail } }: Fault<'data-misplaced'>): string {
+  const move = eligible && `move the data with ${command('volume', 'move', source, eligible)}`;
+  if (cause === 'split') return move === '' ? detail : `${detail}, so ${move}`;
+  return `${detail}; change the placement${move && `, or ${move}`}`;
 }

@@ -13,7 +13,7 @@ import { anonymousLeftBehind } from './anonymous-changes.ts';
 import { anonymousDatabasesOf } from '../inventory/anonymous.ts';
 import { dataOfSlot, disposesOf, hasData } from '../inventory/data-inventory.ts';
 import { hasAnonymousVolumes, stateOn } from '../inventory/node-inventory.ts';
-import { describePin } from '../placement/pin-messages.ts';
+import { describePin } from '../placement/data-faults.ts';
 import { explainRefusal } from './explain-refusal.ts';
 import type { Findings } from '../settings/check.ts';
 import { slotsOf, Users } from '../inventory/users.ts';

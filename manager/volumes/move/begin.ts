@@ -4,13 +4,15 @@ import { describeSource, isBindSource, optionsOf, type Node } from '../../../pro
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { seeWaysOut } from '../../../proto/model/data/recovery-advice.ts';
+import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { copiesOf } from '../inventory/copies.ts';
 import { explainExcluded, unpinnedDataOf } from '../inventory/data-inventory.ts';
 import { recordOf } from '../inventory/discovery.ts';
 import { explainHold, holdOn } from '../hold.ts';
-import { describeData, isMissing, isRolledBack, stateOn } from '../inventory/node-inventory.ts';
-import { explainRolledBack } from '../placement/pin-messages.ts';
+import { describeData, isMissing, stateOn } from '../inventory/node-inventory.ts';
+import { rollbackOf } from '../placement/data-faults.ts';
 import { hasCleanupOn, standbyOn } from '../replication/state.ts';
 import { isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
@@ -137,7 +139,8 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
   for (const source of sources) {
     const copy = copyOn(volumes.get(source), from.id);
     if (source.includes('{{')) return `${describeData(source, volumes.view)} is named after its node`;
-    if (isRolledBack(copy)) return explainRolledBack(source, from.id, volumes)?.reason;
+    const rollback = rollbackOf(source, from.id, volumes);
+    if (rollback !== undefined) return `${describeFault(rollback)}; ${seeWaysOut}`;
     if (isMissing(volumes.view, from, source, copy) || copy?.state === 'COPY_RESERVED') {
       return `${describeData(source, volumes.view)} does not exist on ${from.description.hostname}`;
     }

@@ -8,7 +8,7 @@ import {
   type Task,
   type VolumeUser,
 } from '../../../proto/model/index.ts';
-import type { WaitReason } from '../../../proto/model/services/wait-reason.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { DataConstraint } from '../../store/index.ts';
 import { anonymousVolumesOf } from '../inventory/anonymous.ts';
 import {
@@ -21,27 +21,29 @@ import {
   withSharedHost,
   type Assigned,
 } from './host-ties.ts';
-import { explainBlocked, replicationHoldOn } from '../hold.ts';
+import { replicationHoldOn } from '../hold.ts';
 import { entryOn, holdsSlot, pinsNothing, stateOn } from '../inventory/node-inventory.ts';
 import { followersOf, joinTargetsOf, newestFirst } from '../tasks.ts';
 import { isStaleOn, type Volumes } from '../volumes.ts';
 import {
+  ambiguityOf,
   describePin,
-  explainAmbiguity,
-  explainConstraint,
-  explainSplit,
-  explainStale,
   explainStopped,
-  explainUnavailable,
-  explainUnusable,
-} from './pin-messages.ts';
+  heldBy,
+  misplacementOf,
+  splitOf,
+  stalenessOf,
+  unavailabilityOf,
+  unusabilityOf,
+  type Wait,
+} from './data-faults.ts';
 import { commonNodes, isBinding, isEligible, pinOf, probePath, type DataContext, type Pin } from './pin.ts';
 import { readOnlyPreferences } from './read-only-binds.ts';
 import { needsOneCopy } from './sharing.ts';
 import { isSingle, mountsOfTask, slotsOf } from '../inventory/users.ts';
 
-function wait(reason: string): DataConstraint {
-  return { nodes: [], reason };
+function wait(why: Wait): DataConstraint {
+  return typeof why === 'string' ? { nodes: [], reason: why } : { nodes: [], reason: describeFault(why), fault: why };
 }
 
 export function constraintOf(
@@ -55,10 +57,8 @@ export function constraintOf(
   const mounts = mountsOfTask(task, volumes.view);
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
   const hold = mounts.map(({ source }) => replicationHoldOn(source, view)?.reason).find(Boolean);
-  const held = hold ?? explainStopped(task, volumes);
-  if (held !== undefined) return { ...wait(held), obstacle: 'OBSTACLE_DATA_HELD' };
-  const obstacle = findObstacle(user, pins, volumes);
-  if (obstacle !== undefined) return { nodes: [], ...obstacle };
+  const obstacle = heldBy(hold ?? explainStopped(task, volumes)) ?? findObstacle(user, pins, volumes);
+  if (obstacle !== undefined) return wait(obstacle);
   const readOnly = readOnlyPathsOf(task);
   // Check read-only bind mounts too. Even a read-only mount creates a missing source directory, which would hide that another service's
   // data is missing.
@@ -103,35 +103,39 @@ export function isLocal(source: string, volumes: Volumes): boolean {
   );
 }
 
-function findObstacle(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): WaitReason | undefined {
+function findObstacle(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): Wait | undefined {
   const doubt = pins.find(({ type }) => type === 'doubt');
-  if (doubt !== undefined) return { reason: doubt.reason ?? '' };
+  if (doubt !== undefined) return doubt.wait ?? '';
   const probing = pins.find(({ type }) => type === 'probing');
-  if (probing !== undefined) return { reason: `looking for ${probing.source} on the nodes` };
+  if (probing !== undefined) return `looking for ${probing.source} on the nodes`;
   const ambiguous = pins.find(({ type }) => type === 'ambiguous');
-  if (ambiguous !== undefined) return { reason: explainAmbiguity(ambiguous, volumes) };
+  if (ambiguous !== undefined) return ambiguityOf(ambiguous, volumes);
   const contradiction = findContradiction(user, pins, volumes);
-  if (contradiction !== undefined) return { reason: contradiction };
+  if (contradiction !== undefined) return contradiction;
   for (const { source, nodeIds } of pins.filter(isBinding)) {
-    const reasons = nodeIds.map((nodeId) => explainUnavailable(source, nodeId, volumes));
-    if (!reasons.includes(undefined)) return reasons[0];
+    const faults = nodeIds.map((nodeId) => unavailabilityOf(source, nodeId, volumes));
+    if (!faults.includes(undefined)) return faults[0];
   }
   return undefined;
 }
 
 /** Why no node can satisfy both the service's spec and its data, even when all nodes are up. */
-export function findContradiction(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): string | undefined {
+export function findContradiction(
+  user: VolumeUser,
+  pins: readonly Pin[],
+  volumes: Volumes,
+): Fault<'data-misplaced'> | undefined {
   const data = pins.filter(({ type }) => type === 'data');
   const targets = (): Node[] =>
     volumes.nodes.filter((node) => acceptsTasks(node) && lackingPlacement(node, user.spec.task) === undefined);
-  if (data.length > 1 && commonNodes(data).length === 0) return explainSplit(data, targets(), volumes);
+  if (data.length > 1 && commonNodes(data).length === 0) return splitOf(data, targets(), volumes);
   for (const pin of data) {
     const reasons = pin.nodeIds.map((nodeId) => {
       const node = volumes.view.get('NODE', nodeId);
       return node === undefined ? undefined : lackingPlacement(node, user.spec.task)?.one;
     });
     const [reason] = reasons;
-    if (reason !== undefined && !reasons.includes(undefined)) return explainConstraint(pin, reason, targets(), volumes);
+    if (reason !== undefined && !reasons.includes(undefined)) return misplacementOf(pin, reason, targets(), volumes);
   }
   return undefined;
 }
@@ -163,15 +167,13 @@ function withoutUnusable(
   if (sources.length === 0) return constraint;
   const problems = constraint.nodes.map((node) => {
     const avoided = pins.find(({ type, nodeIds }) => type === 'avoid' && nodeIds.includes(node.id));
-    if (avoided !== undefined) return { reason: explainStale(avoided.source, node, volumes) };
-    return sources.map((source) => explainUnusable(source, node, volumes)).find(Boolean);
+    if (avoided !== undefined) return stalenessOf(avoided.source, node, volumes);
+    return sources.map((source) => unusabilityOf(source, node, volumes)).find(Boolean);
   });
-  const first = problems.findIndex(Boolean);
-  const [wait, node] = [problems[first], constraint.nodes[first]];
-  if (wait === undefined || node === undefined) return constraint;
-  const isHeld = sources.some((source) => explainBlocked(source, node.id, volumes.view) !== undefined);
-  const nodes = constraint.nodes.filter((_, at) => !problems[at]);
-  return { nodes, ...wait, ...(isHeld && { obstacle: 'OBSTACLE_DATA_HELD' }) };
+  const fault = problems.find(Boolean);
+  return fault === undefined
+    ? constraint
+    : { ...wait(fault), nodes: constraint.nodes.filter((_, at) => !problems[at]) };
 }
 
 /**
@@ -188,7 +190,7 @@ function narrowForPeer(
   const pins = mountsOf(peer, slot).map((mount) => pinOf(peer, slot, mount, context));
   const undecided = pins.filter(({ type }) => type === 'probing' || type === 'ambiguous' || type === 'doubt');
   const obstacle = findObstacle(peer, undecided, volumes);
-  if (obstacle !== undefined) return { nodes: [], ...obstacle };
+  if (obstacle !== undefined) return wait(obstacle);
   const binding = pins.filter(isBinding);
   const sources = pins.filter((pin) => !binding.includes(pin)).map(({ source }) => source);
   const usable = withoutUnusable(constraint, sources, pins, volumes);

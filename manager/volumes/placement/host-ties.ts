@@ -72,9 +72,9 @@ export function withRequiredPaths(constraint: DataConstraint, user: VolumeUser, 
     const lack = eligible.length > 3 ? 'any eligible node' : hostnamesOf(eligible);
     const reason = nodes.length > 0 ? `${name} is on ${hostnamesOf(nodes)}` : `${name} was not found on ${lack}`;
     const reasons = [reason, before.reason].filter(Boolean).join(', and ');
-    if (nodes.length > 0) return { ...(before.obstacle && { obstacle: before.obstacle }), nodes, reason: reasons };
-    const remedy = 'add it to a node, and the task starts by itself';
-    return { nodes, reason: `${reasons}; ${remedy}`, obstacle: before.obstacle ?? 'OBSTACLE_MISSING_ON_HOST' };
+    const isHeld = before.fault?.kind === 'data-held';
+    const missing = { kind: 'path-missing', params: { detail: reasons } } as const;
+    return { nodes, reason: reasons, fault: nodes.length > 0 || isHeld ? before.fault : missing };
   }, constraint);
 }
 

@@ -8,7 +8,7 @@ import {
   type VolumeUser,
 } from '../../../proto/model/index.ts';
 import { entryOn, stateOn } from '../inventory/node-inventory.ts';
-import { explainDoubt, explainSilence } from './pin-messages.ts';
+import { doubtOf, silenceOf, type Wait } from './data-faults.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
 import { isSameGroup, needsOneCopy } from './sharing.ts';
 import { isSingle, type Users } from '../inventory/users.ts';
@@ -30,12 +30,12 @@ export interface Pin {
    * - `avoid`: the slot starts empty, so not on these nodes, which hold other copies.
    * - `prefer`: any node will do, these first.
    * - `probing`: these nodes have yet to report on the path.
-   * - `doubt`: it is not known which copy is the newest, for the given reason.
+   * - `doubt`: it is not known which copy is the newest, and `wait` says why.
    */
   readonly type: 'data' | 'reachable' | 'ambiguous' | 'avoid' | 'prefer' | 'probing' | 'doubt';
   readonly source: string;
   readonly nodeIds: readonly string[];
-  readonly reason?: string;
+  readonly wait?: Wait;
 }
 
 /** Whether the service's constraints and platforms allow the node, regardless of the node's state. */
@@ -60,8 +60,8 @@ export function probePath(
 
 export function pinOf(user: VolumeUser, slot: number, mount: DataMount, context: DataContext): Pin {
   const { source } = mount;
-  const reason = explainDoubt(source, context.volumes);
-  if (reason !== undefined) return { type: 'doubt', source, nodeIds: [], reason };
+  const wait = doubtOf(source, context.volumes);
+  if (wait !== undefined) return { type: 'doubt', source, nodeIds: [], wait };
   const claims = context.volumes
     .get(source)
     .claims.filter(({ service }) => service === user.spec.name || isSameGroup(user, context.users.get(service)));
@@ -133,7 +133,7 @@ class FirstPlacement {
     const source = this.#source;
     const nodes = silentNodesOf(volumes.get(source), volumes).filter((node) => isEligible(this.#user, node));
     if (nodes.length === 0 || this.#shared() !== undefined) return undefined;
-    return { type: 'doubt', source, nodeIds: [], reason: explainSilence(source, nodes, volumes) };
+    return { type: 'doubt', source, nodeIds: [], wait: silenceOf(source, nodes, volumes) };
   }
 
   /**

@@ -8,6 +8,7 @@ import {
   type VolumeUser,
 } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import type { DataPass, Reservation, Transaction, View } from '../../store/index.ts';
 import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
 import { anonymousNames, anonymousVolumesOf } from '../inventory/anonymous.ts';
@@ -16,7 +17,7 @@ import { gatewayWarnings, hostPeersOf, tiesOf, type Assigned } from './host-ties
 import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from '../inventory/node-inventory.ts';
 import { followersOf, isLive } from '../tasks.ts';
 import { marksFor } from '../recovery/marks.ts';
-import { explainRolledBack } from './pin-messages.ts';
+import { rollbackOf } from './data-faults.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only-binds.ts';
 import { fenceAssignment } from '../replication/fence.ts';
@@ -145,8 +146,8 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   if (volume === undefined || (copyOn(volume, nodeId)?.state ?? 'COPY_STALE') === 'COPY_STALE') {
     throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
   }
-  const obstacle =
-    explainBlocked(source, nodeId, tx.view) ?? explainRolledBack(source, nodeId, new Volumes(tx.view))?.reason;
+  const rollback = rollbackOf(source, nodeId, new Volumes(tx.view));
+  const obstacle = explainBlocked(source, nodeId, tx.view) ?? (rollback && describeFault(rollback));
   if (obstacle !== undefined) throw new AppError('conflict', obstacle);
   tx.touch('VOLUME', source);
 }
@@ -154,10 +155,15 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
 /** Caches the `Users` index until a service changes, because a host that shuts down calls `reasonsToStay` several times a second. */
 const usersByStamp = new WeakMap<object, Users>();
 
-/** Says why a rebalance must leave a task where it is; empty when it may move. */
-export function reasonsToStay(view: View): (task: Task) => string {
+export function usersIn(view: View): Users {
   const users = usersByStamp.get(view.stamp('SERVICE')) ?? Users.of(view);
   usersByStamp.set(view.stamp('SERVICE'), users);
+  return users;
+}
+
+/** Says why a rebalance must leave a task where it is; empty when it may move. */
+export function reasonsToStay(view: View): (task: Task) => string {
+  const users = usersIn(view);
   return (task) => {
     const node = view.get('NODE', task.nodeId);
     if (node === undefined) return '';

@@ -9,6 +9,7 @@ import {
   type Task,
   type VolumeUser,
 } from '../../../proto/model/index.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { DataConstraint, Transaction } from '../../store/index.ts';
 import { isDown } from '../move/state.ts';
 import { isEligible, type DataContext } from './pin.ts';
@@ -104,7 +105,12 @@ export class ServerRule {
     if (database.isPerTask || holders.length === 0 || own.some(({ slot }) => slot === task.slot)) return constraint;
     const nodes = constraint.nodes.filter(({ id }) => holders.some(({ nodeId }) => nodeId === id));
     const reason = `${describeDatabase(database)}, and another node would get an empty copy`;
-    return { ...constraint, nodes, reason: nodes.length > 0 ? reason : `${reason}; ${sharingAdvice(database)}` };
+    return {
+      ...constraint,
+      nodes,
+      fault: undefined,
+      reason: nodes.length > 0 ? reason : `${reason}; ${sharingAdvice(database)}`,
+    };
   }
 
   #withoutRivals(task: Task, database: Database, constraint: DataConstraint): DataConstraint {
@@ -127,20 +133,19 @@ export class ServerRule {
     const rival = constraint.nodes.map(blockerOf).find(Boolean);
     if (rival === undefined) return constraint;
     const nodes = constraint.nodes.filter((node) => blockerOf(node) === undefined);
-    return { ...constraint, nodes, reason: this.#explainRival(task, database, rival) };
+    return { ...constraint, nodes, ...this.#explainRival(database, rival) };
   }
 
-  #explainRival(task: Task, database: Database, rival: Task): string {
+  #explainRival(database: Database, rival: Task): Pick<DataConstraint, 'reason' | 'fault'> {
     const { volumes } = this.#context;
-    const what = describeDatabase(database);
-    const hostname = volumes.hostnameOf(rival.nodeId);
-    const { serviceName } = rival;
-    if (volumes.view.get('NODE', rival.nodeId)?.status.state === 'DOWN') {
-      return `${what}, and service ${serviceName} may still run on ${hostname}, which is down; once it is powered off, run \`tsctl node rm --force ${hostname}\``;
-    }
-    if (!isWanted(rival)) return `${what}; waiting for service ${serviceName} to stop on ${hostname}`;
-    const command = rival.serviceId === task.serviceId ? `scale ${serviceName}=1` : `rm ${serviceName}`;
-    return `${what}, and service ${serviceName} already writes to it on ${hostname}; run \`tsctl service ${command}\`, or ${sharingAdvice(database)}`;
+    const { nodeId, serviceName: service } = rival;
+    const [what, hostname] = [describeDatabase(database), volumes.hostnameOf(nodeId)];
+    const isLost = volumes.view.get('NODE', nodeId)?.status.state === 'DOWN';
+    if (!isLost && !isWanted(rival))
+      return { reason: `${what}; waiting for service ${service} to stop on ${hostname}`, fault: undefined };
+    const params = { source: database.source, target: database.target, database: what, service, nodeId, hostname };
+    const fault: Fault = { kind: isLost ? 'database-server-lost' : 'database-in-use', params };
+    return { reason: describeFault(fault), fault };
   }
 
   #isKnownToRun(task: Task): boolean {

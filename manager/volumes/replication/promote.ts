@@ -2,13 +2,12 @@
 import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
 import { operationAdvice } from '../../../proto/model/data/operations.ts';
-import { backupTimesOf, hasReplicaCopies, restoreText, type Loss } from '../../../proto/model/data/recovery-advice.ts';
+import { backupTimesOf, seeWaysOut } from '../../../proto/model/data/recovery-advice.ts';
 import { copiesLabel } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { descriptionsOf } from '../inventory/node-inventory.ts';
 import { beginMove } from '../move/begin.ts';
-import { lossOf } from '../placement/pin-messages.ts';
 import { requireOff, type LatestReports } from '../recovery/other-writer.ts';
 import { Volumes } from '../volumes.ts';
 import { beginPromotion, chooseTarget, explainNoPromotion, lostMsOf } from './failover.ts';
@@ -114,14 +113,8 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   };
 }
 
-/** Names the restore that would keep the data which a promotion has to give up. Empty unless backups of all that data can be read. */
-function restoreAdviceFor({ view, ownerId, unreplicated, members }: Group): string {
-  const losses = unreplicated.map((source) => lossOf(source, ownerId, new Volumes(view), undefined));
-  const isRestorable = (loss: Loss): boolean =>
-    loss.lostRepositoryHost === undefined &&
-    !hasReplicaCopies(loss) &&
-    backupTimesOf(loss.source, loss.runs).length > 0;
-  const [first] = losses;
-  if (first === undefined || !losses.every(isRestorable) || members.some(({ slot }) => slot === 0)) return '';
-  return `; to get that data back from a backup instead, run ${restoreText(first)}`;
+/** Points to the restore that would keep the data which a promotion has to give up. Empty unless all that data has a backup. */
+function restoreAdviceFor({ view, unreplicated }: Group): string {
+  const isSaved = (source: string): boolean => backupTimesOf(source, view.list('BACKUP_RUN')).length > 0;
+  return unreplicated.length > 0 && unreplicated.every(isSaved) ? `; that data has a backup, so ${seeWaysOut}` : '';
 }

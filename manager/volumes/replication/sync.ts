@@ -2,7 +2,6 @@
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Replication } from '../../../proto/model/index.ts';
-import { explainRecoveries } from '../../../proto/model/data/recovery-advice.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
@@ -223,9 +222,8 @@ class Round {
       new OwnerError(new AppError('failedPrecondition', message), plain);
     const [source] = behind;
     if (source !== undefined) {
-      const replication = this.#context.store.view().get('REPLICATION', source);
-      const adopt = `use this data with ${command('volume', 'adopt', source, hostname)}`;
-      const choices = explainRecoveries({ source, hostname, lostAtMs: undefined, replication, runs: [] }, [], adopt);
+      const [promote, adopt] = [command('volume', 'promote', source), command('volume', 'adopt', source, hostname)];
+      const choices = `start on the standby copy with ${promote}, or use this data with ${adopt}`;
       throw fail(
         `${describeData(source, this.#start)} on ${hostname} is older than its standby copy, which is not updated; ${choices}`,
       );

@@ -94,7 +94,7 @@ function excludes(declared: Writer, other: Writer): boolean {
 }
 
 /** Advice on the label that tells the cluster that several writers of a mount are intended. */
-export function sharingAdvice({ source, target }: WritableMount): string {
+export function sharingAdvice({ source, target }: Pick<WritableMount, 'source' | 'target'>): string {
   const setting = source.startsWith('/')
     ? `the service ${accessLabel}=${target}=shared`
     : `the volume ${accessLabel}=shared`;

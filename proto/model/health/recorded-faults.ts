@@ -10,6 +10,7 @@ import {
   legacyRevisionFault,
   legacyTaskFault,
 } from '../legacy/fault-wording.ts';
+import { isEqual } from '../index.ts';
 import { isPaused } from '../services/update-state.ts';
 import { knownFault, type Fault, type FaultKind } from './faults/fault.ts';
 
@@ -34,6 +35,8 @@ export function revisionFaultOf(summary: Pick<StackRevision, 'error' | 'fault'>)
 
 /** The kinds that released programs know as a task's `obstacle`. */
 const obstacles: Partial<Record<FaultKind, TaskObstacle>> = {
+  'data-held': 'OBSTACLE_DATA_HELD',
+  'path-missing': 'OBSTACLE_MISSING_ON_HOST',
   'port-wrong': 'OBSTACLE_WRONG_PORT',
   paused: 'OBSTACLE_PAUSED',
   held: 'OBSTACLE_PAUSED',
@@ -53,6 +56,11 @@ export function faultFields(fault: Fault, { failsCheck = false } = {}): FaultFie
 
 /** Whoever gives a task another `error` or `message` starts from this, so that no fault outlives its sentence. */
 export function withoutFault(status: TaskStatus): TaskStatus {
-  const { fault: _fault, obstacle: _obstacle, checkFailure: _checkFailure, ...rest } = status;
+  const { fault: _fault, obstacle: _obstacle, checkFailure: _checkFailure, fact: _fact, ...rest } = status;
   return rest;
+}
+
+/** Whether a task's stored fault is outdated. One that is absent is not, because the store leaves it out during an upgrade. */
+export function hasOtherFault({ fault: stored }: TaskStatus, fault: Fault | undefined): boolean {
+  return stored !== undefined && !isEqual(stored, fault);
 }

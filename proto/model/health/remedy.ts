@@ -36,6 +36,7 @@ export const remedyKinds = {
   'network trace': keepsData,
   'node ls': keepsData,
   'node ps': keepsData,
+  'node rm': losesData,
   'node stats': keepsData,
   'node update': keepsData,
   'operation ls': keepsData,
@@ -45,6 +46,7 @@ export const remedyKinds = {
   'service logs': keepsData,
   'service ps': keepsData,
   'service rebalance': keepsData,
+  'service rm': losesData,
   'service rollback': keepsData,
   'service run': keepsData,
   'service scale': keepsData,
@@ -64,11 +66,15 @@ export const remedyKinds = {
   'system df': keepsData,
   'system prune': keepsData,
   unpause: keepsData,
+  'volume adopt': losesData,
   'volume backup': keepsData,
+  'volume forget': losesData,
   'volume inspect': keepsData,
   'volume ls': keepsData,
+  'volume merge': keepsData,
   'volume move': keepsData,
   'volume promote': losesData,
+  'volume rm': losesData,
 } as const;
 
 export type RemedyKind = keyof typeof remedyKinds;

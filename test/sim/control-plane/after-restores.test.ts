@@ -5,6 +5,7 @@ import { restoreFailed } from '../../../manager/health/checks/operations.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import { attachCli } from './cli-cluster.ts';
 import { RestoreCluster } from './restore-cluster.ts';
 
@@ -42,7 +43,8 @@ test('a restore that fails is a problem until it is repeated, or for a day', asy
   };
   const { id } = await cluster.restore({ source: 'data' }, 20_000);
   const stateAfter = (hours: number): string =>
-    restoreFailed.judge(store.view(), id, { nowMs: clock.now() + hours * 3600_000, isOpen: true }).state;
+    restoreFailed(probesFor(store)).judge(store.view(), id, { nowMs: clock.now() + hours * 3600_000, isOpen: true })
+      .state;
   assert.deepEqual([stateAfter(23), stateAfter(24)], ['failing', 'removed']);
   const Restores = restoresService({ restores: () => cluster.requests });
   const cli = await attachCli(cluster.data.sim, { Restores });

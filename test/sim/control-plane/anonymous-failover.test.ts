@@ -4,11 +4,11 @@ import { forgetVolume } from '../../../manager/api/data/volumes.ts';
 import { dataCopiesOf } from '../../../manager/backups/index.ts';
 import { storageOf } from '../../../manager/store/index.ts';
 import { describeAll } from '../../../manager/volumes/inventory/node-inventory.ts';
-import { listData } from '../../../manager/protection/data-status.ts';
 import type { DataCluster } from './data-cluster.ts';
 import { dataOf } from '../../../manager/volumes/inventory/data-inventory.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { messagesOf, queue, queueOf, replicated, trashOn } from './anonymous-queue.ts';
+import { shownData } from './shown-status.ts';
 
 for (const state of ['down', 'removed']) {
   const lose = async (cluster: ReplicatedCluster): Promise<void> => {
@@ -64,9 +64,7 @@ test('the volumes of replicas that were scaled away before a promotion stay out 
   await cluster.wait(45);
   const names = anonymous(cluster);
   await cluster.power(1, 'off');
-  const advice = listData(cluster.sim.store.view(), [], 0).filter(({ problems }) =>
-    /volume forget/.test(problems.join()),
-  );
+  const advice = shownData(cluster.sim.store).filter(({ problems }) => /volume forget/.test(problems.join()));
   assert.deepEqual(
     advice.map(({ source }) => source),
     ['data'],

@@ -4,6 +4,7 @@ import { overviewOf } from '../../../manager/backups/settings.ts';
 import { backupFailed } from '../../../manager/health/checks/backups.ts';
 import { commandOf } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import { BackupCluster } from './backup-cluster.ts';
 
 async function configured(t: TestContext): Promise<BackupCluster> {
@@ -112,7 +113,7 @@ it('a scheduled verification has lost data uploaded again', async (t) => {
 });
 
 function adviceOf(cluster: BackupCluster): string {
-  const verdict = backupFailed.judge(cluster.data.sim.store.view(), 'backups', {
+  const verdict = backupFailed(probesFor(cluster.data.sim.store)).judge(cluster.data.sim.store.view(), 'backups', {
     nowMs: cluster.clock.now(),
     isOpen: false,
   });

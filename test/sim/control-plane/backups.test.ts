@@ -320,7 +320,8 @@ describe('a backup', () => {
     addBackupMetrics(scrape, cluster.data.sim.store.view());
     assert.match(await scrape.text(), /tallship_backup_last_run_success 0\n.*item_size_bytes\{item="pgdata"\} 1000/s);
     await runOn(cluster.data.sim, 'node rm -f node2');
-    await runOn(cluster.data.sim, suggestion(problemOf(await cluster.run()), 'volume forget'));
+    const { out } = await runOn(cluster.data.sim, suggestion(problemOf(await cluster.run()), 'volume ls'));
+    await runOn(cluster.data.sim, suggestion(out, 'volume forget'));
     assert.equal((await cluster.run()).state, 'BACKUP_COMPLETE');
   });
 

@@ -5,6 +5,7 @@ import { departuresService } from '../../../manager/api/cluster/departure.ts';
 import { operationsService } from '../../../manager/api/data/operations.ts';
 import { promoteVolume } from '../../../manager/api/data/volume-replication.ts';
 import { jobsService } from '../../../manager/api/services/run-job.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { asHolder, guarded } from '../../../manager/testing/guarded.ts';
 import type { LatestReports } from '../../../manager/volumes/index.ts';
@@ -59,6 +60,7 @@ export async function attachCli(
     readLogs: noLogs,
     readMetrics: unused,
     latestReports,
+    probes: () => probesFor(cluster.store),
   });
   const own: Implementations = {
     Control: { ...control, ...methods },

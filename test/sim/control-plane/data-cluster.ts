@@ -8,8 +8,10 @@ import type { ServiceSpec, ServiceSpecInput } from '../../../proto/gen/tallship/
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import type { Task } from '../../../proto/model/index.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { shownTasks } from './shown-status.ts';
 
 export interface SpecOptions extends ServiceSpecInput {
   /** Constrains the service to this node number. */
@@ -104,17 +106,21 @@ export class DataCluster {
 
   assertWaits(name: string, reason: RegExp): void {
     assert.deepEqual(this.nodesOf(name), []);
-    const pending = this.sim.tasks(this.#idOf(name)).find(({ status }) => status.state === 'PENDING');
+    const pending = this.#shownTasks(name).find(({ status }) => status.state === 'PENDING');
     assert.match(pending?.status.message ?? 'no task is pending', reason);
   }
 
   waitingMessages(name: string): string {
-    const waiting = this.sim.tasks(this.#idOf(name)).filter(({ status }) => status.state === 'PENDING');
+    const waiting = this.#shownTasks(name).filter(({ status }) => status.state === 'PENDING');
     return waiting.map(({ status }) => status.message).join('\n');
   }
 
   copies(): string[] {
     return listCopies(this.sim.store.view()).map(({ source, hostname, status }) => `${source} ${hostname} ${status}`);
+  }
+
+  #shownTasks(name: string): Task[] {
+    return shownTasks(this.sim.store, this.sim.tasks(this.#idOf(name)));
   }
 
   #idOf(name: string): string {

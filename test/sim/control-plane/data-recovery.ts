@@ -20,6 +20,7 @@ import { hostOf } from '../../data-safety/reports.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { hostnameOf, type SimulatedHosts } from './data-hosts.ts';
 import { type SimulatedWriters, sources } from './data-writers.ts';
+import { shownTasks } from './shown-status.ts';
 
 /** The commands by which a user gets data back, or gives it up. */
 export class SimulatedRecovery {
@@ -130,8 +131,7 @@ export class SimulatedRecovery {
   }
 
   waits(): { service: string; message: string }[] {
-    const tasks = this.#sim.store.view().list('TASK');
-    return tasks
+    return shownTasks(this.#sim.store)
       .filter(({ status }) => status.state === 'PENDING')
       .map(({ serviceName, status }) => ({ service: serviceName, message: status.message }));
   }

@@ -8,6 +8,7 @@ import { runOn, suggestion } from './cli-cluster.ts';
 import { stateDirectory } from './disk.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { moveVolume } from '../../../manager/api/data/volumes.ts';
+import { shownData } from './shown-status.ts';
 
 const queue = { source: '', target: '/queue' };
 
@@ -20,7 +21,7 @@ test('the status asks for no promotion during an automatic failover, and names t
   await cluster.power(1, 'off');
   while (view().get('NODE', 'node1')?.status.state === 'READY') await cluster.wait(1);
   assert.equal(view().get('VOLUME', 'data')?.ownerNodeId, 'node1');
-  assert.doesNotMatch(String(listData(view(), [], 0).map(({ problems }) => problems)), /volume promote/);
+  assert.doesNotMatch(String(shownData(cluster.sim.store).map(({ problems }) => problems)), /volume promote/);
   await cluster.wait(60);
   assert.deepEqual(listData(view(), [], 0)[0]?.otherData, ['it failed over from node1, which may have later writes']);
 });

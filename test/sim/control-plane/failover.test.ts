@@ -8,6 +8,7 @@ import { newCopy, withCopy } from '../../../manager/volumes/volumes.ts';
 import { needsLease } from '../../../proto/model/cluster/outage.ts';
 import { attachCli } from './cli-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { shownTasks } from './shown-status.ts';
 
 /** Waits until the service runs on the node, and checks all the while that it runs nowhere else at the same time. */
 async function untilOn(cluster: ReplicatedCluster, node: number, secondsMax: number): Promise<void> {
@@ -290,13 +291,11 @@ test('a copy whose pool is not mounted for a while can still be promoted, and is
 test('a waiting task announces the automatic failover, and offers choices only if there is none', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: auto });
   const messages = (): string =>
-    cluster.sim.store
-      .view()
-      .list('TASK')
+    shownTasks(cluster.sim.store)
       .map(({ status }) => status.error || status.message)
       .join('\n');
   await cluster.power(1, 'off');
-  assert.match(messages(), /is on node1, which is down; bring it back, or wait for the automatic failover$/m);
+  assert.match(messages(), /is on node1, which is down; wait for the automatic failover$/m);
   await cluster.setAvailability(2, 'PAUSE');
   assert.match(messages(), /tsctl volume forget data node1`; no automatic failover: node2 is paused/);
 });

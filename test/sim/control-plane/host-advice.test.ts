@@ -33,14 +33,15 @@ test('the advice for a node that is down follows how much of it still answers', 
   const commands = (): string[] => [entry('node-down').command, entry('tasks-failing').command];
   agent.powerOff();
   await cluster.clock.advance(60_000);
-  assert.match(entry('node-down').cause, /the host does not answer the leader; start it/);
-  assert.match(await type(entry('tasks-failing').command), new RegExp(`^data +${name} +unavailable +db`, 'm'));
-  assert.match(entry('tasks-failing').cause, /volume forget/);
-  assert.doesNotMatch(entry('tasks-failing').cause, /NODE/);
+  assert.match(entry('node-down').cause, /the host does not answer; start it/);
+  assert.equal(entry('tasks-failing').cause, `volume data is on ${name}, which is down`);
+  const ways = await type(entry('tasks-failing').command);
+  assert.match(ways, new RegExp(`^data +${name} +unavailable +db`, 'm'));
+  assert.match(ways, new RegExp(`volume forget data ${name}`));
 
   notified.isHostAlive = (address) => address === agent.address;
   await cluster.clock.advance(11_000);
-  assert.equal(entry('tasks-failing').cause, `volume data is on ${name}, which is down`);
+  assert.doesNotMatch(await type('volume ls --cluster'), /volume forget/);
   const restart = `tsctl machine ssh ${name} sudo systemctl restart tsagent`;
   assert.deepEqual(commands(), [restart, restart]);
 

@@ -235,16 +235,20 @@ test('deleted data gets a restore, but an unmounted disk and backups on a dead h
   for (const { id } of containers.list()) containers.exit(id, 1);
   await cluster.clock.advance(40_000);
   assert.equal(entryOf('db').command, 'tsctl backup restore data');
-  assert.match(entryOf('files').cause, /mount its file system; if that is lost, .* restore its newest backup, or /);
+  assert.match(entryOf('files').cause, /is missing on node\d; mount its file system$/);
+  assert.match(
+    data.waitingMessages('files'),
+    /mount its file system; if that is lost, .* restore its newest backup, or /,
+  );
   assert.doesNotMatch(entryOf('files').command, /restore/);
   await data.power(1, 'off');
   await cluster.clock.advance(30_000);
   assert.doesNotMatch(entryOf('db').command, /restore/);
   assert.match(
-    entryOf('db').cause,
-    /which is down; bring it back, because it also has the backups; only if it is lost for good, /,
+    data.waitingMessages('db'),
+    /which is down; bring it back, or only if it is lost for good, .*; no restore works while node1, which has the backups/,
   );
-  assert.doesNotMatch(entryOf('db').cause, /restore/);
+  assert.doesNotMatch(data.waitingMessages('db'), /backup restore/);
 });
 
 for (const policy of ['replace', 'wait'])
@@ -265,10 +269,9 @@ for (const policy of ['replace', 'wait'])
     };
     const restore = /tsctl backup restore/;
     for (const text of await viewsAfter(2, 'off')) assert.match(text, restore);
-    for (const text of await viewsAfter(1, 'off')) {
-      assert.doesNotMatch(text, restore);
-      assert.match(text, /once node1 is back, .*; no restore works while node1, which has the backups, is down/);
-    }
+    const [listed = '', ...tables] = await viewsAfter(1, 'off');
+    for (const text of [listed, ...tables]) assert.doesNotMatch(text, restore);
+    for (const text of tables) assert.match(text, /; no restore works while node1, which has the backups, is down/);
     for (const text of await viewsAfter(1, 'on')) assert.match(text, restore);
     notified.isHostAlive = () => true;
     await cluster.clock.advance(11_000);

@@ -4,6 +4,7 @@ import { changeWarnings, DataPreview } from '../../../manager/volumes/index.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
+import { shownTasks } from './shown-status.ts';
 
 const target = '/var/lib/postgresql/data';
 const startFirst = { order: 'START_FIRST' } as const;
@@ -82,7 +83,7 @@ test('a second server is refused, and waits if it is stored anyway, until the fi
   const view = cluster.sim.store.view();
   assert.deepEqual(new DataPreview(view, [specOf('new', outer, postgres(17))]).errors(['db']), []);
   await cluster.deploy('new', outer, { on: 3, ...postgres(17) });
-  cluster.assertWaits('new', /db already writes to it on node3; run `tsctl service rm db`/);
+  cluster.assertWaits('new', /db already writes to it on node3; .*`tsctl service rm db`/);
   await cluster.remove('db');
   assert.deepEqual(cluster.nodesOf('new'), [3]);
   assert.deepEqual(overlaps, []);
@@ -163,10 +164,7 @@ test('a database on a network file system waits for a partitioned server, also o
   const [node = 0] = cluster.nodesOf('db');
   cluster.agent(node).cut(true);
   await cluster.sim.clock.advance(7 * 60_000);
-  const messages = cluster.sim.store
-    .view()
-    .list('TASK')
-    .map(({ status }) => status.message);
+  const messages = shownTasks(cluster.sim.store).map(({ status }) => status.message);
   assert.match(messages.join('\n'), /db may still run on node\d, which is down; .*`tsctl node rm --force node\d`/);
   cluster.agent(node).cut(false);
   await cluster.sim.clock.advance(60_000);

@@ -5,6 +5,7 @@ import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpe
 import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { shownTasks } from './shown-status.ts';
 
 const wait = { labels: { [outagePolicyLabel]: 'wait' } };
 const fence = { labels: { [outagePolicyLabel]: 'fence' } };
@@ -34,8 +35,7 @@ async function deploy(t: TestContext, spec: ServiceSpecInput, nodes = 3): Promis
   const host = cluster.agents.find((agent) => agent.running().length > 0);
   assert.ok(host);
   const reasons = (): string =>
-    cluster
-      .tasks(id)
+    shownTasks(cluster.store, cluster.tasks(id))
       .map(({ status }) => status.error || status.message)
       .join('\n');
   const configure: Scenario['configure'] = (change) =>

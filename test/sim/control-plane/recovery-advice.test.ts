@@ -2,31 +2,32 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { volumeUnavailable } from '../../../manager/health/checks/volumes.ts';
-import { listData } from '../../../manager/protection/index.ts';
 import { markRolledBack } from '../../../manager/volumes/index.ts';
 import { keptLabel } from '../../../proto/model/data/replication-steps.ts';
 import { commandOf } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import { BackupCluster } from './backup-cluster.ts';
-import { suggestion } from './cli-cluster.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 import { follow, refusalOf, suggestions } from './follow-advice.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, repository, RestoreCluster } from './restore-cluster.ts';
+import { shownData, shownTasks } from './shown-status.ts';
 
 const target = '/var/lib/postgresql/data';
 const postgres = { container: { image: 'postgres:17' } };
 
 /** The column NOTE of `stack status`. */
 function statusOf({ sim }: DataCluster, source = 'data'): string {
-  const rows = listData(sim.store.view(), [], sim.clock.now()).filter((row) => row.source === source);
+  const rows = shownData(sim.store, sim.clock.now()).filter((row) => row.source === source);
   return rows.flatMap(({ problems }) => problems).join('; ');
 }
 
 function notifiedCommand({ sim }: DataCluster): string {
-  const context = { nowMs: sim.clock.now() } as Parameters<typeof volumeUnavailable.judge>[2];
-  const verdict = volumeUnavailable.judge(sim.store.view(), 'data', context);
+  const context = { nowMs: sim.clock.now(), isOpen: false };
+  const verdict = volumeUnavailable(probesFor(sim.store)).judge(sim.store.view(), 'data', context);
   return 'description' in verdict ? `\`${commandOf(verdict.description.remedy)}\`` : assert.fail();
 }
 
@@ -61,9 +62,7 @@ describe('a promotion is suggested only if it works', { concurrency: true }, () 
       await cluster.power(1, 'off');
       await cluster.wait(20);
       const ofTasks = (): string =>
-        cluster.sim.store
-          .view()
-          .list('TASK')
+        shownTasks(cluster.sim.store)
           .map(({ status }) => status.message + status.error)
           .join('\n');
       const refusal = await refusalOf(cluster, 'volume promote --host-is-off data');
@@ -139,7 +138,9 @@ describe('a node that is up has lost the newest data', { concurrency: true }, ()
     await cluster.wait(35);
     cluster.agent(1).disk.rows.set('data', ['a']);
     await rollBack(cluster);
-    const said = await follow(cluster, suggestion(await refusalOf(cluster, 'volume move data node3'), 'volume adopt'));
+    const ways = (await runOn(cluster.sim, suggestion(await refusalOf(cluster, 'volume move data node3'), 'volume ls')))
+      .out;
+    const said = await follow(cluster, suggestion(ways, 'volume adopt'));
     assert.match(said, /warning: volume data lacks the writes after the disk snapshot of node1/);
     const [, kept] =
       /standby copy on node2, from \S+, can no longer be promoted.* as volume (\S+)/.exec(said) ?? assert.fail(said);

@@ -5,6 +5,7 @@ import { adoptVolume, forgetVolume } from '../../../manager/api/data/volumes.ts'
 import { stateDirectory } from './disk.ts';
 import { probeReport, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
+import { shownData } from './shown-status.ts';
 
 test('a restore gives a replicated volume a higher generation, and its standby the restored data', async (t) => {
   const data = await ReplicatedCluster.create(t);
@@ -53,7 +54,8 @@ test('a refused promotion names the restore, after which the lost node has the l
   data.agent(1).reportDisk();
   await cluster.backUp();
   await data.power(1, 'off');
-  await assert.rejects(data.promote(), /from a backup instead, run `tsctl backup restore other`/);
+  await assert.rejects(data.promote(), /has a backup, so see `tsctl volume ls --cluster`/);
+  assert.match(String(shownData(data.sim.store).map(({ problems }) => problems)), /`tsctl backup restore other`/);
   await cluster.restore({ source: 'other' });
   const view = data.sim.store.view();
   assert.deepEqual(departureOf(view, view.get('NODE', 'node1') ?? assert.fail()).divergedSources.toSorted(), [

@@ -5,6 +5,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { runOn, suggestion } from './cli-cluster.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { stateDirectory } from './disk.ts';
+import { shownTasks } from './shown-status.ts';
 
 const never = new Promise(() => undefined);
 const often = { 'tallship.copies.interval': '2s' };
@@ -240,7 +241,7 @@ for (const choice of ['promotes the standby', 'adopts the older copy']) {
     cluster.write(1, 'must not be sent');
     await cluster.wait(30);
     assert.deepEqual([cluster.nodesOf('db'), cluster.copies()], [[], ['data node1 outdated']]);
-    assert.match(JSON.stringify(store.view().list('TASK')), /older copy.*volume promote.*volume adopt data node1/);
+    assert.match(JSON.stringify(shownTasks(store)), /older copy.*volume promote.*volume adopt data node1/);
     const isPromoted = choice === 'promotes the standby';
     await (isPromoted ? cluster.promote() : store.update((tx) => adoptCopy(tx, 'data', owner)));
     await cluster.wait(30);

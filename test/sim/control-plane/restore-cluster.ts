@@ -18,6 +18,7 @@ import { fieldOfStoredKind, type StoredKind } from '../../../proto/model/index.t
 import type { RestoreReply, RestoreStatus, RestoreStep } from '../../../proto/model/backups/restore.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { DataCluster } from './data-cluster.ts';
 import { Terminal } from './terminal.ts';
@@ -170,7 +171,14 @@ export class RestoreCluster {
     const { store, leader } = this.data.sim;
     const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs, metrics or other managers');
     const services = {
-      Control: createControl({ store, raft, openTunnel: unused, readLogs: noLogs, readMetrics: unused }),
+      Control: createControl({
+        store,
+        raft,
+        openTunnel: unused,
+        readLogs: noLogs,
+        readMetrics: unused,
+        probes: () => probesFor(store),
+      }),
       Restores: restoresService({
         restores: () => this.requests,
       }),

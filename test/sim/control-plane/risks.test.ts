@@ -311,7 +311,7 @@ test('the status names the anonymous volume that stays on a dead host, and the s
   await data.power(lost, 'off');
   assert.match((await listed(60)).join(), /risk data-left-behind queue/);
   await type(entry('data-left-behind').command);
-  await type(suggestion(entry('tasks-failing').cause, 'volume adopt data'));
+  await type(suggestion(data.waitingMessages('db'), 'volume adopt data'));
   await data.power(lost, 'on');
   await listed();
   assert.deepEqual(data.nodesOf('db'), [stale]);

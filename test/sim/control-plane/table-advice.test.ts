@@ -10,7 +10,7 @@ import { BackupCluster } from './backup-cluster.ts';
 import { attachCli } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 
-const tables = ['service ps db', 'stack ps s', 'task ls', 'stack status s'];
+const tables = ['service ps db', 'stack ps s', 'task ls', 'stack status s', 'volume ls --cluster'];
 
 async function start(t: TestContext, policy = 'replace') {
   const data = await DataCluster.start(t);
@@ -50,7 +50,7 @@ for (const policy of ['replace', 'wait'])
     await data.power(2, 'off');
     await cluster.clock.advance(40_000);
     await expectTables(
-      /its host still answers, so run `tsctl machine ssh node2 sudo systemctl restart tsagent`/,
+      /its host still answers, so restart its agent with `tsctl machine ssh node2 sudo systemctl restart tsagent`/,
       givingUp,
     );
     notified.isHostAlive = () => false;
@@ -74,7 +74,7 @@ test('no entry or table offers a restore while the repository cannot be read', a
   backups.password = undefined;
   await notified.expectListed(200_000, ['node-down node2', 'tasks-failing db', 'backup-unreachable backups']);
   assert.doesNotMatch(JSON.stringify(notified.problems()), /backup restore/);
-  await expectTables(/which is down; no restore works until the backups can be reached/, /backup restore/);
+  await expectTables(/down; bring it back; no restore works until the backups can be reached/, /backup restore|forget/);
   backups.password = password;
   await cluster.clock.advance(40_000);
   assert.equal(notified.problems()[1]?.command, 'tsctl backup restore --dry-run --to node1 data');

@@ -8,6 +8,7 @@ import { listData } from '../../../manager/protection/data-status.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { MoveStep } from '../../../proto/model/data/volume-move.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import { attachCli, runOn, suggestion } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 
@@ -199,7 +200,10 @@ test('a detached move that fails is a problem until it is repeated, or for a day
       .list('VOLUME_MOVE')
       .find((one) => one.failedAtMs) ?? assert.fail();
   const stateAfter = (hours: number): string =>
-    moveFailed.judge(sim.store.view(), id, { nowMs: failedAtMs + hours * 3600_000, isOpen: true }).state;
+    moveFailed(probesFor(cluster.sim.store)).judge(sim.store.view(), id, {
+      nowMs: failedAtMs + hours * 3600_000,
+      isOpen: true,
+    }).state;
   assert.deepEqual([stateAfter(23), stateAfter(24)], ['failing', 'removed']);
 });
 

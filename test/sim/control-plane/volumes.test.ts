@@ -15,7 +15,10 @@ for (const source of ['db', '/srv/db', 'db-{{.Task.Slot}}', 'db-{{ .Node.Hostnam
     await cluster.deploy('db', [source], { update: { order: 'START_FIRST' } });
     assert.deepEqual(cluster.nodesOf('db'), [3]);
     await cluster.setAvailability(3, 'DRAIN');
-    cluster.assertWaits('db', /is on node3, which is drained; run `tsctl node update --availability active node3`/);
+    cluster.assertWaits(
+      'db',
+      /is on node3, which is drained; activate it with `tsctl node update --availability active node3`/,
+    );
     await cluster.setAvailability(3, 'ACTIVE');
     await cluster.remove('db');
     await cluster.sim.abdicate();
@@ -271,7 +274,7 @@ test('a task does not return from an outage to a project file that was given up'
   const task = { ...(cluster.agent(3).running()[0] ?? assert.fail()), endpointIds: [] };
   const facts = (): OutageFacts => new OutageFacts(cluster.sim.store.view());
   await cluster.power(3, 'off');
-  assert.deepEqual([facts().pinOf(task), facts().isIntact(task)], [path, true]);
+  assert.deepEqual([facts().pinOf(task)?.source, facts().isIntact(task)], [path, true]);
   await cluster.sim.store.update((tx) => forgetCopy(tx, path, 'node3'));
   assert.equal(facts().isIntact(task), false);
 });

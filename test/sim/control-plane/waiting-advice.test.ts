@@ -12,6 +12,7 @@ import { stateDirectory } from './disk.ts';
 import { follow, refusalOf } from './follow-advice.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { RestoreCluster } from './restore-cluster.ts';
+import { shownData } from './shown-status.ts';
 
 interface Case {
   /** The service and its volume have this name, and the volume is on node 1. */
@@ -272,7 +273,7 @@ describe('the command in a message about data helps', { concurrency: true }, () 
 
   it('a service starts on its standby copy', async (t) => {
     const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, 'tallship.copies': '3' }, managers: 1 });
-    const status = (): string => String(listData(cluster.sim.store.view(), [], 0)[0]?.problems);
+    const status = (): string => String(shownData(cluster.sim.store)[0]?.problems);
     for (const message of [status, (): string => cluster.waitingMessages('db')]) {
       await cluster.power(cluster.nodesOf('db')[0] ?? 0, 'off');
       await cluster.wait(10);

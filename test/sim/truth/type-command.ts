@@ -10,6 +10,7 @@ import { ingressOverview } from '../../../manager/routes/index.ts';
 import { guarded } from '../../../manager/testing/guarded.ts';
 import { sumUsage } from '../../../proto/model/health/usage.ts';
 import type { Implementations } from '../../../proto/rpc/index.ts';
+import { probesFor } from '../../../manager/notifications/testing/notified.ts';
 import type { Typed } from '../../truth/player.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { raft } from '../control-plane/data-backups.ts';
@@ -52,6 +53,7 @@ function servicesOf(shop: Shop, engines: Record<string, FakeEngine>): Implementa
     raft: { ...raft, linearizableRead: async () => undefined },
     openTunnel: unused,
     readMetrics: unused,
+    probes: () => probesFor(store),
     async *readLogs({ serviceIds, taskIds, tail }) {
       yield* applications.logsOf(taskIds.length > 0 ? taskIds : serviceIds, tail);
     },

@@ -5,7 +5,6 @@ import { hasRecovered } from '../../../../proto/model/services/update-state.ts';
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
-import { withListedAdvice } from '../../shared/listed-advice.ts';
 import { readEvidence } from '../../shared/log-evidence.ts';
 import { isOfRepository, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
@@ -93,8 +92,7 @@ export function statusCommand(context: Context): Command {
         list: { problems, risks, pending, acknowledged },
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
-      const advised = await withListedAdvice(context, [], inventory?.data);
-      const data = advised.data.map(({ fact: _fact, ...row }) => row);
+      const data = (inventory?.data ?? []).map(({ fact: _fact, ...row }) => row);
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
       const evidence = await readEvidence(context, isForReading ? problems : []);

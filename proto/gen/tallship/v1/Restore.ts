@@ -4,6 +4,7 @@
 import type { RestoreStatusInput as _tallship_v1_RestoreStatusInput, RestoreStatus as _tallship_v1_RestoreStatus } from '../../tallship/v1/RestoreStatus.ts';
 import type { RestoreRepositoryInput as _tallship_v1_RestoreRepositoryInput, RestoreRepository as _tallship_v1_RestoreRepository } from '../../tallship/v1/RestoreRepository.ts';
 import type { RestoreWorkInput as _tallship_v1_RestoreWorkInput, RestoreWork as _tallship_v1_RestoreWork } from '../../tallship/v1/RestoreWork.ts';
+import type { RestoreScopeInput as _tallship_v1_RestoreScopeInput, RestoreScope as _tallship_v1_RestoreScope } from '../../tallship/v1/RestoreScope.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -47,6 +48,10 @@ export interface RestoreInput {
    * By service name, the images that the backup was made with, where the service had another major version when the restore began.
    */
   'writers'?: ({[key: string]: string});
+  /**
+   * Absent if the restore is a step of a deployment. Read it with `restoreScopeOf`.
+   */
+  'scope'?: (_tallship_v1_RestoreScopeInput);
 }
 
 /**
@@ -90,4 +95,8 @@ export interface Restore {
    * By service name, the images that the backup was made with, where the service had another major version when the restore began.
    */
   'writers': ({[key: string]: string});
+  /**
+   * Absent if the restore is a step of a deployment. Read it with `restoreScopeOf`.
+   */
+  'scope'?: (_tallship_v1_RestoreScope);
 }

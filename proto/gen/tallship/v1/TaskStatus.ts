@@ -47,6 +47,7 @@ export interface TaskStatusInput {
   'obstacle'?: (_tallship_v1_TaskObstacleInput);
   /**
    * If the task waits for a node that is down or for lost data, `message` or `error` without the advice on restoring or giving that up.
+   * Get and List add that advice and this field. Only format version 5 stored them.
    */
   'fact'?: (string);
   /**
@@ -102,6 +103,7 @@ export interface TaskStatus {
   'obstacle'?: (_tallship_v1_TaskObstacle);
   /**
    * If the task waits for a node that is down or for lost data, `message` or `error` without the advice on restoring or giving that up.
+   * Get and List add that advice and this field. Only format version 5 stored them.
    */
   'fact'?: (string);
   /**

@@ -62,6 +62,10 @@ export interface VolumeCopyInput {
    * The services that hold their entry in `images` because they were imported; see Claim.is_held_by_import. Absent if there are none.
    */
   'heldByImport'?: (_tallship_v1_ServiceNamesInput);
+  /**
+   * Why services cannot use the copy, and the present ways out. Only ListVolumes sets it.
+   */
+  'problem'?: (string);
 }
 
 /**
@@ -120,4 +124,8 @@ export interface VolumeCopy {
    * The services that hold their entry in `images` because they were imported; see Claim.is_held_by_import. Absent if there are none.
    */
   'heldByImport'?: (_tallship_v1_ServiceNames);
+  /**
+   * Why services cannot use the copy, and the present ways out. Only ListVolumes sets it.
+   */
+  'problem'?: (string);
 }

@@ -4,11 +4,12 @@
  * it is stored beside the fault for released programs to read. Kinds and parameters are stored, so a released one keeps its meaning.
  */
 import type { Fault as StoredFault } from '../../../gen/tallship/v1/Fault.ts';
+import { dataFaults } from './data.ts';
 import { hostFaults } from './hosts.ts';
 import { releaseFaults } from './releases.ts';
 import { taskFaults } from './tasks.ts';
 
-const sentences = { ...hostFaults, ...taskFaults, ...releaseFaults };
+const sentences = { ...hostFaults, ...taskFaults, ...dataFaults, ...releaseFaults };
 
 export type FaultKind = keyof typeof sentences;
 

@@ -1,0 +1,149 @@
+/** The remedies for a task that waits for its data. The first is the step of an entry, and those with a `purpose` are the ways out. */
+import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
+import { sharingAdvice } from '../../../proto/model/data/data-access.ts';
+import { backupTimesOf, hasReplicaCopies } from '../../../proto/model/data/recovery-advice.ts';
+import { hasSuitableNode, releaseOf } from '../../../proto/model/data/restore-steps.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
+import type { Place } from '../../../proto/model/health/faults/data.ts';
+import { suggest, suggestOn } from '../../../proto/model/health/remedy.ts';
+import { lackingPlacement, type Node } from '../../../proto/model/index.ts';
+import { holdOn } from '../../volumes/hold.ts';
+import { entryOn, isFoundPath, localSource } from '../../volumes/inventory/node-inventory.ts';
+import { nameOf } from '../check.ts';
+import type { Advice, Present, Remedies } from './advice.ts';
+import { listCopies, recoveryUnderway, usersOf, waysOf, waysWithoutNode } from './lost-data.ts';
+import { listWaiting, unlessAlive } from './nodes.ts';
+
+const awaitOperation: Advice = {
+  remedy: suggest('operation ls'),
+  wait: 'the task starts once the operation on its data has ended',
+};
+
+function adopt(source: string, hostname: string, purpose: string): Advice {
+  return { remedy: suggest('volume adopt', source, hostname), purpose };
+}
+
+function forget(source: string, hostname: string, purpose = 'start empty'): Advice {
+  return { remedy: suggest('volume forget', source, hostname), purpose };
+}
+
+function move(source: string, hostname: string | undefined): Advice[] {
+  return hostname ? [{ remedy: suggest('volume move', source, hostname), purpose: 'move the data' }] : [];
+}
+
+function unlessRecovering(place: Place, present: Present, ways: () => readonly Advice[]): readonly Advice[] {
+  const recovery = recoveryUnderway(place, present);
+  return recovery === undefined ? ways() : [recovery];
+}
+
+/** Decides by the node's present state, which may be newer than the fault's. */
+function whileUnavailable(place: Place, present: Present): readonly Advice[] {
+  const node = present.view.get('NODE', place.nodeId);
+  if (node?.status.state === 'READY') return whileClosed(place, node, present);
+  const manual = node === undefined ? 'join it again' : 'bring it back';
+  return unlessAlive(place.nodeId, present, listCopies, () => waysWithoutNode(place, present, manual));
+}
+
+/** The remedies for data on a node that is up, but takes no tasks. */
+function whileClosed({ source }: Place, node: Node, { view }: Present): Advice[] {
+  // Do not undo a drain that is still moving the data away.
+  if (holdOn(source, view) !== undefined) return [awaitOperation];
+  const users = usersOf(view, source);
+  const target = view
+    .list('NODE')
+    .filter((one) => acceptsTasks(one) && !isSick(one))
+    .find((one) => users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined));
+  const away = move(source, target && nameOf(target));
+  if (isSick(node)) return [{ remedy: suggest('doctor', nameOf(node)), purpose: 'find out what it lacks' }, ...away];
+  if (node.spec.availability === 'ACTIVE') return [];
+  return [
+    { remedy: suggest('node update', '--availability', 'active', nameOf(node)), purpose: 'activate it' },
+    ...away,
+  ];
+}
+
+function whileMissing(place: Place, present: Present): Advice[] {
+  const { view } = present;
+  const { source, nodeId, hostname } = place;
+  const [node, giveUp] = [view.get('NODE', nodeId), forget(source, hostname)];
+  if (node === undefined || entryOn(view, node, source)?.state !== 'STORAGE_UNMOUNTED')
+    return waysOf(place, present, { unaided: 'restore it', isDeleted: true, giveUp });
+  // The data of a file system that is not mounted still exists, and a restore would need that file system.
+  const hasBackup = backupTimesOf(source, view.list('BACKUP_RUN')).length > 0;
+  const hint = 'mount its file system';
+  const restore = '; if that is lost, mount an empty one and then restore its newest backup';
+  const manual = hint + (hasBackup && !hasReplicaCopies(view.get('VOLUME', source)) ? restore : '');
+  return [{ remedy: listCopies, hint, manual }, giveUp];
+}
+
+/** Removes the constraints that allow a service only nodes that are down, while its data is on `nodeId`, as after `restore --to`. */
+function release(nodeId: string, { view, service }: Present): Advice | undefined {
+  const [holder, nodes] = [view.get('NODE', nodeId), view.list('NODE')];
+  if (service === undefined || holder === undefined || hasSuitableNode([service], nodes)) return undefined;
+  const isTied = nodes.some((node) => node.status.state === 'DOWN' && releaseOf(service, node) === undefined);
+  const remedy = isTied ? releaseOf(service, holder) : undefined;
+  return remedy && { remedy, purpose: 'change the placement' };
+}
+
+export const dataRemedies: Remedies = {
+  'data-unavailable': ({ params }, present) =>
+    unlessRecovering(params, present, () => whileUnavailable(params, present)),
+  'data-missing': ({ params }, present) => unlessRecovering(params, present, () => whileMissing(params, present)),
+  'data-outdated': ({ params }, present) =>
+    unlessRecovering(params, present, () =>
+      waysOf(params, present, { giveUp: adopt(params.source, params.hostname, 'give up the later writes') }),
+    ),
+  'data-held': () => [awaitOperation],
+  'data-stale'({ params: { source, nodeId, hostname } }, { view }) {
+    const node = view.get('NODE', nodeId);
+    if (node === undefined) return [];
+    const use = adopt(source, hostname, 'use it');
+    // A directory that had its files before the cluster used it is never deleted.
+    if (isFoundPath(view, source, [node])) return [{ remedy: listCopies, manual: 'rename it there' }, use];
+    const remove = { remedy: suggestOn(hostname, 'volume rm', localSource(node, source)), purpose: 'delete it' };
+    return [{ remedy: listCopies }, remove, use];
+  },
+  'data-misplaced': ({ params: { source, nodeId, cause, eligible } }, present) => [
+    cause === 'placement'
+      ? (release(nodeId, present) ?? { remedy: listWaiting(present), manual: 'change the placement' })
+      : { remedy: listWaiting(present) },
+    ...move(source, eligible),
+  ],
+  'data-ambiguous': ({ params: { source, hostnames } }) => [
+    { remedy: listCopies },
+    ...hostnames.split(', ').map((hostname) => adopt(source, hostname, `choose the one on ${hostname}`)),
+    { remedy: suggest('volume merge', source), purpose: 'unless they hold a database, combine them' },
+  ],
+  'databases-ambiguous': ({ params: { sources, hostnames } }, present) => [
+    { remedy: listWaiting(present) },
+    ...sources.split(', ').map((source, at) => adopt(source, hostnames.split(', ')[at] ?? '', 'choose one')),
+  ],
+  'data-unreported'({ params: { source, hostnames, holder } }, present) {
+    const [silent = ''] = hostnames.split(', ');
+    return [
+      { remedy: listWaiting(present), manual: 'bring the node back' },
+      { remedy: suggest('node rm', silent), purpose: 'if it is lost, remove it' },
+      holder === '' ? forget(source, silent, 'give up its copy') : adopt(source, holder, 'use the known copy'),
+    ];
+  },
+  'data-superseded': ({ params: { source, hostname } }) => [
+    { remedy: listCopies, manual: 'bring back or join the node with the newer copy' },
+    adopt(source, hostname, 'use this copy'),
+    forget(source, hostname),
+  ],
+  'database-in-use': ({ params }, present) => [
+    { remedy: listWaiting(present), caveats: [sharingAdvice(params)] },
+    params.service === present.task?.serviceName
+      ? { remedy: suggest('service scale', `${params.service}=1`), purpose: 'keep one replica' }
+      : { remedy: suggest('service rm', params.service), purpose: 'remove that service' },
+  ],
+  'database-server-lost': ({ params: { nodeId, hostname } }, present) =>
+    unlessAlive(nodeId, present, listWaiting(present), () => [
+      { remedy: listWaiting(present) },
+      { remedy: suggest('node rm', '--force', hostname), purpose: 'once it is powered off, remove it' },
+    ]),
+  'path-missing'(_, present) {
+    const hint = 'add it to a node, and the task starts by itself';
+    return [{ remedy: listWaiting(present), hint, manual: hint }];
+  },
+};

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
+import { setNode, startWithNodes } from '../../notifications/testing/nodes.ts';
+import { remediesOf, type Probes } from './index.ts';
+import { describeWays } from './ways.ts';
+
+const params = { source: 'db', data: 'volume db', nodeId: 'a', hostname: 'a', state: 'down' };
+const fault: Fault = { kind: 'data-unavailable', params };
+
+test('the ways for data on a lost node follow what the leader has found out', async (t) => {
+  const notified = await startWithNodes(t);
+  const { store } = notified;
+  await setNode(notified, 'a', 'DOWN');
+  await store.update((tx) => {
+    const ownerLostAtMs = 10 * 3_600_000;
+    const standbys = [{ hostname: 'b', snapshot: { takenAtMs: ownerLostAtMs - 12_000 } }, { hostname: 'c' }];
+    tx.put('REPLICATION', { id: 'db', ownerLostAtMs, standbys, failoverError: 'no automatic failover: it is too old' });
+    for (const [hours, snapshotId] of [
+      [0, 'x'],
+      [7, 'y'],
+      [10, ''],
+    ] as const) {
+      const items = [{ snapshotId, capturedAtMs: hours * 3_600_000, sources: [{ source: 'db' }] }];
+      tx.put('BACKUP_RUN', { id: `r${hours}`, manifestId: 'm', items });
+    }
+  });
+  const found = (sign: ReturnType<Probes['signOf']>, access: ReturnType<Probes['repository']> = 'open'): Probes => ({
+    signOf: () => sign,
+    repository: () => access,
+  });
+  const lossy = (probes: Probes | undefined): string[] => [
+    ...new Set(
+      remediesOf(fault, { view: store.view(), probes }).flatMap(({ remedy }) => (remedy.losesData ? remedy.kind : [])),
+    ),
+  ];
+  assert.deepEqual(describeWays(fault, { view: store.view(), probes: found('nothing') }).split(/, or |; /), [
+    'bring it back',
+    'start on the copy on b (12s old at the failure) with `tsctl volume promote db b`',
+    'restore the newest of 2 backups (3h old at the failure) with `tsctl backup restore db`',
+    'give up the data with `tsctl volume forget db a`',
+    'no automatic failover: it is too old',
+  ]);
+  for (const probes of [undefined, found('host'), found('agent'), found('pending')])
+    assert.deepEqual(lossy(probes), []);
+  for (const access of ['unreachable', 'in-doubt'] as const)
+    assert.deepEqual(lossy(found('nothing', access)), ['volume promote']);
+});

@@ -1,0 +1,43 @@
+/** Renders remedies: the first one as the step of an entry, and all of them as the ways out that a table or a waiting command shows. */
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
+import { commandOf } from '../../../proto/model/health/remedy.ts';
+import type { Task } from '../../../proto/model/index.ts';
+import { waitFaultOf } from '../../volumes/index.ts';
+import { endWithAdvice, type Description } from '../check.ts';
+import type { Advice, Present } from './advice.ts';
+import { remediesOf } from './index.ts';
+
+/** How often an entry with a step is judged again, because no event of its own subject tells of a probe's result or a new backup. */
+export const stepRecheckMs = 5000;
+
+/** Gives an entry the first remedy of its fault. The entry keeps its own if the fault has none. */
+export function withStep(description: Description, fault: Fault | undefined, present: Present): Description {
+  const [step] = fault === undefined ? [] : remediesOf(fault, present);
+  if (step === undefined) return description;
+  const { remedy, hint, wait } = step;
+  return { ...description, cause: endWithAdvice(description.cause, hint), remedy, ...(wait !== undefined && { wait }) };
+}
+
+function describeWay({ purpose, before = [], remedy, hint }: Advice): string[] {
+  if (purpose === undefined) return [];
+  const commands = [...before, remedy].map((one) => `\`${commandOf(one)}\``).join(' and then ');
+  return [`${purpose} with ${commands}${hint === undefined ? '' : ` (${hint})`}`];
+}
+
+/** The ways out of a fault, and what prevents others. It is empty if there is nothing to do. */
+export function describeWays(fault: Fault, present: Present): string {
+  const all = remediesOf(fault, present);
+  const ways = all.flatMap((advice) => [advice.manual ?? '', ...describeWay(advice)]).filter(Boolean);
+  return [ways.join(', or '), ...all.flatMap(({ caveats = [] }) => caveats)].filter(Boolean).join('; ');
+}
+
+export function describeWithWays(fault: Fault, present: Present): string {
+  return [describeFault(fault), describeWays(fault, present)].filter(Boolean).join('; ');
+}
+
+/** The ways out for a task that waits for its data or its node. It is empty for any other task. */
+export function describeWaysOf(task: Task, present: Present): string {
+  const fault = waitFaultOf(present.view, task);
+  if (fault === undefined) return '';
+  return describeWays(fault, { ...present, task, service: present.view.get('SERVICE', task.serviceId) });
+}
