@@ -50,6 +50,8 @@ export interface Container {
   readonly oomKilled: boolean;
   /** Why the last start failed; empty otherwise. */
   readonly error: string;
+  /** The kind of fault that `error` describes, if the host has ended the last run. */
+  readonly exitFault?: 'host-went-down' | 'host-shut-down' | undefined;
   /** Timestamps in ISO 8601 format and UTC. Each is empty if its event has not happened. */
   readonly createdAt: string;
   readonly startedAt: string;

@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream';
 import { untilAborted } from '../../proto/base/index.ts';
 import { jsonSteps } from '../../proto/legacy/json-steps.ts';
 import type { StepProtocol } from '../../proto/model/data/steps.ts';
+import { FaultError } from '../../proto/model/health/fault-error.ts';
 import { protobufSteps } from '../../proto/rpc/codec/step-codec.ts';
 import { readSection, readWholeSection, writeWholeSection } from '../../proto/rpc/tunnel/tunnel-sections.ts';
 import type { ByteStreams } from '../host/index.ts';
@@ -48,7 +49,8 @@ async function serveStep(client: DispatcherClient, tunnelId: string, handler: Ha
       await stream.write({ end: true });
       await writeWholeSection(stream, reply);
     } catch (error) {
-      await stream.write({ error: `${hostname()}: ${error instanceof Error ? error.message : String(error)}` });
+      const message = `${hostname()}: ${error instanceof Error ? error.message : String(error)}`;
+      await stream.write({ error: message, ...(error instanceof FaultError && { fault: error.fault }) });
     } finally {
       ended.abort();
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { cannotRun, outOfMemoryCause, summarizeProbe, unhealthyCause } from './failure-cause.ts';
+import { cannotRun, outOfMemoryFault, summarizeProbe, unhealthyFault } from './failure-cause.ts';
 
 const probe = (exitCode: number, output: string) => ({ start: '', end: '', exitCode, output });
 const task = (fields: TaskInput = {}) => decode('Task', encode('Task', { serviceName: 'web', ...fields }));
@@ -25,18 +25,20 @@ test("a check's output becomes one short line without control characters", () =>
   assert.equal(summarizeProbe(probe(7, '\n')), 'the check exited with code 7 and no output');
 });
 
-test('each cause ends with the next command', () => {
-  assert.match(unhealthyCause(task(), probe(1, 'refused')), /unhealthy: refused; see `tsctl service logs web`$/);
-  assert.match(
-    unhealthyCause(task(), probe(127, 'no curl')),
-    /no curl.*`tsctl service update --health-cmd COMMAND web`$/,
-  );
+test("a failed check's kind follows from its exit code and output", () => {
+  assert.deepEqual(unhealthyFault(task(), probe(1, 'refused')), { kind: 'check-fails', params: { output: 'refused' } });
+  assert.equal(unhealthyFault(task(), undefined).kind, 'check-fails');
+  assert.equal(unhealthyFault(task(), probe(127, 'no curl')).kind, 'check-cannot-run');
+  assert.equal(unhealthyFault(task(), probe(-1, 'Health check exceeded timeout (2s)')).kind, 'check-timeout');
+  assert.equal(unhealthyFault(task(), probe(28, 'curl: (28) Operation timed out')).kind, 'check-timeout');
+});
+
+test('a lack of memory is recorded with the limit, also if it shows only in the health check', () => {
   const spec = { limits: { memoryBytes: 16 << 20 } };
-  assert.match(outOfMemoryCause(task({ spec }), 'exit'), /^out of memory \(limit 16 MiB\).*--limit-memory 32M web`$/);
-  assert.match(outOfMemoryCause(task({ spec, options: { compose: true } }), 'exit'), /`tsctl stack deploy`$/);
-  assert.match(
-    unhealthyCause(task({ spec }), probe(1, 'refused'), true),
-    /^out of memory.*unhealthy: refused.*32M web`$/,
-  );
-  assert.match(outOfMemoryCause(task(), 'exit'), /^out of memory on its node.*`tsctl stats`$/);
+  assert.deepEqual(outOfMemoryFault(task({ spec }), 'exit').params, { limitMib: '16', effect: 'exit' });
+  assert.deepEqual(outOfMemoryFault(task(), 'exit').params, { limitMib: '0', effect: 'exit' });
+  assert.deepEqual(unhealthyFault(task({ spec }), probe(1, 'refused'), true), {
+    kind: 'out-of-memory',
+    params: { limitMib: '16', effect: 'a child process was killed, and the container is unhealthy: refused' },
+  });
 });

@@ -1,15 +1,14 @@
-/**
- * Pure functions that explain why a task failed. Each message gives the cause first, because tables truncate it, and then the command to
- * run next.
- */
-import { optionsOf, type Task } from '../../proto/model/index.ts';
-import { isCheckTimeout } from '../../proto/model/legacy/error-kinds.ts';
+/** Pure functions that find the fault of a task that is unhealthy or has run out of memory. */
+import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
+import type { Task } from '../../proto/model/index.ts';
 import type { HealthProbe } from '../runtime/container.ts';
 
 /** How much of a health check's output is kept. It is limited, because it ends up in the Raft log and in every manager's memory. */
 const outputCharactersMax = 300;
 /** Matches "command not found" as dash, ash and bash print it. The text is needed, because `curl … || exit 1` hides the exit code. */
 const shellNotFound = /(?:^|\n)\S*sh: (?:(?:line )?\d+: )?\S+: (?:command )?not found$/;
+/** Matches the runtime's own timeout, and that of a client such as curl, which may exit with any code. */
+const timedOut = /exceeded timeout|timed out/;
 const bytesPerMebibyte = 2 ** 20;
 
 /** Whether the check's program is missing or not executable. */
@@ -29,41 +28,18 @@ export function summarizeProbe({ exitCode, output }: HealthProbe): string {
   return line.length > outputCharactersMax ? `…${line.slice(-outputCharactersMax).toWellFormed()}` : line;
 }
 
-export function unhealthyCause(task: Task, probe: HealthProbe | undefined, isOutOfMemory = false): string {
-  const logs = `see \`tsctl service logs ${task.serviceName}\``;
-  if (probe === undefined) return `the container is unhealthy; ${logs}`;
-  if (isOutOfMemory)
-    return outOfMemoryCause(
-      task,
-      `a child process was killed, and the container is unhealthy: ${summarizeProbe(probe)}`,
-    );
-  const error = `the container is unhealthy: ${summarizeProbe(probe)}`;
-  if (cannotRun(probe))
-    return `${error}; the health check cannot run, so fix the image or the check: ${changeCommand(task, '--health-cmd COMMAND')}`;
-  // An application that hangs seldom logs anything.
-  return isCheckTimeout({ error })
-    ? `${error}; the application hangs, waits for another service, or is too slow for the check's timeout`
-    : `${error}; ${logs}`;
+export function unhealthyFault(task: Task, probe: HealthProbe | undefined, isOutOfMemory = false): Fault {
+  if (probe === undefined) return { kind: 'check-fails', params: { output: '' } };
+  const params = { output: summarizeProbe(probe) };
+  // More memory would not make such a check pass.
+  if (cannotRun(probe)) return { kind: 'check-cannot-run', params };
+  const fails = { kind: 'check-fails', params } as const;
+  if (isOutOfMemory) return outOfMemoryFault(task, `a child process was killed, and ${describeFault(fails)}`);
+  return timedOut.test(params.output) ? { kind: 'check-timeout', params } : fails;
 }
 
-/**
- * The message for a task in which the OOM killer ended a process, which need not be the main one. `exit` describes what happened to the
- * container.
- */
-export function outOfMemoryCause(task: Task, exit: string): string {
-  const { memoryBytes } = task.spec.limits;
-  if (memoryBytes === 0) return `out of memory on its node; ${exit}; see what uses it with \`tsctl stats\``;
-  const limit = Math.ceil(memoryBytes / bytesPerMebibyte);
-  const command = changeCommand(task, `--limit-memory ${2 * limit}M`);
-  return `out of memory (limit ${limit} MiB); ${exit}; raise the memory limit: ${command}`;
-}
-
-/**
- * Tells the user how to change a service's setting. A stack's service is changed in its project, because the next deploy would undo a
- * `service update`.
- */
-function changeCommand(task: Task, flags: string): string {
-  return optionsOf(task).compose
-    ? 'edit the project and run `tsctl stack deploy`'
-    : `\`tsctl service update ${flags} ${task.serviceName}\``;
+/** `effect` describes what happened to the container. */
+export function outOfMemoryFault(task: Task, effect: string): Fault {
+  const limitMib = String(Math.ceil(task.spec.limits.memoryBytes / bytesPerMebibyte));
+  return { kind: 'out-of-memory', params: { limitMib, effect } };
 }

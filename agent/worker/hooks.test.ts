@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { FaultError } from '../../proto/model/health/fault-error.ts';
 import { preStartLabel } from '../../proto/model/services/pre-start.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Container, ContainerConfig } from '../runtime/index.ts';
-import { MigrationFailure, runInitContainers, type HookRuntime } from './hooks.ts';
+import { removeInitContainers, runInitContainers, type HookRuntime } from './hooks.ts';
 
 const main = { name: 'web.1.t1', config: {}, mounts: [] } as unknown as Container;
 const broken = (): never => {
@@ -22,11 +23,18 @@ function runHooks(overrides: Partial<HookRuntime>, sharedHooksPassed = false) {
       status: { sharedHooksPassed },
     }),
   );
+  /** The IDs of the containers that exist, by their names. */
+  const ids = new Map<string, string>();
   const runtime = {
-    create: async ({ command = [] }: ContainerConfig) => ({ id: command.join() }),
+    async create({ name = '', command = [] }: ContainerConfig) {
+      assert.ok(!ids.has(name), `the name ${name} is in use`);
+      ids.set(name, command.join());
+      return { id: command.join() };
+    },
+    find: (name: string) => (ids.has(name) ? { id: ids.get(name) } : undefined),
     start: async (id: string) => void events.push(id),
     wait: async () => ({ exitCode: 0 }),
-    remove: async () => undefined,
+    remove: async (id: string) => ids.forEach((own, name) => own === id && ids.delete(name)),
     logs: () => [{ data: Buffer.from('no such table') }],
     ...overrides,
   } as unknown as HookRuntime;
@@ -37,7 +45,7 @@ function runHooks(overrides: Partial<HookRuntime>, sharedHooksPassed = false) {
     onSharedPassed: () => void events.push('passed'),
     signal: new AbortController().signal,
   });
-  return { events, ended };
+  return { events, ended, task, runtime };
 }
 
 describe('pre_start hooks', () => {
@@ -59,12 +67,17 @@ describe('pre_start hooks', () => {
   ] as const)
     it(`do not leave a failed migration to the restart policy if ${name}`, async () => {
       const { ended } = runHooks({ wait: async () => ({ exitCode: 3, error: '' }), ...overrides });
-      await assert.rejects(ended, (error) => error instanceof MigrationFailure && output.test(error.message));
+      await assert.rejects(
+        ended,
+        (error) => error instanceof FaultError && error.fault.kind === 'migration-failed' && output.test(error.message),
+      );
     });
 
-  it('count a migration as passed although its container cannot be removed', async () => {
-    const { events, ended } = runHooks({ remove: async (id) => (id === 'migrate' ? broken() : undefined) });
+  it('all run although their containers cannot be removed, which is tried again later', async () => {
+    const { events, ended, task, runtime } = runHooks({ remove: async () => broken() });
     await ended;
-    assert.deepEqual(events.slice(0, 3), ['migrate', 'warning', 'passed']);
+    assert.deepEqual(events.splice(0), ['migrate', 'warning', 'passed', 'warm', 'warning']);
+    await removeInitContainers(task, main.name, { ...runtime, remove: async (id) => void events.push(id) });
+    assert.deepEqual(events, ['migrate', 'warm']);
   });
 });

@@ -1,5 +1,6 @@
 import type { Log } from '../../proto/base/index.ts';
 import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
+import { FaultError } from '../../proto/model/health/fault-error.ts';
 import { optionsOf, type Task } from '../../proto/model/index.ts';
 import { hookNumberOf, rolesOfRemainingHooks } from '../../proto/model/services/pre-start.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
@@ -9,18 +10,9 @@ import { withMountsOf } from './siblings.ts';
 
 export type HookRuntime = Pick<Runtime, 'create' | 'start' | 'wait' | 'remove' | 'find' | 'logs' | 'execCollect'>;
 
-const initSuffix = '.pre-start';
 const outputCharactersMax = 300;
 const outputLinesMax = 5;
 const defaultStopGraceMs = 10_000;
-
-/** A migration has run and exited with an error. Any other failure to start a task is left to the restart policy. */
-export class MigrationFailure extends AppError {
-  constructor(task: Task, { code, message }: AppError) {
-    const next = optionsOf(task).schedule === undefined ? 'deploy' : 'run';
-    super(code, `${message}; the hooks are not retried until the next ${next}`);
-  }
-}
 
 /** Runs hooks inside the container, in order, and throws at the first failure. Each `pre_stop` hook gets the stop grace period. */
 export async function execHooks(
@@ -65,27 +57,42 @@ export async function runInitContainers(task: Task, main: Container, ports: Init
     // Name only the hook's program, because its arguments may hold a password.
     const program = hook.command[0]?.split(/\s/, 1)[0] ?? hook.image;
     const name = `pre_start hook ${hookNumberOf(task, index)}${program === '' ? '' : ` (${program})`}`;
-    const { exitCode, output } = await runInitContainer(taskOfHook(task, hook), main, ports).catch((error: unknown) => {
-      throw error instanceof AppError ? new AppError(error.code, `${name} failed: ${error.message}`, error) : error;
+    const run = runInitContainer(taskOfHook(task, hook), main, initNameOf(main.name, index), ports);
+    const { exitCode, output } = await run.catch((error: unknown) => {
+      throw withHookName(name, error);
     });
     if (exitCode !== 0) {
       const failure = hookFailure(name, exitCode, output);
-      throw roles[index] === 'once' ? new MigrationFailure(task, failure) : failure;
+      throw roles[index] === 'once' ? migrationFailure(task, failure) : failure;
     }
     if (index === roles.findLastIndex(isShared)) ports.onSharedPassed();
   }
+}
+
+/** Each hook's container has a name of its own, because one that cannot be removed keeps its name. */
+function initNameOf(mainName: string, index: number): string {
+  return `${mainName}.pre-start${index === 0 ? '' : `-${index + 1}`}`;
+}
+
+function withHookName(name: string, error: unknown): unknown {
+  if (!(error instanceof AppError)) return error;
+  const fault = error instanceof FaultError ? error.fault : undefined;
+  if (fault?.kind !== 'pull-failed') return new AppError(error.code, `${name} failed: ${error.message}`, error);
+  const params = { ...fault.params, error: `${name} failed: ${fault.params.error}` };
+  return new FaultError(error.code, { ...fault, params }, { cause: error });
 }
 
 /** Once the hook has exited, its exit code is returned whatever else fails, because that code decides whether the hook runs again. */
 async function runInitContainer(
   task: Task,
   main: Container,
+  name: string,
   { runtime, log, prepare, signal }: InitPorts,
 ): Promise<{ readonly exitCode: number; readonly output: string }> {
   const { layerId: _, ...config } = await prepare(task);
   const { id } = await runtime.create({
     ...withMountsOf(config, main, false),
-    name: `${main.name}${initSuffix}`,
+    name,
     // Give the hook's container only the task ID label, because with the service's labels, proxies would route requests to it.
     labels: { [taskIdLabel]: task.id },
     healthcheck: { test: ['NONE'] },
@@ -111,10 +118,12 @@ async function lastOutput(runtime: HookRuntime, id: string): Promise<string> {
   }
 }
 
-/** Removes the container of a `pre_start` hook that a crash of the agent or a failed removal has left. */
-export async function removeInitContainer(task: Task, mainName: string, runtime: HookRuntime): Promise<void> {
-  const leftover = task.spec.container.preStart.length > 0 ? runtime.find(`${mainName}${initSuffix}`) : undefined;
-  if (leftover !== undefined) await runtime.remove(leftover.id, { force: true });
+/** Removes the containers of `pre_start` hooks that a crash of the agent or a failed removal has left. */
+export async function removeInitContainers(task: Task, mainName: string, runtime: HookRuntime): Promise<void> {
+  for (const index of task.spec.container.preStart.keys()) {
+    const leftover = runtime.find(initNameOf(mainName, index));
+    if (leftover !== undefined) await runtime.remove(leftover.id, { force: true });
+  }
 }
 
 function taskOfHook(task: Task, hook: Hook): Task {
@@ -138,5 +147,12 @@ function taskOfHook(task: Task, hook: Hook): Task {
 
 function hookFailure(name: string, exitCode: number, output: string): AppError {
   const tail = output.trim().slice(-outputCharactersMax);
-  return new AppError('failedPrecondition', `${name} exited with code ${exitCode}${tail === '' ? '' : `: ${tail}`}`);
+  const error = `${name} exited with code ${exitCode}${tail === '' ? '' : `: ${tail}`}`;
+  return new FaultError('failedPrecondition', { kind: 'hook-failed', params: { error } });
+}
+
+/** A migration has run and exited with an error. Any other failure to start a task is left to the restart policy. */
+function migrationFailure(task: Task, { code, message: error }: AppError): AppError {
+  const until = optionsOf(task).schedule === undefined ? 'deploy' : 'run';
+  return new FaultError(code, { kind: 'migration-failed', params: { error, until } });
 }

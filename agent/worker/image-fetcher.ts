@@ -1,4 +1,5 @@
 import { untilAborted, type Clock } from '../../proto/base/index.ts';
+import { FaultError } from '../../proto/model/health/fault-error.ts';
 import { hasDigest } from '../../proto/model/images/content.ts';
 import { isLocallyNamed } from '../../proto/model/images/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -117,16 +118,19 @@ export class ImageFetcher {
     try {
       await this.#images.pull(reference, options);
     } catch (error) {
-      if (options.auth === undefined || !isRejectedLogin(error)) throw error;
+      if (options.auth === undefined || !isRejectedLogin(error)) throw pullFailure(reference, error);
       await this.#images.pull(reference, { ...options, auth: undefined }).catch((second: unknown) => {
-        if (!isRejectedLogin(second)) throw second;
-        if (error.code === 'notFound') throw error;
-        const hint =
-          "the service's login may have expired: run `tsctl login`, then deploy or update with --with-registry-auth";
-        throw new AppError(error.code, `${error.message}; ${hint}`, second);
+        if (!isRejectedLogin(second)) throw pullFailure(reference, second);
+        throw pullFailure(reference, error, error.code === 'notFound' ? {} : { login: 'rejected' });
       });
     }
   }
+}
+
+function pullFailure(image: string, cause: unknown, login: { readonly login?: string } = {}): unknown {
+  if (!(cause instanceof AppError)) return cause;
+  const params = { image, error: cause.message, ...login };
+  return new FaultError(cause.code, { kind: 'pull-failed', params }, { cause });
 }
 
 function isRejectedLogin(error: unknown): error is AppError {

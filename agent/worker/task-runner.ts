@@ -1,16 +1,18 @@
 import { Backoff, SerialQueue, sleep, untilAborted } from '../../proto/base/index.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
+import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
+import { faultFields, withoutFault } from '../../proto/model/health/recorded-faults.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime, StopOptions } from '../runtime/index.ts';
 import { isLive, type ContainerPhase } from './container-phase.ts';
-import { cannotRun, summarizeProbe, unhealthyCause } from './failure-cause.ts';
-import { execHooks, removeInitContainer, runInitContainers } from './hooks.ts';
+import { cannotRun, summarizeProbe, unhealthyFault } from './failure-cause.ts';
+import { execHooks, removeInitContainers, runInitContainers } from './hooks.ts';
 import type { Goal } from './interruption-record.ts';
 import { Interruption } from './interruption.ts';
 import { judgePort } from './port-wait.ts';
 import { needsReload } from './reload.ts';
-import { errorStatus, exitStatus, isLastAttempt, startedStatus } from './run-status.ts';
+import { errorStatus, exitStatus, faultStatus, isLastAttempt, startedStatus, thrownFault } from './run-status.ts';
 import { areOwnersReady, joinSiblings, namespaceOwners, waitForOwners } from './siblings.ts';
 import type { TaskPorts } from './task-ports.ts';
 
@@ -36,12 +38,7 @@ export class TaskRunner {
   #mayStart = Promise.withResolvers<void>();
   #done: Promise<void> | undefined;
   /** Why this runner stopped the container although the task was meant to run. */
-  #failure: string | undefined;
-  /**
-   * The part of the task's status which tells the leader that the task failed its health check, so that its replacement starts afresh from
-   * the image.
-   */
-  #verdict: Pick<TaskStatus, 'checkFailure'> = {};
+  #failure: Partial<TaskStatus> | undefined;
   #wasHealthy: boolean;
   /** True from an interruption until the container has become ready again. The task's state stays RUNNING meanwhile. */
   #isRecovering = false;
@@ -143,23 +140,19 @@ export class TaskRunner {
     const { state, obstacle } = this.#task.status;
     if (isFinal(state)) return;
     if (this.#wasHealthy) void this.#ports.serve(this.#task, 'fallback');
-    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, { error: 'its container is paused' });
+    if (obstacle !== 'OBSTACLE_PAUSED') this.#setPaused(container, 'paused');
   }
 
-  #setPaused(container: Container, cause: Pick<TaskStatus, 'error' | 'held'>): void {
-    const pause = { ...cause, obstacle: 'OBSTACLE_PAUSED' } as const;
-    if (this.#task.status.state !== 'RUNNING') this.#set('STARTING', pause);
-    else
-      this.#set('RUNNING', {
-        ...(isLive(container) && startedStatus(this.#task, container)),
-        ...pause,
-        checkFailure: 'CHECK_FAILS',
-      });
+  #setPaused(container: Container, kind: 'paused' | 'held'): void {
+    const isRunning = this.#task.status.state === 'RUNNING';
+    const pause = faultStatus({ kind, params: {} }, { failsCheck: isRunning });
+    if (!isRunning) this.#set('STARTING', pause);
+    else this.#set('RUNNING', { ...(isLive(container) && startedStatus(this.#task, container)), ...pause });
   }
 
   #reportInterruption(container: Container, goal: Goal, waitReason: string): void {
     this.#isRecovering = true;
-    if (goal === 'hold') this.#setPaused(container, { error: 'its container is stopped', held: true });
+    if (goal === 'hold') this.#setPaused(container, 'held');
     else this.#setUnready({ error: goal === 'run' ? waitReason || restartingError : '' });
   }
 
@@ -197,10 +190,8 @@ export class TaskRunner {
     const hasVerdict =
       container.health?.status === 'unhealthy' || status.state === 'RUNNING' || (isDue && cannotRun(probe));
     if (this.#isSpared() && hasVerdict) {
-      const error = unhealthyCause(this.#task, probe, container.oomKilled);
-      const checkFailure = cannotRun(probe) ? 'CHECK_CANNOT_RUN' : 'CHECK_FAILS';
-      if (error !== status.error)
-        this.#set('RUNNING', { ...startedStatus(this.#task, container), error, checkFailure });
+      const failure = faultStatus(unhealthyFault(this.#task, probe, container.oomKilled), { failsCheck: true });
+      if (failure.error !== status.error) this.#set('RUNNING', { ...startedStatus(this.#task, container), ...failure });
     } else {
       const message = `waiting for the health check: ${summarizeProbe(probe)}`;
       if (message !== status.message) this.#set('STARTING', { message });
@@ -239,18 +230,14 @@ export class TaskRunner {
     if (wait === undefined) return true;
     const { status } = this.#task;
     const { id: containerId, pid } = container;
-    const error = wait.isSuspect || status.state === 'RUNNING' ? wait.reason : '';
-    const kind = wait.obstacle && { obstacle: wait.obstacle };
+    const message = describeFault(wait.fault);
+    const error = wait.isSuspect || status.state === 'RUNNING' ? message : '';
     if (wait.isOverdue || (status.state === 'RUNNING' && !this.#isRecovering)) {
-      if (wait.reason !== status.error || status.checkFailure === undefined)
-        this.#set('RUNNING', {
-          ...startedStatus(this.#task, container),
-          error: wait.reason,
-          checkFailure: 'CHECK_FAILS',
-          ...kind,
-        });
-    } else if (wait.reason !== status.message || error !== status.error)
-      this.#setUnready({ containerId, pid, message: wait.reason, error, ...kind });
+      const failure = faultStatus(wait.fault, { failsCheck: true });
+      if (message !== status.error || status.checkFailure === undefined)
+        this.#set('RUNNING', { ...startedStatus(this.#task, container), ...failure });
+    } else if (message !== status.message || error !== status.error)
+      this.#setUnready({ containerId, pid, message, error, ...faultFields(wait.fault) });
     return false;
   }
 
@@ -286,7 +273,7 @@ export class TaskRunner {
   /** Removes the container of a stopped task. */
   async remove(): Promise<void> {
     const { runtime } = this.#ports;
-    await removeInitContainer(this.#task, this.#name, runtime);
+    await removeInitContainers(this.#task, this.#name, runtime);
     if (runtime.find(this.#name) !== undefined) await runtime.remove(this.#name, { force: true });
     this.#ports.interruptionRecord.remove();
   }
@@ -389,7 +376,7 @@ export class TaskRunner {
     return this.interruption
       .resume({ admit, launch, finish: (started) => this.#runPostStart(started, ended) }, ended)
       .catch((error: unknown) => {
-        this.#abandon(error instanceof Error ? error.message : String(error));
+        this.#abandon(thrownFault(error, 'aborted'));
         return undefined;
       });
   }
@@ -412,7 +399,7 @@ export class TaskRunner {
       await untilAborted(execHooks(runtime, this.#task, started.id, 'post_start'), signal);
       await pendingHooks.set(false);
     } catch (error) {
-      this.#abandon(error instanceof Error ? error.message : String(error));
+      this.#abandon(thrownFault(error, 'aborted'));
     }
     return runtime.find(started.id) ?? started;
   }
@@ -422,10 +409,11 @@ export class TaskRunner {
   }
 
   /** Stops the container and then reports the task as failed. */
-  #abandon(reason: string): void {
+  #abandon(reason: Fault | string, failsCheck = false): void {
     if (this.#shutdown.signal.aborted || this.#detached.signal.aborted) return;
-    this.#failure = reason;
-    this.#shutdown.abort(new AppError('cancelled', reason));
+    const fault = typeof reason === 'string' ? thrownFault(reason, 'aborted') : reason;
+    this.#failure = faultStatus(fault, { failsCheck });
+    this.#shutdown.abort(new AppError('cancelled', describeFault(fault)));
   }
 
   /** Fails the task when the run whose namespace it has joined ends. An owner that stops within its task interrupts this task first. */
@@ -472,7 +460,7 @@ export class TaskRunner {
     let current = container;
     if (container.status === 'created') {
       this.#set('TASK_READY', { containerId: container.id, message: 'ready to start' });
-      await removeInitContainer(this.#task, this.#name, this.#ports.runtime);
+      await removeInitContainers(this.#task, this.#name, this.#ports.runtime);
       await this.#mayStart.promise;
       this.#shutdown.signal.throwIfAborted();
       this.#detached.signal.throwIfAborted();
@@ -532,10 +520,10 @@ export class TaskRunner {
   #reportExit({ id }: Container, exit: Awaited<ReturnType<Runtime['wait']>>): void {
     const { exitCode } = exit;
     const isWanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || this.#shutdown.signal.aborted;
-    if (this.#ports.fence?.explains(exitCode) === true) this.#failure ??= 'fenced: its lease expired';
-    const isOutOfMemory = this.#ports.runtime.find(id)?.oomKilled === true;
-    if (this.#failure === undefined) this.#set(...exitStatus(this.#task, exit, { isWanted, isOutOfMemory }));
-    else this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure, ...this.#verdict });
+    if (this.#ports.fence?.explains(exitCode) === true) this.#failure ??= faultStatus({ kind: 'fenced', params: {} });
+    const exited = { ...this.#ports.runtime.find(id), ...exit };
+    if (this.#failure === undefined) this.#set(...exitStatus(this.#task, exited, { isWanted }));
+    else this.#set('FAILED', { exitCode, message: 'failed', ...this.#failure });
   }
 
   async #markStarting({ id, pid }: Container): Promise<void> {
@@ -566,14 +554,14 @@ export class TaskRunner {
   }
 
   #failUnhealthy(container: Container): void {
-    const error = unhealthyCause(this.#task, container.health?.log.at(-1), container.oomKilled);
-    if (this.#task.options?.compose === true) this.#verdict = { checkFailure: 'CHECK_FAILS' };
+    const fault = unhealthyFault(this.#task, container.health?.log.at(-1), container.oomKilled);
+    // The verdict tells the leader to start the task's replacement afresh from the image.
+    const failsCheck = this.#task.options?.compose === true;
     if (this.#ports.fence !== undefined) {
       this.#markUnhealthy();
-      this.#abandon(error);
-      return;
+      return this.#abandon(fault, failsCheck);
     }
-    this.#set('FAILED', { message: 'failed', error, ...this.#verdict });
+    this.#set('FAILED', { message: 'failed', ...faultStatus(fault, { failsCheck }) });
     // Stop the container through the shutdown signal. The leader shuts the task down too, and the shared signal stops the container only
     // once.
     this.#shutdown.abort(new AppError('cancelled', 'the task is unhealthy'));
@@ -591,8 +579,7 @@ export class TaskRunner {
     if (isFinal(this.#task.status.state) || compareTaskStates(state, this.#task.status.state) < 0) return;
     const healthy = change.healthy ?? (state === 'RUNNING' && change.checkFailure === undefined);
     const atMs = this.#ports.clock.now();
-    const { checkFailure: _checkFailure, obstacle: _obstacle, held: _held, ...kept } = this.#task.status;
-    const status: TaskStatus = { ...kept, error: '', ...change, healthy, state, atMs };
+    const status: TaskStatus = { ...withoutFault(this.#task.status), error: '', ...change, healthy, state, atMs };
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);
   }

@@ -21,6 +21,8 @@ export interface Ending {
   readonly log?: TaskLog | undefined;
   /** Why the deploy failed, if the message describes the rollback that followed. */
   readonly deploy?: { readonly message: string; readonly log: TaskLog | undefined } | undefined;
+  /** The ways to repair the task whose failure the message describes. */
+  readonly repairs?: readonly string[];
   /** A sentence that ends with the command to run next. */
   readonly next?: string | undefined;
 }
@@ -47,10 +49,11 @@ export function withEnding(error: unknown, ending: Ending): RolloutError {
   return new RolloutError(code, message, { ...endingOf(error), ...ending }, error);
 }
 
-export function printEnding(io: Io, { log, deploy, next }: Ending): void {
+export function printEnding(io: Io, { log, deploy, repairs = [], next }: Ending): void {
   printLog(io, log);
   if (deploy !== undefined) note(io, `cause of the failed deploy: ${deploy.message}`);
   printLog(io, deploy?.log);
+  for (const repair of repairs) note(io, repair);
   if (next !== undefined) note(io, next);
 }
 

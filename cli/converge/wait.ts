@@ -1,4 +1,6 @@
 import type { Clock } from '../../proto/base/clock.ts';
+import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
+import { describeNextSteps, stepForTask } from '../../proto/model/health/task-advice.ts';
 import { parseCanary } from '../../proto/model/services/canary.ts';
 import { isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
@@ -22,7 +24,7 @@ import {
   type Progress,
 } from '../../proto/model/services/convergence.ts';
 import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
-import { fetchTaskLog, withEnding, type TaskLog } from './rollout-error.ts';
+import { fetchTaskLog, withEnding, type Ending } from './rollout-error.ts';
 
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */
@@ -97,10 +99,17 @@ export async function waitForServices(
         ),
       );
     }
-    outcome.throwIfFailed(outcome.failedTask && (await fetchTaskLog(io, control, outcome.failedTask)));
+    const { failedTask } = outcome;
+    const log = failedTask && (await fetchTaskLog(io, control, failedTask));
+    outcome.throwIfFailed({ log, repairs: repairsOf(failedTask, last) });
   } finally {
     outcome.end();
   }
+}
+
+function repairsOf(task: Task | undefined, live: Live | undefined): string[] {
+  const service = live?.SERVICE.get(task?.serviceId ?? '');
+  return task && service ? describeNextSteps([stepForTask(taskFaultOf(task.status), service, task)]) : [];
 }
 
 /** The services that each command has warned about. One deploy can wait for a service several times. */
@@ -314,8 +323,8 @@ class Outcome {
     this.#finished.abort();
   }
 
-  throwIfFailed(log: TaskLog | undefined): void {
-    if (this.#failure !== undefined) throw withEnding(this.#failure, { log });
+  throwIfFailed(ending: Ending): void {
+    if (this.#failure !== undefined) throw withEnding(this.#failure, ending);
     if (this.#interrupted.aborted) {
       throw new AppError('cancelled', 'interrupted; the operation continues in the background, see `tsctl service ls`');
     }

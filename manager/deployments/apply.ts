@@ -6,10 +6,10 @@ import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.
 import type { RestoreItem } from '../../proto/gen/tallship/v1/RestoreItem.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { deploymentFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { isEqual, type Deployment, type Service } from '../../proto/model/index.ts';
 import { isRolledBack } from '../../proto/model/services/convergence.ts';
 import { describeRollbackHazard } from '../../proto/model/services/rollback-hazard.ts';
-import { routeDownError } from '../../proto/model/stacks/revisions.ts';
 import { listChanges, planLines, stoppedWarnings } from '../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
@@ -46,6 +46,8 @@ import {
 } from './way-back.ts';
 import type { StackWriter } from './writer.ts';
 
+const routesUnproven = { kind: 'routes-unproven', params: {} } as const;
+
 /**
  * Applies the transitions of one deployment within one transaction. A step's completion and its effects are stored together, so each step
  * happens once.
@@ -78,7 +80,7 @@ export class DeploymentUpdate {
         this.#perform(decision.step);
         return this.#next();
       case 'noteRoutes':
-        if (decision.disproved !== undefined) this.#disprove(decision.disproved);
+        if (decision.disproved !== undefined) this.#writer.disprove(this.#tx, decision.disproved, routesUnproven);
         return this.#set({ workingRoutes: decision.routes });
       case 'pass':
         if (decision.hasRouteDown) this.#set({ hasRouteDown: true });
@@ -98,8 +100,8 @@ export class DeploymentUpdate {
         if (decision.isLate)
           this.#set(sinceVersion5(this.#tx.view, { hadMoreSteps: this.#deployment.steps.some(changesStack) }));
         if (!decision.hasOldRouteDown) this.#setRejected(decision.brokenIds ?? [], true);
-        for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
-        for (const id of decision.crashedIds ?? []) this.#failCompletedUpdate(id, decision.error.message);
+        for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error);
+        for (const id of decision.crashedIds ?? []) this.#failCompletedUpdate(id, decision.error);
         if (decision.hasOldRouteDown) this.#set({ hasRouteDown: true });
         return decision.blamesUnchanged || decision.hasOldRouteDown
           ? this.#halt(decision.error)
@@ -124,7 +126,8 @@ export class DeploymentUpdate {
     const isDown = assess(this.#tx.view, { ...this.#deployment, steps: steps.filter(isRunningCheck) }).length > 0;
     const isWriting =
       recorded === '' || steps.some(({ action, status }) => action === 'STEP_RECORD' && status === 'unverified');
-    const history = isWriting && !isStackRecorded ? this.#record('unverified', message, keep) : undefined;
+    const history =
+      isWriting && !isStackRecorded ? this.#record('unverified', errorOf('conflict', message), keep) : undefined;
     // A deployment that was already judged healthy counts as a success, because only the removal of leftovers remained.
     if (recorded === 'healthy' && !isDown) this.#end('DEPLOYMENT_SUCCEEDED');
     else this.#abandon(message);
@@ -307,7 +310,7 @@ export class DeploymentUpdate {
     this.#set({ services: [...others, ...services.map((service) => expectationOf(service, 0))] });
   }
 
-  #record(status: string, error = '', keep = 0, ownSpecs: readonly ServiceSpec[] = []): Revision[] {
+  #record(status: string, error?: DeploymentError, keep = 0, ownSpecs: readonly ServiceSpec[] = []): Revision[] {
     const { targetRevision: restored, optionalServices, options, recorded, steps, status: own } = this.#deployment;
     const isUnproven = status === 'healthy' && this.#deployment.hasRouteDown;
     const awaitsUnchanged = status === 'healthy' && !isUnproven && steps.some(isRunningCheck);
@@ -317,7 +320,7 @@ export class DeploymentUpdate {
       // An automatic rollback gets no message, because the user's message describes the failed deploy.
       message: restored !== 0 && own.error !== undefined ? '' : options.message,
       status: awaitsUnchanged || isUnproven ? 'unverified' : status,
-      error: isUnproven ? routeDownError : error,
+      error: error?.message ?? '',
       restored,
       optionalServices,
       keep: keep || lastWorkingOf(this.#tx.view.lookup('REVISION', 'stack', own.stack))?.summary.revision || 0,
@@ -325,7 +328,7 @@ export class DeploymentUpdate {
     const history = this.#writer.record(this.#tx, request, own.actor, {
       awaitsUnchanged,
       ownSpecs,
-      hasRouteDown: status !== 'failed' && this.#deployment.hasRouteDown,
+      fault: status !== 'failed' && this.#deployment.hasRouteDown ? routesUnproven : error?.fault,
       // An automatic rollback begins long after its deployment.
       ...((restored === 0 || own.error === undefined) && { startedAtMs: this.#deployment.createdAtMs }),
       amends: recorded === 'unverified' ? own.revision : 0,
@@ -352,48 +355,35 @@ export class DeploymentUpdate {
     }
   }
 
-  #disprove(id: string): void {
-    const { summary } = { ...this.#tx.get('REVISION', id) };
-    if (summary !== undefined)
-      this.#tx.patch('REVISION', id, {
-        summary: {
-          ...summary,
-          status: 'unverified',
-          error: routeDownError,
-          ...sinceVersion5(this.#tx.view, { hasRouteDown: true }),
-        },
-      });
-  }
-
   /** Applies the `failure_action` of a service whose new tasks have crashed after the orchestrator had completed its update. */
-  #failCompletedUpdate(id: string, failure: string): void {
+  #failCompletedUpdate(id: string, error: DeploymentError): void {
     const { options, status, startVersion, recorded } = this.#deployment;
     const service = this.#tx.get('SERVICE', id);
     if (service?.update.state !== 'UPDATE_COMPLETED' || service.specVersion <= startVersion) return;
     // Once the revision is recorded as healthy, the services that the old version needs may be gone.
     if (recorded === 'healthy' || recorded === 'exempt' || status.rollback !== undefined) return;
     const { failureAction } = service.spec.update;
-    if (failureAction === 'FAILURE_ROLLBACK') return this.#followFailureAction(id, failure);
+    if (failureAction === 'FAILURE_ROLLBACK') return this.#followFailureAction(id, error);
     if (failureAction === 'FAILURE_CONTINUE' || options.rollbackOnFailure) return;
     const { succeeded: _succeeded, ...update } = service.update;
-    const message = `update paused: ${failure}`;
-    this.#tx.patch('SERVICE', id, { update: { ...update, state: 'UPDATE_PAUSED', completedAtMs: 0, message } });
+    const paused = { message: `update paused: ${error.message}`, fault: deploymentFaultOf(error) };
+    this.#tx.patch('SERVICE', id, { update: { ...update, ...paused, state: 'UPDATE_PAUSED', completedAtMs: 0 } });
   }
 
   /**
    * Rolls back one failed service whose `failure_action` is rollback, because the orchestrator does so only for new tasks that run beside
    * old ones. Does nothing if the whole stack will be rolled back.
    */
-  #followFailureAction(id: string, failure: string): void {
+  #followFailureAction(id: string, error: DeploymentError): void {
     const { options, status, startVersion } = this.#deployment;
     const service = this.#tx.get('SERVICE', id);
     if (service?.spec.update.failureAction !== 'FAILURE_ROLLBACK' || service.specVersion <= startVersion) return;
     if (options.rollbackOnFailure || status.rollback !== undefined) return;
-    const message = `update failed, rolling back: ${failure}`;
     const update = {
       state: 'ROLLING_BACK',
-      message,
-      failure,
+      message: `update failed, rolling back: ${error.message}`,
+      failure: error.message,
+      fault: deploymentFaultOf(error),
       startedAtMs: 0,
       completedAtMs: 0,
       specVersion: 0,
@@ -436,7 +426,7 @@ export class DeploymentUpdate {
   /** Fails a deploy without a rollback for a fault that is older than the deploy, such as an unchanged dependency that is down. */
   #halt(error: DeploymentError): void {
     this.#setError(error);
-    this.#record('unverified', error.message);
+    this.#record('unverified', error);
     this.#end('DEPLOYMENT_FAILED');
   }
 
@@ -454,7 +444,7 @@ export class DeploymentUpdate {
     const isRecorded = recorded === 'healthy' || recorded === 'exempt' || isRunningCheck(steps[0]);
     const hasSameSpecs = isUnchanged || status.rollback?.restored === false;
     if ((isRecorded || hasSameSpecs) && !needsOwnRevision(this.#deployment)) return this.#end('DEPLOYMENT_FAILED');
-    const working = lastWorkingOf(this.#record('failed', error.message));
+    const working = lastWorkingOf(this.#record('failed', error));
     if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');
     this.#warn(unreadableDatabases(view, status.stack).filter((one) => !status.warnings.includes(one)));
     const rollsBack = options.rollbackOnFailure && !hasReplacedData;
@@ -510,13 +500,13 @@ export class DeploymentUpdate {
     const hasWritten =
       needsOwnRevision(this.#deployment) || services.some(({ specVersion }) => specVersion > startVersion);
     const ownSpecs = services.map(({ spec }) => spec);
-    if (hasWritten || recorded === 'unverified') this.#record('unverified', message, 0, ownSpecs);
+    if (hasWritten || recorded === 'unverified') this.#record('unverified', errorOf('conflict', message), 0, ownSpecs);
     if (status.rollback !== undefined) return this.#abandon(message);
     if (!hasWritten)
       return this.#abandon(`${message}; the deploy was cancelled before it changed a service; deploy again`);
     this.#set(sinceVersion5(this.#tx.view, { blamedServices: this.#unreached() }));
     const outcome = `the deploy was cancelled${options.rollbackOnFailure ? ' and not rolled back' : ''}`;
-    const text = `${message}; ${outcome}, so the stack may be partly updated; see \`tsctl stack status ${status.stack}\``;
+    const text = `${message}; ${outcome}, so the stack may be partly updated`;
     this.#setError({ ...errorOf('conflict', text), serviceName: name });
     this.#end('DEPLOYMENT_SUPERSEDED');
   }
@@ -552,7 +542,7 @@ export class DeploymentUpdate {
   #end(state: DeploymentState): void {
     const { recorded, status } = this.#deployment;
     if (recorded === 'healthy' && status.rollback === undefined)
-      this.#writer.conclude(this.#tx, status.stack, status.revision, status.error?.message ?? '');
+      this.#writer.conclude(this.#tx, status.stack, status.revision, status.error);
     if (status.isRemoval && state === 'DEPLOYMENT_SUCCEEDED') {
       forgetPreview(this.#tx, status);
       this.#warn(keptVariablesWarnings(this.#tx, status.stack));

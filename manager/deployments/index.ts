@@ -35,6 +35,7 @@ export { awaitedJob } from './job-wait.ts';
 export { completedJobsOf, disposableSources, holdersOfResult, isOneTimeJob, writtenSources } from './job-results.ts';
 export { lifecycleSteps } from './lifecycle.ts';
 export { startDeployer } from './loop.ts';
+export { errorOf } from './plan.ts';
 export { assess, isOpen, statusOf } from './progress.ts';
 export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
 export { adaptedStack, namesIn } from './stored-stack.ts';

@@ -19,6 +19,7 @@ import { assess, isOpen, routeWaitName, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes.ts';
 import { isRunningCheck } from './steps.ts';
+import { withFault } from './wait-fault.ts';
 
 const defaultTimeoutMs = 600_000;
 /** The minimum time that a step gets after a leader change, because agents need this long to report to the new leader. */
@@ -110,7 +111,10 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
   }
   const routes = routesBefore(view, deployment, moment.proxies);
   if (routes !== undefined) return noteRoutes(view, deployment, routes, moment);
-  if (step.action === 'STEP_WAIT') return decideWait(view, deployment, step, moment);
+  if (step.action === 'STEP_WAIT') {
+    const decision = decideWait(view, deployment, step, moment);
+    return decision.type === 'fail' ? { ...decision, error: withFault(view, decision) } : decision;
+  }
   const job = awaitedJob(view, deployment);
   if (job !== undefined) return waitForJob(deployment, job, moment);
   // The checkpointer and the restorer end these steps, which have no timeout.
@@ -162,7 +166,7 @@ export function deadlineOf({ options, steps, stepStartedAtMs, recorded }: Deploy
 }
 
 export function errorOf(code: ErrorCode, message: string): DeploymentError {
-  return { code, message, taskId: '', serviceName: '' };
+  return { code, message, taskId: '', serviceName: '', fault: { kind: 'step-failed', params: { detail: message } } };
 }
 
 function decideWait(view: View, deployment: Deployment, step: DeploymentStep, moment: Moment): Decision {

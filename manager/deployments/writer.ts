@@ -1,5 +1,7 @@
 import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
+import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { Fault } from '../../proto/gen/tallship/v1/Fault.ts';
 import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -25,10 +27,8 @@ export interface RecordOptions {
   readonly startedAtMs?: number;
   /** Whether the revision is unverified only because an unchanged service has not been seen to run; see `StackRevision.awaitsUnchanged`. */
   readonly awaitsUnchanged?: boolean;
-  /**
-   * Whether the revision is unverified, although its tasks ran, because a domain was down or unchecked; see `StackRevision.hasRouteDown`.
-   */
-  readonly hasRouteDown?: boolean;
+  /** Why the revision is not healthy. Its sentence is the revision's error, unless the request has one. */
+  readonly fault?: Fault | undefined;
 }
 
 export interface RestoreOptions {
@@ -57,7 +57,9 @@ export interface StackWriter {
   /** Records the stack's current specs as a revision, and returns the new history. */
   record(tx: Transaction, request: RecordStackRevisionRequest, actor: string, options: RecordOptions): Revision[];
   /** Stores the final outcome of a deploy in a revision that was still waiting for the deploy's unchanged services. */
-  conclude(tx: Transaction, stack: string, revision: number, error: string): void;
+  conclude(tx: Transaction, stack: string, revision: number, error: DeploymentError | undefined): void;
+  /** Records the revision with this ID as unverified. */
+  disprove(tx: Transaction, id: string, fault: Fault): void;
   /** Whether the revision's stack has the revision's specs. */
   isCurrent(view: View, revision: Revision): boolean;
   /** Records an unverified revision as healthy. */

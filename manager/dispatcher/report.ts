@@ -1,4 +1,5 @@
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
+import { withShortParams } from '../../proto/model/health/faults/fault.ts';
 import { compareTaskStates, isEqual, isFinal, type Task } from '../../proto/model/index.ts';
 import { encodeWithRanges } from '../../proto/rpc/protocol.ts';
 
@@ -32,7 +33,8 @@ export function acceptReport(
   const goodSinceMs = status.goodSinceMs === 0 && isGood ? nowMs : status.goodSinceMs;
   const cut = (text: string): string => text.slice(0, textCharactersMax);
   const texts = { message: cut(report.message), error: cut(report.error) };
-  const accepted = { ...report, ...texts, atMs, goodSinceMs };
+  const fault = report.fault && { fault: withShortParams(report.fault, cut) };
+  const accepted = { ...report, ...texts, ...fault, atMs, goodSinceMs };
   return isEqual(accepted, status) || encodeWithRanges('TaskStatus', accepted).length > statusBytesMax
     ? undefined
     : accepted;

@@ -1,6 +1,7 @@
 import { oneLine } from '../../proto/base/text/one-line.ts';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { RootCause } from '../../proto/gen/tallship/v1/RootCause.ts';
+import type { RouteFaultKind } from '../../proto/gen/tallship/v1/RouteFaultKind.ts';
 import { commandOf, type Remedy } from '../../proto/model/health/remedy.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
@@ -44,6 +45,8 @@ export interface Description extends Text {
   readonly disk?: Disk & { readonly isFull: boolean };
   /** The IDs of the services whose failed writes would explain the entry. The entry is shown under a full disk that one of them writes to. */
   readonly writerIds?: readonly string[];
+  /** The kind of fault that the proxies report for a service's routes. */
+  readonly routeFault?: RouteFaultKind | undefined;
   /** Whether the host of a node that is down still answers. */
   readonly isHostUp?: boolean;
   /** The names of the checks of `doctor` that the node's own agent found to fail. */

@@ -4,4 +4,4 @@ export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export { recordFindings, type Finding } from './record-findings.ts';
 export { maintenanceNotes, stoppedNotes } from './notes.ts';
 export type { Present, Probes } from './remedies/index.ts';
-export { describeWaysOf, describeWithWays } from './remedies/ways.ts';
+export { describeWaysOf, describeWithWays, nextStepsOf } from './remedies/ways.ts';

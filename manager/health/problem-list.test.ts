@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { MountInput } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { NodeStatsInput } from '../../proto/gen/tallship/v1/NodeStats.ts';
+import { logsRemedy } from '../../proto/model/health/task-advice.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
 import { startWithNodes } from '../notifications/testing/nodes.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Check } from './check.ts';
 import { withCauses } from './checks/causes.ts';
 import { diskLow, poolLow } from './checks/nodes.ts';
-import { logsRemedy } from './checks/services.ts';
 import { ProblemList } from './problem-list.ts';
 import { bindFilling, poolFilling } from './risks/space.ts';
 

@@ -8,6 +8,7 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/cluster/outage.ts';
+import { releaseFault, updateFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { portOfSpec, portOfTask, withDomainPort } from '../../proto/model/routes/routes.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
@@ -228,15 +229,18 @@ function failGroup(
   restoreLabels: RestoreLabels,
 ): void {
   const failure = `${failed.spec.name}, a member of the same group, failed (${cause.failure ?? cause.message})`;
+  const fault = releaseFault(failure, updateFaultOf(cause));
   for (const service of memberServices(tx.view, failed).flatMap(({ id }) => tx.get('SERVICE', id) ?? [])) {
     const { id, spec, update } = service;
     const isWaiting = tx.view.tasksOfService(id).some((task) => isActive(task) && !isUpToDate(task, service));
     if (update.state !== 'UPDATING' || !isWaiting) continue;
     if (spec.update.failureAction === 'FAILURE_ROLLBACK' && service.previousSpec !== undefined) {
       const message = `update failed, rolling back: ${failure}`;
-      rollBack(tx, service, { ...update, state: 'ROLLING_BACK', message, failure }, nowMs, restoreLabels);
+      rollBack(tx, service, { ...update, state: 'ROLLING_BACK', message, failure, fault }, nowMs, restoreLabels);
     } else
-      tx.patch('SERVICE', id, { update: { ...update, state: 'UPDATE_PAUSED', message: `update paused: ${failure}` } });
+      tx.patch('SERVICE', id, {
+        update: { ...update, state: 'UPDATE_PAUSED', message: `update paused: ${failure}`, fault },
+      });
   }
 }
 

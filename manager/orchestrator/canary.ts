@@ -7,6 +7,7 @@ import type { CanaryPolicy } from '../../proto/gen/tallship/v1/CanaryPolicy.ts';
 import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import { canaryLabel, describeCanary } from '../../proto/model/services/canary.ts';
 import { isEqual, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
@@ -18,7 +19,7 @@ import type { Plan, StartAction } from './action.ts';
 import { judgeCanary } from './verdicts/canary-verdict.ts';
 import type { IsDirty } from './dirty.ts';
 import type { RequestTally } from './verdicts/request-tally.ts';
-import { currentUpdate, slowStartMs } from './rollout.ts';
+import { currentUpdate, faultOfUpdate, slowStartMs } from './rollout.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
 import type { VisitorCheck } from './verdicts/visitor-check.ts';
 
@@ -51,10 +52,15 @@ export function planCanary(slots: readonly Slot[], context: CanaryContext): bool
   const isUnderWay = slots.some(({ runners }) => runners.some((task) => !isDirty(task) && !isCanary(task)));
   const isDue = update.canary ? update.canary.state === 'CANARY_RUNNING' : policy !== undefined && !isUnderWay;
   if (update.state !== 'UPDATING' || !isDue) return false;
-  const canary = assess(slots, update, policy, context);
+  const { failedTask, ...canary } = assess(slots, update, policy, context);
   const message = describeCanary(canary);
   if (canary.state === 'CANARY_FAILED') {
-    plan.add({ type: 'rollBack', update: { ...update, canary, state: 'ROLLING_BACK', message, failure: message } });
+    const fault: Fault =
+      failedTask === undefined
+        ? { kind: 'requests-failed', params: { detail: message } }
+        : faultOfUpdate(message, failedTask, context.regression);
+    const failed = { canary, message, failure: message, fault };
+    plan.add({ type: 'rollBack', update: { ...update, ...failed, state: 'ROLLING_BACK' } });
     return true;
   }
   if (!isEqual(canary, service.update.canary) || update !== service.update)
@@ -68,7 +74,7 @@ function assess(
   update: UpdateStatus,
   policy: CanaryPolicy | undefined,
   context: CanaryContext,
-): CanaryStatus {
+): CanaryStatus & { readonly failedTask?: Task } {
   const { isDirty, nowMs, plan, requests } = context;
   const begun = { startedAtMs: 0, countedAtMs: 0, canary: none, previous: none, message: '' };
   const stored: CanaryStatus = update.canary ?? { ...begun, state: 'CANARY_RUNNING' };
@@ -77,8 +83,10 @@ function assess(
     .filter((task) => isCanary(task) && !isDirty(task) && task.createdAtMs >= update.startedAtMs);
   const skip = (message: string): CanaryStatus => ({ ...stored, state: 'CANARY_INCONCLUSIVE', message });
   if (policy === undefined) return skip('its label was removed');
-  const failure = canaries.map((task) => failureOf(task, context)).find((reason) => reason !== undefined);
-  if (failure !== undefined) return { ...stored, state: 'CANARY_FAILED', message: failure };
+  for (const failedTask of canaries) {
+    const message = failureOf(failedTask, context);
+    if (message !== undefined) return { ...stored, state: 'CANARY_FAILED', message, failedTask };
+  }
   if (!slots.some((slot) => hasPrevious(slot, isDirty))) return skip('no task of the previous version is healthy');
   if (stored.startedAtMs === 0 && !canaries.some(isGood)) return { ...stored, message: 'starting the new version' };
 

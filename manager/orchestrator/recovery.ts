@@ -93,7 +93,7 @@ export function recoveredUpdate(
   if (!isRecovering(service)) return undefined;
   const reachable = slots.filter(({ runners, lost }) => runners.length > 0 || lost.length === 0);
   if (reachable.length === 0 || !reachable.every(isWorking)) return undefined;
-  const { failure: _, ...update } = service.update;
+  const { failure: _failure, fault: _fault, ...update } = service.update;
   const times = { startedAtMs: update.startedAtMs || restoredAtMs, completedAtMs: nowMs };
   const completed = { ...update, ...times, specVersion: service.specVersion };
   return update.state.startsWith('ROLL')

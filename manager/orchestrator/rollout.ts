@@ -1,6 +1,8 @@
 import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
+import { releaseFault, taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
@@ -30,6 +32,8 @@ export interface RegressionCheck {
 
 interface Regression {
   readonly cause?: string;
+  /** Whether `cause` is what the proxies' probes have found, and not what visitors got. */
+  readonly isOfProbe?: boolean;
   /** Why the update waits, if the reason is not that the task may still be starting. */
   readonly doubt?: string;
   readonly isFinal: boolean;
@@ -129,7 +133,8 @@ export function assessRollout(
       pauses && restartsOld({ ...update, state: 'UPDATE_PAUSED' })
         ? '; the failed replicas use the previous version until the next update or rollback'
         : '';
-    return fail(service, update, policy, describeFailures(failures, slots.length, regression) + sequel, plan);
+    const detail = describeFailures(failures, slots.length, regression) + sequel;
+    return fail(service, update, policy, faultOfUpdate(detail, failures[0]?.failure, regression), plan);
   }
   // An update stays in its first batch (on trial) until a new task has shown that the spec works. A rollback needs no trial, because it
   // restores a spec that has worked.
@@ -357,8 +362,10 @@ function isSettled(slot: Slot, current: Task | undefined, { policy, nowMs, plan,
 function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatus {
   const isRollback = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_PAUSED';
   const message = (isRollback ? 'rollback completed' : 'update completed') + (caveat === '' ? '' : `; ${caveat}`);
+  // The fault of a pause ends with the pause. That of an automatic rollback stays, as `failure` does.
+  const { fault: _, ...unpaused } = update;
   return {
-    ...update,
+    ...(isPaused(update.state) ? unpaused : update),
     state: isRollback ? 'ROLLBACK_COMPLETED' : 'UPDATE_COMPLETED',
     completedAtMs: nowMs,
     message,
@@ -375,7 +382,15 @@ function describeFailures(failures: readonly Attempt[], total: number, regressio
   return `${failures.length} of ${total} tasks failed${reason === '' ? '' : `: ${reason}`}${advice}`;
 }
 
-function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reason: string, plan: Plan): Rollout {
+/** The fault of an update that a new task has failed. */
+export function faultOfUpdate(detail: string, task: Task | undefined, regression: RegressionCheck): Fault {
+  const found = task && regression(task);
+  if (found?.cause === undefined) return releaseFault(detail, task && taskFaultOf(task.status));
+  return { kind: found.isOfProbe === true ? 'route-down' : 'requests-failed', params: { detail } };
+}
+
+function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, fault: Fault, plan: Plan): Rollout {
+  const reason = describeFault(fault);
   const stopped = { allowance: 0, keepsOldSpec: true, startFirst: startsFirst(service, policy) };
   if (
     policy.failureAction === 'FAILURE_ROLLBACK' &&
@@ -383,7 +398,7 @@ function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reas
     service.previousSpec !== undefined
   ) {
     const message = `update failed, rolling back: ${reason}`;
-    plan.add({ type: 'rollBack', update: { ...update, state: 'ROLLING_BACK', message, failure: reason } });
+    plan.add({ type: 'rollBack', update: { ...update, state: 'ROLLING_BACK', message, failure: reason, fault } });
     return stopped;
   }
   const isRollback = update.state === 'ROLLING_BACK';
@@ -392,7 +407,7 @@ function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reas
   const message = `${isRollback ? 'rollback' : 'update'} paused: ${reason}${origin}`;
   plan.add({
     type: 'progress',
-    update: { ...update, state: isRollback ? 'ROLLBACK_PAUSED' : 'UPDATE_PAUSED', message },
+    update: { ...update, state: isRollback ? 'ROLLBACK_PAUSED' : 'UPDATE_PAUSED', message, fault },
   });
   return stopped;
 }

@@ -4,7 +4,7 @@ import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { RouteFaultKind } from '../../proto/gen/tallship/v1/RouteFaultKind.ts';
 import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
 import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
-import { isConnectTimeout, obstacleOf, routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
+import { obstacleOf, routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
 import { servedCertificate } from '../../proto/model/routes/certificates.ts';
 import { formatRoute, matchRoute, wildcardOf } from '../../proto/model/routes/domain-name.ts';
 import { isOlderThan } from '../../proto/model/cluster/format-version.ts';
@@ -190,8 +190,8 @@ function judgeVersions(view: View, service: Service): RouteFault | undefined {
 
 type Report = TaskFault & { readonly nodeId: string; readonly task: Task };
 
-function isTimeout({ isUnreachable, reason }: Report): boolean {
-  return isUnreachable && isConnectTimeout(reason);
+function isTimeout({ kind, reason }: Report): boolean {
+  return routeFaultKindOf(kind, reason) === 'ROUTE_FAULT_TIMEOUT';
 }
 
 /**

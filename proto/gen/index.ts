@@ -246,6 +246,7 @@ import type * as NetworkState_ from './tallship/v1/NetworkState.ts';
 import type * as NetworkStateRequest_ from './tallship/v1/NetworkStateRequest.ts';
 import type * as NetworkVersion_ from './tallship/v1/NetworkVersion.ts';
 import type * as NetworkWish_ from './tallship/v1/NetworkWish.ts';
+import type * as NextSteps_ from './tallship/v1/NextSteps.ts';
 import type * as Node_ from './tallship/v1/Node.ts';
 import type * as NodeAddress_ from './tallship/v1/NodeAddress.ts';
 import type * as NodeAudit_ from './tallship/v1/NodeAudit.ts';
@@ -743,6 +744,7 @@ export interface MessageTypes {
   NetworkStateRequest: { input: NetworkStateRequest_.NetworkStateRequestInput; output: NetworkStateRequest_.NetworkStateRequest };
   NetworkVersion: { input: NetworkVersion_.NetworkVersionInput; output: NetworkVersion_.NetworkVersion };
   NetworkWish: { input: NetworkWish_.NetworkWishInput; output: NetworkWish_.NetworkWish };
+  NextSteps: { input: NextSteps_.NextStepsInput; output: NextSteps_.NextSteps };
   Node: { input: Node_.NodeInput; output: Node_.Node };
   NodeAddress: { input: NodeAddress_.NodeAddressInput; output: NodeAddress_.NodeAddress };
   NodeAudit: { input: NodeAudit_.NodeAuditInput; output: NodeAudit_.NodeAudit };

@@ -96,3 +96,11 @@ test('programs decide on codes, reasons and fields, not on the text of an error'
     'exemptions that nothing needs',
   );
 });
+
+test('only the readers of records ask the adapter for the wording of a fault', () => {
+  const users = readSources().filter(({ path, text }) => !isTest(path) && /from '\S*\/fault-wording\.ts'/.test(text));
+  assert.deepEqual(
+    users.map(({ path }) => path),
+    ['proto/model/health/recorded-faults.ts'],
+  );
+});

@@ -208,8 +208,9 @@ function faultOf({ taskId, routes, health }: Watched, failure: Failure): TaskFau
   return health.isOverdue ? { ...fault, isOverdue: true } : fault;
 }
 
-function kindOf({ kind, isRefused }: Failure): RouteFaultKind {
+function kindOf({ kind, connection }: Failure): RouteFaultKind {
   if (kind === 'protocol') return 'ROUTE_FAULT_LABELS';
   if (kind === 'stalled') return 'ROUTE_FAULT_STALLED';
-  return isRefused === true ? 'ROUTE_FAULT_REFUSED' : 'ROUTE_FAULT_OTHER';
+  if (connection === 'timeout') return 'ROUTE_FAULT_TIMEOUT';
+  return connection === 'refused' ? 'ROUTE_FAULT_REFUSED' : 'ROUTE_FAULT_OTHER';
 }

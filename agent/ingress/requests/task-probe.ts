@@ -24,8 +24,8 @@ export interface ProbeTarget {
 export interface Failure {
   readonly kind: 'unreachable' | 'protocol' | 'closed' | 'stalled' | 'errors';
   readonly reason: string;
-  /** Set if the task is `unreachable` because it refused the connection. */
-  readonly isRefused?: boolean;
+  /** Why the task is `unreachable`, unless there is no route to it. */
+  readonly connection?: 'refused' | 'timeout';
   /** The HTTP status, if the task answered the probe with one. */
   readonly httpStatus?: number;
 }
@@ -188,7 +188,8 @@ async function attempt(target: ProbeTarget, question: Question, options: ProbeOp
     );
     if (code !== undefined) {
       const reason = `the proxy cannot connect to port ${port}: ${connectErrors[code] ?? 'connection timed out'}`;
-      return { kind: 'unreachable', reason, ...(code === 'ECONNREFUSED' && { isRefused: true }) };
+      if (code === 'ECONNREFUSED') return { kind: 'unreachable', reason, connection: 'refused' };
+      return { kind: 'unreachable', reason, ...(!(code in connectErrors) && { connection: 'timeout' }) };
     }
     return await exchange(socket, target, question, options);
   } finally {

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { timestamp } from '../context.ts';
 import type { Context } from '../context.ts';
 import { readExitCode } from '../processes/exits.ts';
@@ -8,6 +9,7 @@ import { restartDelay } from './restart-policy.ts';
 import { clearRun } from './start.ts';
 import { oomKills } from '../resources/stats.ts';
 import type { ContainerEntry } from '../container-entry.ts';
+import type { Container } from '../container.ts';
 
 /** The exit code reported when none was recorded, because the host went down or conmon was killed. */
 const unknownExitCode = 255;
@@ -42,15 +44,21 @@ export async function handleExit(context: Context, entry: ContainerEntry): Promi
     entry.restartBackoff,
   );
   const over = { pid: 0, exitCode, oomKilled, finishedAt: timestamp(context.clock), sandboxPath: '', endpoints: [] };
-  entry.change({ ...over, status: delayMs === undefined ? 'exited' : 'restarting' }, { pidTicks: '' });
+  entry.change(
+    { ...over, exitFault: undefined, status: delayMs === undefined ? 'exited' : 'restarting' },
+    { pidTicks: '' },
+  );
   if (shutdownExit !== undefined)
-    entry.change({ ...shutdownExit, error: 'stopped by a host shutdown' }, { shutdownExit: undefined });
+    entry.change({ ...shutdownExit, ...endedBy('host-shut-down') }, { shutdownExit: undefined });
   // Explain an unrecorded exit only for tasks, because Docker's clients expect a standalone container to have just the exit code.
-  else if (recorded === undefined && entry.container.config.taskId)
-    entry.change({ error: "its host went down, or the container's monitor process was killed" });
+  else if (recorded === undefined && entry.container.config.taskId) entry.change(endedBy('host-went-down'));
   await saveState(context, entry);
   const execDuration = String(Math.max(0, Math.floor(ranMs / 1000)));
   context.events.emit(entry.container, 'die', { execDuration, exitCode: String(exitCode) });
   entry.ended();
   return delayMs;
+}
+
+function endedBy(kind: NonNullable<Container['exitFault']>): Pick<Container, 'error' | 'exitFault'> {
+  return { error: describeFault({ kind, params: {} }), exitFault: kind };
 }

@@ -3,7 +3,6 @@ import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
-import { pausedOnPull } from '../../../proto/model/legacy/error-kinds.ts';
 import { hideValues } from '../../../proto/model/stacks/hidden-values.ts';
 import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
@@ -13,6 +12,7 @@ import { reopening } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
 import { fetchTaskLog, RolloutError, type Ending, type TaskLog } from '../../converge/rollout-error.ts';
 import { LiveLines } from '../../output/live-lines.ts';
+import { legacyNextSteps } from './legacy/next-steps.ts';
 import type { Report } from './report.ts';
 
 export interface FollowFlags {
@@ -125,21 +125,13 @@ function conclude(
   report: Report,
   { deploy, rollbackLog }: Display,
 ): void {
-  const { stack, error, rollback, workingRevision, checkpointRevision } = status;
-  const next = statusAdvice(stack);
-  const withData =
-    checkpointRevision === undefined || isOutdated
-      ? undefined
-      : `to return to revision ${checkpointRevision} with its data, run: ${tsctl('stack', 'rollback', '--with-data', stack, String(checkpointRevision))}`;
+  const { stack, state, error, rollback } = status;
+  const steps = status.nextSteps?.lines ?? legacyNextSteps(status, { isOutdated });
+  const next = [statusAdvice(stack), ...steps].join('\n');
   if (rollback?.error !== undefined) {
     context.exitCode = exitCodes.rollbackFailed;
     const prefix = error ? `the rollback to revision ${rollback.revision} failed too: ` : '';
-    // Do not suggest retrying a rollback that another client's change has ended.
-    const isOvertaken = isOutdated || status.state === 'DEPLOYMENT_SUPERSEDED';
-    const retry =
-      withData === undefined || pausedOnPull(rollback.error.message) ? retryAdvice(stack, rollback.revision) : withData;
-    const advice = isOvertaken ? next : `${next}\n${retry}`;
-    throw errorOf(rollback.error, prefix, { log: rollbackLog, deploy, next: advice });
+    throw errorOf(rollback.error, prefix, { log: rollbackLog, deploy, next });
   }
   if (error === undefined) {
     const deployed = status.changes.length > 0 ? 'deployed' : 'unchanged';
@@ -147,10 +139,8 @@ function conclude(
     return;
   }
   if (rollback === undefined) {
-    const lead = withData === undefined ? 'to roll back' : 'if the old version can read the present data';
-    const undo = `${lead}, run: ${tsctl('stack', 'rollback', stack, String(workingRevision))}`;
-    const ways = [withData ?? [], workingRevision !== 0 && !isOutdated ? undo : []].flat().join('\n');
-    throw errorOf(error, '', { log: deploy?.log, next: ways || (error.taskId === '' ? undefined : next) });
+    const hasState = error.taskId !== '' || (state === 'DEPLOYMENT_SUPERSEDED' && error.serviceName !== '');
+    throw errorOf(error, '', { log: deploy?.log, next: steps.join('\n') || (hasState ? next : undefined) });
   }
   report.outcome = 'rolled-back';
   context.exitCode = exitCodes.rolledBack;
@@ -164,11 +154,6 @@ function conclude(
 /** The next step after a failure that no single command undoes. */
 export function statusAdvice(stack: string): string {
   return `for the state of each service and the next step, run: ${tsctl('stack', 'status', stack)}`;
-}
-
-/** The next step after a failed rollback. It names the revision, because a rollback without one would undo the failed rollback. */
-export function retryAdvice(stack: string, revision: number): string {
-  return `to retry the rollback, run: ${tsctl('stack', 'rollback', stack, String(revision))}`;
 }
 
 function errorOf({ code, message }: DeploymentError, prefix: string, ending: Ending): AppError {

@@ -3,7 +3,7 @@ import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/Deployment
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { StoredObject, Task } from '../../../proto/model/index.ts';
-import { describeWaysOf, describeWithWays, type Present } from '../../health/index.ts';
+import { describeWaysOf, describeWithWays, nextStepsOf, type Present } from '../../health/index.ts';
 import { awaitedLossOf } from '../../protection/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
 import { lossOf } from '../../volumes/placement/data-faults.ts';
@@ -46,6 +46,13 @@ export function withWaysOfCopies(copies: readonly VolumeCopy[], present: Present
     const service = view.get('SERVICE', wait?.task.serviceId ?? '');
     return { ...copy, problem: describeWithWays(fault, { ...present, task: wait?.task, service }) };
   });
+}
+
+/** Gives a deployment that has ended its next steps. */
+export function withNextSteps(status: DeploymentStatus, present: Present): DeploymentStatus {
+  const deployment = present.view.get('DEPLOYMENT', `${status.stack}/${status.number}`);
+  if (deployment === undefined || status.state === 'DEPLOYMENT_RUNNING') return status;
+  return { ...status, nextSteps: { lines: nextStepsOf(deployment, present) } };
 }
 
 /** Adds to the error of a deployment the ways out for the tasks that it has waited for in vain, as long as they still wait. */

@@ -1,7 +1,10 @@
+import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
+import type { Fault } from '../../../proto/gen/tallship/v1/Fault.ts';
 import type { RecordStackRevisionRequest } from '../../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StackHistory } from '../../../proto/gen/tallship/v1/StackHistory.ts';
+import { describeFault, knownFault, withShortParams } from '../../../proto/model/health/faults/fault.ts';
 import { hadRouteDown } from '../../../proto/model/legacy/error-kinds.ts';
 import { isInCrashLoop } from '../../../proto/model/services/crash-loop.ts';
 import { crashesSinceRelease } from '../../../proto/model/services/release-crashes.ts';
@@ -92,8 +95,7 @@ export function recordCrashLoops(tx: Transaction, stack: string, replaced: reado
     // An earlier revision with the same specs has had its own time in service.
     const isSuspect = status === 'healthy' && record.id === lastId;
     const name = crashing.find(({ spec }) => isSuspect && !optionalServices.includes(spec.name))?.spec.name;
-    const early =
-      name === undefined ? undefined : { status: 'unverified', error: `${name} crashed soon after the deploy` };
+    const early = name === undefined ? undefined : crashOutcome(tx.view, name, 'early');
     const outcome = disproof(tx.view, record, replaced) ?? early;
     if (outcome && matches(record, live)) tx.patch('REVISION', record.id, { summary: withOutcome(record, outcome) });
   }
@@ -107,7 +109,7 @@ function disproof(
   view: View,
   { summary, createdAtMs, updatedAtMs }: Revision,
   services: readonly Service[],
-): Pick<Summary, 'status' | 'error'> | undefined {
+): Outcome | undefined {
   if (summary.status !== 'healthy') return undefined;
   // Count only tasks that were created after the revision was judged healthy, because an earlier task keeps its crash count for a while
   // after it recovers.
@@ -118,7 +120,22 @@ function disproof(
   const failing = services.find(
     ({ id, spec }) => !summary.optionalServices.includes(spec.name) && view.tasksOfService(id).some(neverSettled),
   );
-  return failing && { status: 'unverified', error: `${failing.spec.name} failed repeatedly after the deploy` };
+  return failing && crashOutcome(view, failing.spec.name, 'loop');
+}
+
+function crashOutcome(view: View, service: string, pattern: 'loop' | 'early'): Outcome {
+  return { status: 'unverified', ...faultFields(view, { kind: 'crashed-after-deploy', params: { service, pattern } }) };
+}
+
+/** The fields of a revision that record a fault, with the released one that follows from it. `error` defaults to the fault's sentence. */
+function faultFields(view: View, fault: Fault | undefined, error = ''): Omit<Outcome, 'status'> {
+  const known = knownFault(fault);
+  if (known === undefined) return { error: oneLine(error) };
+  return {
+    error: oneLine(error || describeFault(known)),
+    fault: withShortParams(known, oneLine),
+    ...(known.kind === 'routes-unproven' && sinceVersion5(view, { hasRouteDown: true })),
+  };
 }
 
 /**
@@ -134,7 +151,7 @@ export function recordRevision(
     isEarly = false,
     hasNewData = false,
     awaitsUnchanged = false,
-    hasRouteDown = false,
+    fault,
     startedAtMs,
     ownSpecs,
   }: RecordOptions = {},
@@ -146,7 +163,7 @@ export function recordRevision(
     ...summaryOf(tx, request, actor, last),
     ...(startedAtMs !== undefined && { createdAtMs: Math.max(startedAtMs, last?.summary.createdAtMs ?? 0) }),
     ...(awaitsUnchanged && { awaitsUnchanged }),
-    ...(hasRouteDown && sinceVersion5(tx.view, { hasRouteDown })),
+    ...faultFields(tx.view, fault, request.error),
   };
   const live = liveSpecs(tx.view, stack, ownSpecs);
   if (live.services.length === 0) return records;
@@ -190,13 +207,21 @@ export function recordRevision(
 }
 
 /**
- * Stores the final outcome of a deploy in a revision that was still waiting for the deploy's unchanged services. `error` is empty after a
+ * Stores the final outcome of a deploy in a revision that was still waiting for the deploy's unchanged services. `error` is undefined after a
  * success.
  */
-export function concludeRevision(tx: Transaction, stack: string, revision: number, error: string): void {
+export function concludeRevision(
+  tx: Transaction,
+  stack: string,
+  revision: number,
+  error: DeploymentError | undefined,
+): void {
   const record = tx.get('REVISION', `${stack}/${revision}`);
   if (record?.summary.awaitsUnchanged !== true) return;
-  const outcome = error === '' ? { status: 'healthy', error } : { ...record.summary, error: oneLine(error) };
+  const outcome =
+    error === undefined
+      ? { status: 'healthy', error: '' }
+      : { ...record.summary, ...faultFields(tx.view, error.fault, error.message) };
   tx.patch('REVISION', record.id, { summary: withOutcome(record, outcome) });
 }
 
@@ -204,21 +229,21 @@ export function verifyRevision(tx: Transaction, record: Revision): void {
   tx.patch('REVISION', record.id, { summary: withOutcome(record, { status: 'healthy', error: '' }) });
 }
 
+export function disproveRevision(tx: Transaction, id: string, fault: Fault): void {
+  const { summary } = { ...tx.get('REVISION', id) };
+  if (summary !== undefined)
+    tx.patch('REVISION', id, { summary: { ...summary, status: 'unverified', ...faultFields(tx.view, fault) } });
+}
+
 export function isCurrent(view: View, record: Revision): boolean {
   return matches(record, liveSpecs(view, record.stack));
 }
 
-function withOutcome(
-  { summary }: Revision,
-  {
-    status,
-    error,
-    awaitsUnchanged,
-    hasRouteDown,
-  }: Pick<Summary, 'status' | 'error' | 'awaitsUnchanged' | 'hasRouteDown'>,
-): Revision['summary'] {
-  const { awaitsUnchanged: _awaitsUnchanged, hasRouteDown: _hasRouteDown, ...rest } = summary;
-  return { ...rest, status, error, ...(awaitsUnchanged && { awaitsUnchanged }), ...(hasRouteDown && { hasRouteDown }) };
+function withOutcome({ summary }: Revision, outcome: Outcome): Revision['summary'] {
+  const { status, error, fault, awaitsUnchanged, hasRouteDown } = outcome;
+  const { fault: _fault, awaitsUnchanged: _awaitsUnchanged, hasRouteDown: _hasRouteDown, ...rest } = summary;
+  const flags = { ...(awaitsUnchanged && { awaitsUnchanged }), ...(hasRouteDown && { hasRouteDown }) };
+  return { ...rest, status, error, ...(fault && { fault }), ...flags };
 }
 
 export function isAtRest({ update }: Service): boolean {
@@ -250,6 +275,7 @@ export function dropHistoryOfEmptyStacks(tx: Transaction, changed: readonly Serv
 }
 
 type Summary = Omit<Revision['summary'], 'current' | 'images' | 'secrets' | 'configs'>;
+type Outcome = Pick<Summary, 'status' | 'error' | 'fault' | 'awaitsUnchanged' | 'hasRouteDown'>;
 type RevisionSpecs = Pick<Revision, 'services' | 'networks' | 'scaledReplicas'>;
 
 function summaryOf(

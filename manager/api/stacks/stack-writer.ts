@@ -9,6 +9,7 @@ import { parseDeployedChange } from '../objects/object-change.ts';
 import { rehearse } from '../objects/rehearse.ts';
 import {
   concludeRevision,
+  disproveRevision,
   isCurrent,
   recordRevision,
   servicesOfStack,
@@ -38,6 +39,7 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
     restore,
     record: recordRevision,
     conclude: concludeRevision,
+    disprove: disproveRevision,
     isCurrent,
     verify: verifyRevision,
     unverified: unverifiedServices,

@@ -106,9 +106,7 @@ function errorOfUnhealthy(view: View, stack: string, nowMs: number): string | un
   for (const service of view.lookup('SERVICE', 'stack', stack)) {
     const overdue = view.tasksOfService(service.id).find((task) => nowMs >= slowStartDeadline(task, service));
     if (overdue === undefined) continue;
-    // Leave out the advice to read the service's logs, which are removed with the copy.
-    const cause = overdue.status.error.replace(`; see \`tsctl service logs ${service.spec.name}\``, '');
-    return `its copy did not become healthy: ${service.spec.name}: ${cause}`;
+    return `its copy did not become healthy: ${service.spec.name}: ${overdue.status.error}`;
   }
   return undefined;
 }

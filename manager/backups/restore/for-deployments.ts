@@ -9,6 +9,7 @@ import {
   predatesRestore,
   restoreIdOf,
   type StackWriter,
+  errorOf,
 } from '../../deployments/index.ts';
 import type { Store, Transaction, View } from '../../store/index.ts';
 import type { Job } from '../../store/jobs.ts';
@@ -83,7 +84,7 @@ async function fail({ store, writer }: Ports, { id, requestId, status }: Deploym
     if (deployment === undefined || change === undefined) return;
     const verb = deployment.targetRevision !== 0 ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
     const message = `cannot ${verb} ${change.subject}: ${reason}; no data was replaced`;
-    const error = { code: 'failedPrecondition', message, taskId: '', serviceName: '' };
+    const error = errorOf('failedPrecondition', message);
     new DeploymentUpdate(tx, writer, deployment).apply({ type: 'report', results: [], warnings: [], error });
   }, status.actor);
 }

@@ -232,7 +232,7 @@ export class RestoreRun {
       () => '',
     );
     const subject = `the copy of ${name} that ${role === 'dump' ? 'loads' : 'writes'} the dump`;
-    const reason = (status?.error || status?.message || 'it has no task').replace(/; see `tsctl service logs .*/, '');
+    const reason = status?.error || status?.message || 'it has no task';
     return new LoaderError(
       'failedPrecondition',
       `${subject} ${event}: ${reason}${log ? `; its log ends with "${log}"` : ''}`,

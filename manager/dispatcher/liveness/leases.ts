@@ -11,6 +11,8 @@ import {
   outageTimingsOf,
 } from '../../../proto/model/cluster/outage.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
+import { describeFault } from '../../../proto/model/health/faults/fault.ts';
+import { faultFields } from '../../../proto/model/health/recorded-faults.ts';
 import { AppError, NotLeaderError } from '../../../proto/rpc/index.ts';
 import type { Store, View } from '../../store/index.ts';
 
@@ -161,7 +163,8 @@ export class Leases {
       await store.update((tx) => {
         const task = unfinished(tx.get('TASK', taskId));
         if (task === undefined || this.#isStopped) return;
-        const reason = { message: 'fenced', error: 'fenced: its lease expired' };
+        const fault = { kind: 'fenced', params: {} } as const;
+        const reason = { message: 'fenced', error: describeFault(fault), ...faultFields(fault) };
         tx.patch('TASK', taskId, {
           desiredState: task.desiredState === 'REMOVE' ? 'REMOVE' : 'SHUTDOWN',
           status: { ...task.status, ...reason, state: 'SHUTDOWN', healthy: false, atMs: clock.now() },

@@ -6,7 +6,8 @@ import { hasFailed, isServing } from '../../../proto/model/services/task-status.
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type ChangeEvent, type View } from '../../store/index.ts';
 import { nameOf, suggest, type Check, type Description, type Remedy } from '../check.ts';
-import { failureAdvice, isCrashing } from './services.ts';
+import { taskStep } from '../remedies/ways.ts';
+import { isCrashing } from './services.ts';
 
 /** Adds causes to the verdicts of a check whose subjects are services. */
 export function withCauses(check: Check): Check {
@@ -51,7 +52,10 @@ export function withFailedDependency(check: Check): Check {
         const failed = tasks.findLast(hasFailed);
         if (failed === undefined || (tasks.some(isServing) && !isCrashing(view, service))) continue;
         const cause = `${verdict.description.cause}; it needs ${service.spec.name}, which is failing`;
-        return { ...verdict, description: { ...verdict.description, cause, ...failureAdvice(service, failed) } };
+        return {
+          ...verdict,
+          description: { ...verdict.description, ...taskStep(cause, { view, service, task: failed }) },
+        };
       }
       return verdict;
     },

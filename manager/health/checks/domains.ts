@@ -1,6 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
-import { traceRemedy } from '../../../proto/model/health/task-advice.ts';
+import { logsRemedy, traceRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEqual, isGlobal, type Node, type Service } from '../../../proto/model/index.ts';
@@ -28,7 +28,7 @@ import type { Denials } from './denials.ts';
 import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
-import { faultOf, isCrashing, logsRemedy, routesText } from './services.ts';
+import { faultOf, isCrashing, routesText } from './services.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
 const anyNode = 'any';
@@ -229,6 +229,7 @@ function failing(
   {
     health,
     error,
+    kind,
     nodeIds = [],
     taskIds = [],
     links = [],
@@ -241,6 +242,7 @@ function failing(
     title,
     cause: error,
     remedy,
+    routeFault: kind,
     serviceIds: [id],
     nodeIds,
     suspectTaskIds: taskIds,

@@ -1,11 +1,11 @@
 import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { RouteFault } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { suggest, type Remedy } from '../check.ts';
-import { logsRemedy } from './services.ts';
 
 /**
  * The command for a task that accepts requests and never answers. Such a task seldom logs anything, and a restart repairs it. The restart

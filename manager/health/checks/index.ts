@@ -73,7 +73,7 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     ...requestChecks(ofDomains, pastStats, erring).map(withCauses),
     certificateFailed,
     certificateExpiring,
-    withFailedDependency(deployFailed),
+    withFailedDependency(deployFailed(probes)),
     updateFailed,
     deployStuck(),
     moveFailed(probes),

@@ -5,7 +5,8 @@ import { isGlobal, isWanted, optionsOf, type Service, type Task } from '../../..
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { commandOf, covered, durationText, flapMs, suggest, timeText, type Check, type Verdict } from '../check.ts';
-import { failureAdvice, faultOf, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
+import { taskStep } from '../remedies/ways.ts';
+import { faultOf, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
 /** A run that is shorter than this is never late, because starting a container can take that long. */
 const lateMsMin = 60_000;
@@ -153,7 +154,7 @@ function judgePace({ service, schedule, isOpen }: Job, completed: readonly Run[]
 }
 
 /** The verdict of `tasks-failing` on a scheduled job's failed runs. The problem lasts through later attempts, until one of them has succeeded. */
-export const judgeFailedRuns = ofScheduledJob((job) => {
+export const judgeFailedRuns = ofScheduledJob((job, view) => {
   const slots = [...Map.groupBy(job.tasks, slotOf).values()];
   const failures = slots.flatMap((tasks) => failureOf(tasks, job) ?? []);
   const failure = failures.find(({ untilMs }) => untilMs === undefined) ?? failures[0];
@@ -166,11 +167,11 @@ export const judgeFailedRuns = ofScheduledJob((job) => {
   const next = waits
     ? 'the job has been changed since'
     : `once that is corrected, repeat it with \`${commandOf(run)}\``;
+  const cause = isIdle ? `${reason}; ${next}` : reason;
   const description = {
     object: spec.name,
     title: `job ${spec.name} ${untilMs === undefined ? 'has failed' : 'fails in some of its runs'}`,
-    cause: isIdle ? `${reason}; ${next}` : reason,
-    ...(isIdle && waits ? { remedy: run } : failureAdvice(job.service, task)),
+    ...(isIdle && waits ? { cause, remedy: run } : taskStep(cause, { view, service: job.service, task })),
     serviceIds: [id],
   };
   return { state: 'failing', description, ...(untilMs !== undefined && { expiresAtMs: untilMs }) };

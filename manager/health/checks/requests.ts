@@ -12,7 +12,6 @@ import {
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isFinal, isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
-import { isConnectTimeout } from '../../../proto/model/legacy/error-kinds.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import { countRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
@@ -104,7 +103,8 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       : history.of(id, nowMs);
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
-    if (verdict.state === 'failing' && isConnectTimeout(verdict.description.cause)) timeouts.set(service.id, nowMs);
+    if (verdict.state === 'failing' && verdict.description.routeFault === 'ROUTE_FAULT_TIMEOUT')
+      timeouts.set(service.id, nowMs);
     // If tasks fail in other ways too, the domain's entry names the timeouts only part of the time.
     const isTimingOut = verdict.state === 'failing' && nowMs - (timeouts.get(service.id) ?? -Infinity) < timedOutMs;
     return (

@@ -2,7 +2,8 @@ import { isJob, isUpToDate, isWanted, type Service, type Task } from '../../../p
 import { stableRunMs } from '../../../proto/model/services/crash-loop.ts';
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import { covered, durationText, flapMs, timeText, type Check } from '../check.ts';
-import { failureAdvice, isCrashing, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
+import { taskStep } from '../remedies/ways.ts';
+import { isCrashing, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
 /** A replica restarts too often if this many of its tasks end within `windowMs`. */
 const restartsMin = 3;
@@ -41,11 +42,11 @@ export const restarting: Check = {
     const { last, spanMs, quietAtMs } = series;
     const { name } = service.spec;
     const reason = last.status.error || `it exited with code ${last.status.exitCode ?? 0}`;
+    const cause = `a replica ended ${restartsMin} times in ${durationText(spanMs)}, last at ${timeText(last.status.atMs)}: ${reason}`;
     const description = {
       object: name,
       title: `service ${name} keeps restarting`,
-      cause: `a replica ended ${restartsMin} times in ${durationText(spanMs)}, last at ${timeText(last.status.atMs)}: ${reason}`,
-      ...failureAdvice(service, last),
+      ...taskStep(cause, { view, service, task: last }),
       serviceIds: [id],
     };
     return { state: 'failing', description, expiresAtMs: quietAtMs };

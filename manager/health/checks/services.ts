@@ -1,30 +1,23 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
+import { deploymentFaultOf, updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
-import { hungCheckRemedy, wrongPortRemedy } from '../../../proto/model/health/task-advice.ts';
+import { tasksRemedy } from '../../../proto/model/health/task-advice.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isGlobal, isJob, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isWanted } from '../../../proto/model/services/task-state.ts';
-import { hasFailed, isActive, isFrozen, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
+import { hasFailed, isFrozen, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
 import { hasRecovered, isPaused } from '../../../proto/model/services/update-state.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
-import { deployAdvice, updateAdvice } from './release-advice.ts';
-import {
-  covered,
-  flapMs,
-  suggest,
-  unknown,
-  type Check,
-  type Description,
-  type Remedy,
-  type Verdict,
-} from '../check.ts';
+import { lastErrorOf } from '../remedies/evidence.ts';
+import type { Present, Probes } from '../remedies/index.ts';
+import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
+import { covered, flapMs, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
 
 export const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
 
@@ -81,35 +74,6 @@ function failedToStart({ status: { state, containerId, exitCode } }: Task): bool
   return state === 'REJECTED' || (state === 'FAILED' && containerId === '' && exitCode === undefined);
 }
 
-export function logsRemedy(service: string): Remedy {
-  return suggest('service logs', '--tail', '50', service);
-}
-
-/**
- * The command to suggest for a failed task. That is usually `service logs`, but a task that never started has no log, and a task that was killed for
- * lack of memory could not write the cause to its log.
- */
-export function failureRemedy({ spec }: Service, task: Task | undefined): Remedy {
-  const { name } = spec;
-  if (task !== undefined && failedToStart(task)) return suggest('service ps', '--no-trunc', name);
-  if (task === undefined || !ranOutOfMemory(task.status)) return logsRemedy(name);
-  const { memoryBytes } = task.spec.limits;
-  if (memoryBytes === 0) return suggest('node stats');
-  if (memoryBytes !== spec.task.limits.memoryBytes) return suggest('service ps', '--no-trunc', name);
-  return suggest('service update', '--limit-memory', `${2 * Math.ceil(memoryBytes / 2 ** 20)}M`, name);
-}
-
-/** `failureCommand`, and the task whose log has the cause. */
-export function failureAdvice(
-  service: Service,
-  task: Task | undefined,
-): Pick<Description, 'remedy' | 'logSource' | 'insteadOfLog'> {
-  const remedy = (task && wrongPortRemedy(service, task)) ?? failureRemedy(service, task);
-  if (task === undefined || remedy.kind !== 'service logs') return { remedy };
-  const insteadOfLog = hungCheckRemedy(service, task);
-  return { remedy, logSource: task.id, ...(insteadOfLog !== undefined && { insteadOfLog }) };
-}
-
 export const crashLoop: Check = {
   kind: 'crash-loop',
   // Delay the end of the problem, because a new spec resets the count of crashes and needs time to show whether it works.
@@ -128,11 +92,11 @@ export const crashLoop: Check = {
     }
     const failed = view.tasksOfService(id).filter(hasFailed);
     const last = failed.toSorted((a, b) => a.status.atMs - b.status.atMs).at(-1);
+    const cause = `a task failed ${crashLoopFailuresMin} or more times in a row${reasonText(last?.status)}`;
     const description = {
       object: name,
       title: `${isJob(mode) ? 'job' : 'service'} ${name} keeps failing${outageText(view, service)}`,
-      cause: `a task failed ${crashLoopFailuresMin} or more times in a row${reasonText(last?.status)}`,
-      ...failureAdvice(service, last),
+      ...taskStep(cause, { view, service, task: last }),
       serviceIds: [id],
       isCritical: true,
     };
@@ -196,20 +160,31 @@ function lastResult(view: View, stack: string): Deployment | undefined {
   });
 }
 
+/** The entry of a failed deployment, with the first remedy of its fault. */
+function describeFailed(
+  deployment: Deployment,
+  text: Pick<Description, 'title' | 'cause'>,
+  present: Present,
+): Description {
+  const {
+    status: { stack },
+    updatedAtMs: sinceMs,
+  } = deployment;
+  const error = lastErrorOf(deployment);
+  const entry = { object: stack, ...text, remedy: suggest('stack history', '--no-trunc', stack), stack, sinceMs };
+  return withStep(entry, error && deploymentFaultOf(error), { ...present, deployment });
+}
+
 /** An interrupted deploy is a problem only if it did not reach every service. Otherwise the services' updates say whether the stack works. */
 function judgeInterrupted(view: View, deployment: Deployment): Verdict {
-  const { status, blamedServices, updatedAtMs: sinceMs } = deployment;
+  const { status, blamedServices } = deployment;
   const { stack, error } = status;
   if (blamedServices.length === 0) return { state: 'ok', cause: 'a later deploy has updated the stack' };
   const cause =
     `another client's change to ${error?.serviceName} cancelled the deploy before it reached ${blamedServices.join(', ')}; ` +
     'deploy again to finish the release, which overwrites that change';
   const title = `the deploy of stack ${stack} was cancelled and left it partly updated`;
-  const remedy = suggest('stack history', '--no-trunc', stack);
-  return {
-    state: 'failing',
-    description: { object: stack, title, remedy, ...deployAdvice(view, deployment, cause), stack, sinceMs },
-  };
+  return { state: 'failing', description: describeFailed(deployment, { title, cause }, { view }) };
 }
 
 function failureOf(view: View, { status: { stack, error, rollback, revision } }: Deployment): string | undefined {
@@ -281,13 +256,11 @@ function judgeCaughtUp(view: View, deployment: Deployment, late: readonly Servic
   }
   if (!hadMoreSteps) return { state: 'ok', cause: `the release went live after all: the update of ${names} completed` };
   const cause = `the update of ${names} has completed since, but the deploy stopped before its remaining steps; deploy again to finish the release`;
-  const advice = deployAdvice(view, deployment, cause);
-  const remedy = suggest('stack history', '--no-trunc', stack);
   const title = `the deploy of stack ${stack} failed`;
-  return {
-    state: 'failing',
-    description: { object: stack, title, cause, remedy, ...(advice.wait !== undefined && advice), stack, sinceMs },
-  };
+  const description = describeFailed(deployment, { title, cause }, { view });
+  // The remedies are those of services that were late, and these work by now.
+  const plain = { object: stack, title, cause, remedy: suggest('stack history', '--no-trunc', stack), stack, sinceMs };
+  return { state: 'failing', description: description.wait === undefined ? plain : description };
 }
 
 /** The services for which a deploy has failed, if it changed nothing and only found them down, although their revision had worked. */
@@ -312,34 +285,7 @@ function isRepaired({ update }: Service): boolean {
   );
 }
 
-/** A task of the service that runs, but is not ready for a reason that its log does not show. */
-function unreadyTaskOf(view: View, service: Service): Task | undefined {
-  const { kind, task } = faultOf(view, service, 0) ?? {};
-  if (kind !== 'unready' || task === undefined) return undefined;
-  return (wrongPortRemedy(service, task) ?? hungCheckRemedy(service, task)) === undefined ? undefined : task;
-}
-
-/** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
-function evidenceOf(view: View, { status, blamedServices }: Deployment): Pick<Description, 'remedy' | 'logSource'> {
-  const { taskId = '', serviceName = '', code } = { ...(status.rollback?.error ?? status.error) };
-  const named = serviceName || (blamedServices[0] ?? '');
-  const service = servicesOf(view, status.stack).find(({ spec }) => spec.name === named);
-  const logSource = taskId === '' ? {} : { logSource: taskId };
-  if (service === undefined) return { remedy: suggest('stack history', '--no-trunc', status.stack), ...logSource };
-  const task = view.get('TASK', taskId);
-  // Give the advice of the service's own entry, so that one incident has one command.
-  const faulty = task !== undefined && hasFailed(task) ? task : unreadyTaskOf(view, service);
-  if (faulty !== undefined) {
-    const { insteadOfLog, ...advice } = failureAdvice(service, faulty);
-    return { ...advice, remedy: insteadOfLog ?? advice.remedy };
-  }
-  const hasNoLog = view.tasksOfService(service.id).some((one) => isActive(one) && one.status.containerId === '');
-  // A task that was only late, as when it waited for a node, has logged nothing about that. `stack wait` repeats the deploy's report.
-  if (!hasNoLog && taskId === '' && code === 'timeout') return { remedy: suggest('stack wait', status.stack) };
-  return { remedy: hasNoLog ? suggest('service ps', '--no-trunc', named) : logsRemedy(named), ...logSource };
-}
-
-export const deployFailed: Check = {
+export const deployFailed = (probes: Probes): Check => ({
   kind: 'deploy-failed',
   subjects: (view) => view.list('DEPLOYMENT').map(({ status }) => status.stack),
   affected({ kind, action, object, previous }) {
@@ -383,19 +329,10 @@ export const deployFailed: Check = {
     const isUndone = rollback !== undefined && rollback.error === undefined;
     const kind = last.status.error === undefined ? 'rollback' : 'deploy';
     const title = `the ${kind} of stack ${stack} failed${isUndone ? ' and was rolled back' : ''}`;
-    const advice = deployAdvice(view, last, cause);
-    const description = {
-      object: stack,
-      title,
-      ...evidenceOf(view, last),
-      ...advice,
-      stack,
-      sinceMs: last.updatedAtMs,
-      isHarmless: isUndone,
-    };
-    return { state: 'failing', description };
+    const description = { ...describeFailed(last, { title, cause }, { view, probes }), isHarmless: isUndone };
+    return { state: 'failing', description, ...(!isUndone && { expiresAtMs: nowMs + stepRecheckMs }) };
   },
-};
+});
 
 /** Detects a failed rolling update that no deploy waits for, as after `service update` or `stack deploy --detach`. */
 export const updateFailed: Check = {
@@ -411,7 +348,7 @@ export const updateFailed: Check = {
   judge(view, id) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
-    const { state, message, failure, startedAtMs } = service.update;
+    const { state, message, failure } = service.update;
     const cause = isPaused(state) ? message : failure;
     if (cause === undefined) {
       const isDone = state === 'UPDATE_COMPLETED' || state === 'ROLLBACK_COMPLETED';
@@ -419,12 +356,9 @@ export const updateFailed: Check = {
     }
     if (isReportedByDeploy(view, service)) return unknown;
     const { name } = service.spec;
-    const failed = view.tasksOfService(id).find((task) => hasFailed(task) && task.createdAtMs >= startedAtMs);
-    const advice = { ...failureAdvice(service, failed), ...updateAdvice(view, service, cause) };
-    return {
-      state: 'failing',
-      description: { object: name, title: `the update of service ${name} failed`, ...advice, serviceIds: [id] },
-    };
+    const title = `the update of service ${name} failed`;
+    const entry = { object: name, title, cause, remedy: tasksRemedy(name), serviceIds: [id] };
+    return { state: 'failing', description: withStep(entry, updateFaultOf(service.update), { view, service }) };
   },
 };
 

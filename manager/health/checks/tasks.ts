@@ -8,10 +8,10 @@ import type { View } from '../../store/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
 import { covered, flapMs, suggest, type Check, type Description } from '../check.ts';
 import type { Probes } from '../remedies/index.ts';
-import { stepRecheckMs, withStep } from '../remedies/ways.ts';
+import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
 import { downNodeAmong } from './host-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
-import { allServices, failureAdvice, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
+import { allServices, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
 
 /**
  * How soon a task that is not ready is listed as a problem. The delay is short, because the agent has already given the task time to start.
@@ -50,8 +50,7 @@ export const tasksFailing = (probes: Probes): Check => ({
       title: isJob(mode)
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
-      cause: fault.cause,
-      ...repairOf(service, fault),
+      ...repairOf(view, service, fault),
       causedBy,
       serviceIds: [id],
       isCritical: readyTasks === 0 && !isJob(mode),
@@ -90,11 +89,15 @@ function causesOf(view: View, { kind, task }: SlotFault, wait: Fault | undefined
   ];
 }
 
-function repairOf(service: Service, { kind, task, resume }: SlotFault): Pick<Description, 'remedy' | 'logSource'> {
-  if (resume !== undefined) return { remedy: resume };
+function repairOf(
+  view: View,
+  service: Service,
+  { kind, task, cause, resume }: SlotFault,
+): Pick<Description, 'cause' | 'remedy' | 'logSource'> {
+  if (resume !== undefined) return { cause, remedy: resume };
   if (task.status.state === 'COMPLETE')
-    return { remedy: suggest('service update', '--force', service.spec.name), logSource: task.id };
+    return { cause, remedy: suggest('service update', '--force', service.spec.name), logSource: task.id };
   return kind === 'unplaced' || kind === 'node-down'
-    ? { remedy: suggest('service ps', '--no-trunc', task.serviceName) }
-    : failureAdvice(service, task);
+    ? { cause, remedy: suggest('service ps', '--no-trunc', task.serviceName) }
+    : taskStep(cause, { view, service, task });
 }

@@ -3,6 +3,7 @@ import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { ClosedPorts } from '../../../proto/gen/tallship/v1/ClosedPorts.ts';
 import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
 import { portProblemOf, publishedOf, startMsMax } from '../../../proto/model/health/port-problem.ts';
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
@@ -10,7 +11,7 @@ import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, suggest, type Check, type Description, type Verdict } from '../check.ts';
 import type { ProxyReports } from '../checks/domains.ts';
 import { memberOf } from '../checks/nodes.ts';
-import { logsRemedy, serviceOf, serviceRemoved } from '../checks/services.ts';
+import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import type { ProblemKind } from '../kinds.ts';
 
 /** How long an audit counts. Every flow report repeats the latest one. */

@@ -1,4 +1,5 @@
 /** Detects services whose connections or DNS lookups keep failing. */
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
@@ -7,7 +8,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
 import { covered, flapMs, suggest, type Check, type Description, type Remedy, type Verdict } from '../check.ts';
 import { startRemedy } from '../checks/causes.ts';
-import { logsRemedy, serviceOf, serviceRemoved } from '../checks/services.ts';
+import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import type { DnsServerCheck } from './dns-servers.ts';
 import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
 import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';

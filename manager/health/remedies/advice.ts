@@ -1,5 +1,6 @@
 import type { Fault, FaultKind } from '../../../proto/model/health/faults/fault.ts';
 import type { Remedy } from '../../../proto/model/health/remedy.ts';
+import type { Step } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Node, Service, Task } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import type { SignOfLife } from '../host-probes.ts';
@@ -22,21 +23,11 @@ export interface Present {
   readonly deployment?: Deployment | undefined;
 }
 
-/** A remedy, and what the user must know to use it. */
-export interface Advice {
-  readonly remedy: Remedy;
-  /** A clause that is appended to the cause, such as what the command gives up, or a step that is no command. */
-  readonly hint?: string;
+export interface Advice extends Step {
   /** What the cluster is doing, if it repairs the fault by itself. `remedy` then shows the progress. */
   readonly wait?: string;
-  /** The ID of the task whose log probably has the cause. */
-  readonly logSource?: string;
-  /** What the command achieves, such as `give up the data`. Only a remedy that has it is listed among the ways out. */
-  readonly purpose?: string;
   /** The commands to run before `remedy`. */
   readonly before?: readonly Remedy[];
-  /** A way out that takes no command, such as `bring it back`. */
-  readonly manual?: string;
   /** What prevents other ways out. */
   readonly caveats?: readonly string[];
 }

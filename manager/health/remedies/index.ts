@@ -4,11 +4,18 @@ import type { Advice, Present, Remedies } from './advice.ts';
 import { dataRemedies } from './data.ts';
 import { nodeRemedies } from './nodes.ts';
 import { operationRemedies } from './operations.ts';
+import { releaseRemedies } from './releases.ts';
 import { taskRemedies } from './tasks.ts';
 
 export type { Advice, Present, Probes } from './advice.ts';
 
-const remedies: Remedies = { ...nodeRemedies, ...dataRemedies, ...operationRemedies, ...taskRemedies };
+const remedies: Remedies = {
+  ...nodeRemedies,
+  ...dataRemedies,
+  ...operationRemedies,
+  ...taskRemedies,
+  ...releaseRemedies,
+};
 
 /** The remedies for a fault, best first: those that repair it, and then those that show its cause. This is a pure function. */
 export function remediesOf(fault: Fault, present: Present): readonly Advice[] {

@@ -1,10 +1,13 @@
 /** Renders remedies: the first one as the step of an entry, and all of them as the ways out that a table or a waiting command shows. */
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
+import { deploymentFaultOf, taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { commandOf } from '../../../proto/model/health/remedy.ts';
-import type { Task } from '../../../proto/model/index.ts';
+import { describeNextSteps, logsRemedy } from '../../../proto/model/health/task-advice.ts';
+import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
 import { endWithAdvice, type Description } from '../check.ts';
 import type { Advice, Present } from './advice.ts';
+import { lastErrorOf } from './evidence.ts';
 import { remediesOf } from './index.ts';
 
 /** How often an entry with a step is judged again, because no event of its own subject tells of a probe's result or a new backup. */
@@ -13,9 +16,34 @@ export const stepRecheckMs = 5000;
 /** Gives an entry the first remedy of its fault. The entry keeps its own if the fault has none. */
 export function withStep(description: Description, fault: Fault | undefined, present: Present): Description {
   const [step] = fault === undefined ? [] : remediesOf(fault, present);
-  if (step === undefined) return description;
-  const { remedy, hint, wait } = step;
-  return { ...description, cause: endWithAdvice(description.cause, hint), remedy, ...(wait !== undefined && { wait }) };
+  return step === undefined ? description : { ...description, ...entryFields(description.cause, step) };
+}
+
+type EntryFields = Pick<Description, 'cause' | 'remedy' | 'wait' | 'logSource' | 'insteadOfLog'>;
+
+function entryFields(cause: string, { remedy, hint, wait, logSource, insteadOfLog }: Advice): EntryFields {
+  return {
+    cause: endWithAdvice(cause, hint),
+    remedy,
+    ...(wait !== undefined && { wait }),
+    ...(logSource !== undefined && { logSource }),
+    ...(insteadOfLog !== undefined && { insteadOfLog }),
+  };
+}
+
+/** The cause and the step of an entry about a task that has failed or is not ready. A task without a known fault has only its log. */
+export function taskStep(cause: string, present: Present & { readonly service: Service }): EntryFields {
+  const { service, task } = present;
+  const fault = task && taskFaultOf(task.status);
+  const log = { remedy: logsRemedy(service.spec.name), ...(task && { logSource: task.id }) };
+  const [step = log] = fault === undefined ? [] : remediesOf(fault, present);
+  return entryFields(cause, step);
+}
+
+/** The lines with which a client ends a deployment that has failed. */
+export function nextStepsOf(deployment: Deployment, present: Present): string[] {
+  const error = lastErrorOf(deployment);
+  return describeNextSteps(error ? remediesOf(deploymentFaultOf(error), { ...present, deployment }) : []);
 }
 
 function describeWay({ purpose, before = [], remedy, hint }: Advice): string[] {

@@ -1,4 +1,5 @@
 /** Detects a service for which a deploy or an update waits without any progress. The deploy itself fails only at its timeout. */
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { judge, progressProblem } from '../../../proto/model/services/convergence.ts';
@@ -8,7 +9,7 @@ import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
 import { doubtMsMax, isWatchingRequests } from '../../orchestrator/index.ts';
 import { describeJobWait, isJobTask, type View } from '../../store/index.ts';
 import { suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
-import { allServices, logsRemedy, serviceRemoved } from '../checks/services.ts';
+import { allServices, serviceRemoved } from '../checks/services.ts';
 import { minuteMs, risk, riskDelays } from './risk.ts';
 
 /** How long a service may make no progress, in addition to the waits that its spec asks for. */

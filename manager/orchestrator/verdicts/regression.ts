@@ -119,7 +119,7 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const check = (task: Task): ReturnType<RegressionCheck> => {
     if (isRerouting(task)) return { isFinal: false };
     const cause = regressionOf(service, task, { old, baseline }, proxies());
-    if (cause !== undefined) return { cause, isFinal: plan.isDue(startEndOf(task), nowMs) };
+    if (cause !== undefined) return { cause, isOfProbe: true, isFinal: plan.isDue(startEndOf(task), nowMs) };
     const isProbing = (old.length > 0 || baseline !== undefined) && awaitsVerdict([task], proxies());
     return visitors(task) ?? (isProbing || isUnheard() ? { isFinal: false } : undefined);
   };

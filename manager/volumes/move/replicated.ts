@@ -5,7 +5,7 @@ import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { VolumeMove } from '../../../proto/model/index.ts';
 import { copiesLabel } from '../../../proto/model/data/replication-options.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { failedToPull } from '../../../proto/model/legacy/error-kinds.ts';
+import { stepFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
@@ -76,7 +76,8 @@ function withLoadAdvice(
   { from, to }: { readonly from: string; readonly to: string },
 ): unknown {
   if (!(error instanceof AppError)) return error;
-  const image = images.find((one) => !one.includes('@') && failedToPull(error.message, one));
+  const fault = stepFaultOf(error);
+  const image = images.find((one) => !one.includes('@') && fault?.kind === 'pull-failed' && fault.params.image === one);
   if (image === undefined) return error;
   const copy = `${tsctl('save', '--node', from, image)} | ${tsctl('load', '--node', to)}`;
   return new AppError(error.code, `${error.message}; before you repeat the move, copy the image with \`${copy}\``, {

@@ -4,14 +4,17 @@ import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
 import type { TaskObstacle } from '../../gen/tallship/v1/TaskObstacle.ts';
 import type { TaskStatus } from '../../gen/tallship/v1/TaskStatus.ts';
 import type { UpdateStatus } from '../../gen/tallship/v1/UpdateStatus.ts';
+import type { AppError } from '../../rpc/error.ts';
 import {
   legacyDeploymentFault,
   legacyReleaseFault,
   legacyRevisionFault,
+  legacyStepFault,
   legacyTaskFault,
 } from '../legacy/fault-wording.ts';
 import { isEqual } from '../index.ts';
 import { isPaused } from '../services/update-state.ts';
+import { FaultError } from './fault-error.ts';
 import { knownFault, type Fault, type FaultKind } from './faults/fault.ts';
 
 /** Why a task waits, is not ready or has failed. */
@@ -29,8 +32,21 @@ export function deploymentFaultOf(error: DeploymentError): Fault {
   return knownFault(error.fault) ?? legacyDeploymentFault(error);
 }
 
-export function revisionFaultOf(summary: Pick<StackRevision, 'error' | 'fault'>): Fault | undefined {
-  return summary.error === '' ? undefined : (knownFault(summary.fault) ?? legacyRevisionFault(summary));
+export function revisionFaultOf(summary: Pick<StackRevision, 'error' | 'fault' | 'hasRouteDown'>): Fault | undefined {
+  return knownFault(summary.fault) ?? legacyRevisionFault(summary);
+}
+
+/** The fault with which a step on a node has failed. */
+export function stepFaultOf(error: AppError): Fault | undefined {
+  return error instanceof FaultError ? error.fault : legacyStepFault(error.message);
+}
+
+/** The fault of a release that has failed because of `source`, which is the fault of one of its tasks or of a service's update. */
+export function releaseFault(detail: string, source: Fault | undefined, { isLate = false } = {}): Fault {
+  if (source?.kind === 'requests-failed' || source?.kind === 'route-down')
+    return { kind: source.kind, params: { detail } };
+  const cause = source?.kind === 'tasks-failed' ? source.params.cause : (source?.kind ?? '');
+  return { kind: isLate ? 'not-converged' : 'tasks-failed', params: { detail, cause } };
 }
 
 /** The kinds that released programs know as a task's `obstacle`. */

@@ -1,9 +1,9 @@
 /** Pure functions that explain why the slots of a service are not serving. */
-import { obstacleOf } from '../legacy/error-kinds.ts';
 import { describeCrashLoop } from '../services/crash-loop.ts';
 import type { Node, Task } from '../objects.ts';
 import { compareTaskStates } from '../services/task-state.ts';
 import { hasFailed, isActive, isFrozen, isHeld, isServing, isUnplaced, slotOf } from '../services/task-status.ts';
+import { taskFaultOf } from './recorded-faults.ts';
 import { suggestOn, type Remedy } from './remedy.ts';
 
 export interface SlotFault {
@@ -77,7 +77,7 @@ export function presentFault(task: Task, { nodeOf, isJob }: Partial<Context> = {
     kind: 'unready',
     cause: error || (isExiting ? 'its container is stopping' : 'its health check fails'),
     task,
-    isPortWrong: obstacleOf(task.status) === 'OBSTACLE_WRONG_PORT',
+    isPortWrong: taskFaultOf(task.status)?.kind === 'port-wrong',
     ...(isFrozen(task) && {
       resume: suggestOn(host, isHeld(task) ? 'start' : 'unpause', task.status.containerId.slice(0, 12)),
     }),

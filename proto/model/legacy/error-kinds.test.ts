@@ -32,5 +32,7 @@ test('without a field, the wording of the releases is recognized', () => {
     routeFaultKindOf(undefined, 'the proxy cannot connect to port 80: connection refused'),
     'ROUTE_FAULT_REFUSED',
   );
+  const timeout = 'the proxy cannot connect to port 80: connection timed out';
+  assert.equal(routeFaultKindOf('ROUTE_FAULT_OTHER', timeout), 'ROUTE_FAULT_TIMEOUT');
   assert.equal(routeFaultKindOf(undefined, 'the task responds with HTTP 502'), 'ROUTE_FAULT_OTHER');
 });

@@ -6,6 +6,7 @@ import type { DeploymentError } from '../../gen/tallship/v1/DeploymentError.ts';
 import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
 import type { TaskStatus } from '../../gen/tallship/v1/TaskStatus.ts';
 import type { Fault, FaultKind } from '../health/faults/fault.ts';
+import { hadRouteDown } from './error-kinds.ts';
 
 /** A pattern's named groups are the parameters of its kind. The first match counts. */
 type Wording = readonly (readonly [FaultKind, RegExp])[];
@@ -34,6 +35,7 @@ const taskWording: Wording = [
   ['host-shut-down', /^stopped by a host shutdown/],
   ['fenced', /^fenced: /],
   ['migration-failed', /^(?<error>.*); the hooks are not retried until the next (?<until>deploy|run)$/s],
+  ['hook-failed', /^(?<error>(?:pre|post)_start hook(?: \d+)?(?: \(\S*\))? exited with code .*)$/s],
   [
     'pull-failed',
     /^(?<error>.*?cannot pull "(?<image>[^"]*)".*?)(?<login>; the service's login may have expired.*)?$/s,
@@ -70,6 +72,11 @@ export function legacyTaskFault(status: TaskStatus): Fault | undefined {
   return { kind: hasRun ? 'aborted' : 'start-failed', params: { error } };
 }
 
+/** The fault in the error of a node's step. */
+export function legacyStepFault(message: string): Fault | undefined {
+  return match(taskWording, message);
+}
+
 /** The fault of an update, from its `message` or `failure`. */
 export function legacyReleaseFault(detail: string): Fault {
   if (detail.includes('failed on the new version')) return { kind: 'requests-failed', params: { detail } };
@@ -82,8 +89,10 @@ export function legacyDeploymentFault({ code, message: detail }: DeploymentError
   return code === 'timeout' ? { ...fault, kind: 'not-converged' } : { kind: 'step-failed', params: { detail } };
 }
 
-export function legacyRevisionFault({ error }: Pick<StackRevision, 'error'>): Fault {
-  if (error === 'a domain was down or unchecked after the deploy') return { kind: 'routes-unproven', params: {} };
+export function legacyRevisionFault(summary: Pick<StackRevision, 'error' | 'hasRouteDown'>): Fault | undefined {
+  const { error } = summary;
+  if (hadRouteDown(summary)) return { kind: 'routes-unproven', params: {} };
+  if (error === '') return undefined;
   const [, service, how] = /^(.*) (failed repeatedly|crashed soon) after the deploy$/.exec(error) ?? [];
   if (service === undefined) return legacyReleaseFault(error);
   return { kind: 'crashed-after-deploy', params: { service, pattern: how === 'crashed soon' ? 'early' : 'loop' } };

@@ -4,6 +4,7 @@
  */
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import { isEqual } from '../equal.ts';
+import { taskFaultOf } from '../health/recorded-faults.ts';
 import { label } from '../labels/table.ts';
 import type { Labels } from '../labels/types.ts';
 import type { Service, Task } from '../objects.ts';
@@ -92,7 +93,7 @@ export function rolesOfRemainingHooks({ labels }: Task): string[] {
 
 /** Whether a task's migration has exited with an error. As in Compose, only a user's command runs it again. */
 export function hasFailedMigration(task: Task): boolean {
-  return task.status.obstacle === 'OBSTACLE_MIGRATION_FAILED' && isWanted(task);
+  return task.status.state === 'FAILED' && isWanted(task) && taskFaultOf(task.status)?.kind === 'migration-failed';
 }
 
 /** Whether a task's failed migration keeps the service's present spec from starting. A deploy or an update gives the spec a new version. */

@@ -3,8 +3,9 @@
  * a task that had finished starting fails its update. Any other crash may be part of the start, as when the app's database is not up yet,
  * and holds the release until the task's replacement has clearly outlived it.
  */
+import type { FaultKind } from '../health/faults/fault.ts';
+import { taskFaultOf } from '../health/recorded-faults.ts';
 import { isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../index.ts';
-import { endedWithHost } from '../legacy/error-kinds.ts';
 import { reasonOf } from './convergence.ts';
 import { stableRunMs } from './crash-loop.ts';
 import { monitorOf } from './monitor-period.ts';
@@ -17,9 +18,11 @@ const outliveFactor = 2;
 /** How long after a release a crash is blamed on it. A later crash likely has another cause. */
 const blameMs = 300_000;
 
+const ofHost: ReadonlySet<FaultKind | undefined> = new Set(['host-went-down', 'host-shut-down', 'fenced']);
+
 /** Whether a task has failed while it was meant to run, and not because of its host. */
 export function hasCrashed(task: Task): boolean {
-  return task.status.state === 'FAILED' && isWanted(task) && !endedWithHost(task.status);
+  return task.status.state === 'FAILED' && isWanted(task) && !ofHost.has(taskFaultOf(task.status)?.kind);
 }
 
 /** How long an ended task ran after it became healthy. */

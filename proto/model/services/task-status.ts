@@ -1,3 +1,4 @@
+import { taskFaultOf } from '../health/recorded-faults.ts';
 import type { Task } from '../objects.ts';
 import { compareTaskStates, isFinal } from './task-state.ts';
 
@@ -28,12 +29,13 @@ export function isFailingCheck({ status }: Task): boolean {
 
 /** Whether the task's container is paused, as it is during `tsctl commit`, or held. Such a task also counts as failing its check. */
 export function isFrozen({ status }: Task): boolean {
-  return status.obstacle === 'OBSTACLE_PAUSED';
+  const kind = taskFaultOf(status)?.kind;
+  return !isFinal(status.state) && (kind === 'paused' || kind === 'held');
 }
 
 /** Whether the task's container was stopped, and the task waits for a command to start it. */
 export function isHeld({ status }: Task): boolean {
-  return status.held === true;
+  return !isFinal(status.state) && taskFaultOf(status)?.kind === 'held';
 }
 
 /** When a task began to fail its check. A pause does not change the state, so the task's last change stands for its start. */

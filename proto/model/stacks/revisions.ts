@@ -1,11 +1,12 @@
 import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
-import { crashedAfterDeploy, hadRouteDown } from '../legacy/error-kinds.ts';
+import type { FaultKind } from '../health/faults/fault.ts';
+import { revisionFaultOf } from '../health/recorded-faults.ts';
 
 /** A stack's revisions, oldest first. */
 export type Revisions = readonly StackRevision[];
 
-/** The `error` of a revision that stays unverified because a domain was down or unchecked (`hasRouteDown`). */
-export const routeDownError = 'a domain was down or unchecked after the deploy';
+/** The faults that speak against an unverified revision itself. Others say only why its deploy did not finish. */
+const disproofs: ReadonlySet<FaultKind | undefined> = new Set(['routes-unproven', 'crashed-after-deploy']);
 
 /** Whether the services that the revision changed were seen to be healthy. */
 export function isVerified({ status, awaitsUnchanged }: StackRevision): boolean {
@@ -17,7 +18,7 @@ export function lastWorking(revisions: Revisions): StackRevision | undefined {
   return (
     revisions.findLast(isVerified) ??
     revisions.findLast(
-      (revision) => revision.status === 'unverified' && !hadRouteDown(revision) && !crashedAfterDeploy(revision),
+      (revision) => revision.status === 'unverified' && !disproofs.has(revisionFaultOf(revision)?.kind),
     )
   );
 }

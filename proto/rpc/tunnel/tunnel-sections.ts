@@ -1,5 +1,7 @@
 /** Divides a tunnel into sections, each closed by a frame with `end`. */
 import type { TunnelFrame, TunnelFrameInput } from '../../gen/tallship/v1/TunnelFrame.ts';
+import { FaultError } from '../../model/health/fault-error.ts';
+import { knownFault } from '../../model/health/faults/fault.ts';
 import { AppError } from '../error.ts';
 
 const frameBytesMax = 256 * 1024;
@@ -11,6 +13,8 @@ const sectionBytesMax = 128 << 20;
 export async function* readSectionFrames(frames: AsyncIterator<TunnelFrame>): AsyncGenerator<TunnelFrame> {
   for (let next = await frames.next(); next.done !== true; next = await frames.next()) {
     const { end, error } = next.value;
+    const fault = knownFault(next.value.fault);
+    if (fault !== undefined) throw new FaultError('failedPrecondition', fault, { message: error });
     if (error !== '') throw new AppError('failedPrecondition', error);
     yield next.value;
     if (end) return;

@@ -219,11 +219,11 @@ describe('a held container', () => {
     await site.settle(120_000);
     const { id, status } = site.task('db');
     assert.deepEqual([id, status.obstacle, site.container('db')?.status], [task.id, 'OBSTACLE_PAUSED', 'exited']);
-    assert.equal(status.held, true);
+    assert.equal(status.fault?.kind, 'held');
     assert.equal(await site.docker('start', task), '');
     await site.settle();
     assert.deepEqual([site.task('db').id, site.task('db').status.healthy], [task.id, true]);
-    assert.equal(site.task('db').status.held, undefined);
+    assert.equal(site.task('db').status.fault, undefined);
   });
 
   // An earlier release stores a label that it does not know.

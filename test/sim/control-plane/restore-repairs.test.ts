@@ -63,6 +63,49 @@ const app = (image: string, volumes = ['data:/data'], deploy: object = {}): obje
 });
 const givesUp = { restart_policy: { condition: 'on-failure', max_attempts: 1 } };
 
+describe('if the previous release fails on the data', { concurrency: 4 }, () => {
+  const restore = /run: tsctl (backup restore .*)/;
+
+  it('every view names the last backup from before the bad release, and that repairs the stack', async (t) => {
+    const shop = await start(t, app('first'));
+    await shop.deploy(app('app'));
+    shop.fill('newer');
+    await shop.cluster.backUp();
+    await shop.clock.advance(10_000);
+    await shop.deploy(app('bad'), 1);
+    await shop.cluster.backUp();
+    const [, command = assert.fail()] = restore.exec(await shop.run('stack rollback', 7)) ?? [];
+    await shop.clock.advance(200_000);
+    const entry = shop.notified.problems().find(({ kind }) => kind === 'deploy-failed');
+    assert.deepEqual([entry?.command, entry?.remedy?.losesData], [`tsctl ${command}`, true]);
+    const status = await shop.run('stack status shop');
+    assert.equal(restore.exec(status)?.[1], command, status);
+    assert.doesNotMatch(status, /tsctl (stack|service) rollback/);
+    await shop.run(command);
+    assert.equal(shop.read(), 'newer');
+    await shop.expectQuiet();
+  });
+
+  it('a service that has rolled itself back gets the same remedy', async (t) => {
+    const policy = { update_config: { failure_action: 'rollback' } };
+    const shop = await start(t, app('app', undefined, policy));
+    await shop.deploy(app('bad', undefined, policy), 1);
+    await shop.clock.advance(100_000);
+    const status = await shop.run('stack status shop');
+    await shop.run(restore.exec(status)?.[1] ?? assert.fail(status));
+    assert.equal(shop.read(), 'old');
+    await shop.expectQuiet();
+  });
+
+  it('no restore is suggested if the rollback has failed before its program ran', async (t) => {
+    const shop = await start(t, app('app'));
+    await shop.deploy(app('bad'), 1);
+    shop.cluster.data.sim.fate = () => 'REJECTED';
+    assert.doesNotMatch(await shop.run('stack rollback', 7), /restore/);
+    assert.doesNotMatch(await shop.run('stack status shop'), /restore/);
+  });
+});
+
 describe('a restore ends', { concurrency: 4 }, () => {
   for (const [what, mount, subject, deploy] of [
     ['a stack', 'data:/data', '--stack shop', {}],

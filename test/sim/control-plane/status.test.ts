@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { judgePort } from '../../../agent/worker/port-wait.ts';
+import { faultStatus } from '../../../agent/worker/run-status.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { timelineOf } from '../../../manager/api/health/timeline.ts';
 import { maintenanceNotes } from '../../../manager/health/index.ts';
@@ -382,8 +383,10 @@ test('the next command depends on whether requests reach the application, and on
 test('a task that listens on another port than the label says is not referred to its log', async (t) => {
   const { cluster, notified, id, change, attach } = await start(t);
   const [task = assert.fail()] = cluster.tasks(id);
-  const { reason: error } = judgePort(80, [{ port: 81, loopback: false }], 0) ?? assert.fail();
-  await change((tx) => tx.patch('TASK', task.id, { status: { ...task.status, error, healthy: false } }));
+  const { fault } = judgePort(80, [{ port: 81, loopback: false }], 0) ?? assert.fail();
+  await change((tx) =>
+    tx.patch('TASK', task.id, { status: { ...task.status, ...faultStatus(fault), healthy: false } }),
+  );
   await notified.expectListed(5000, ['tasks-failing web']);
   assert.equal(notified.problems()[0]?.command, 'tsctl network trace https://shop.test');
   const cli = await attach();

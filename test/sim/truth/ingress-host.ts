@@ -134,7 +134,7 @@ export class IngressHost {
     if (typeof target === 'string') {
       await sleep(clock, target === 'timeout' ? 2000 : 1, signal);
       const reason = `the proxy cannot connect to port ${port}: connection ${target === 'timeout' ? 'timed out' : target}`;
-      return { failure: { kind: 'unreachable', reason, isRefused: target === 'refused' } };
+      return { failure: { kind: 'unreachable', reason, connection: target } };
     }
     const response = this.#applications.respond(target, 'page');
     await sleep(clock, response?.durationMs ?? 20_000, signal);

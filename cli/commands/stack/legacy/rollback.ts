@@ -9,11 +9,11 @@ import type { Context } from '../../../context.ts';
 import { withEnding } from '../../../converge/rollout-error.ts';
 import { waitForServices } from '../../../converge/wait.ts';
 import { loadStack } from '../deploy/changes.ts';
-import { retryAdvice } from '../follow.ts';
 import { waitOptionsOf, type RevisionFlags } from '../revision-flags.ts';
 import { waitUntilGone } from '../../shared/remove-objects.ts';
 import type { Report } from '../report.ts';
 import { requireHistory } from '../revisions.ts';
+import { retryAdvice } from './next-steps.ts';
 import { recordRevision, tryRecordRevision } from './record.ts';
 
 /** Finds the revision that a rollback restores. If `number` is 0, that is the last earlier revision that worked. */

@@ -6,6 +6,7 @@ import type { StackChangeInput as _tallship_v1_StackChangeInput, StackChange as 
 import type { DeploymentErrorInput as _tallship_v1_DeploymentErrorInput, DeploymentError as _tallship_v1_DeploymentError } from '../../tallship/v1/DeploymentError.ts';
 import type { RollbackStatusInput as _tallship_v1_RollbackStatusInput, RollbackStatus as _tallship_v1_RollbackStatus } from '../../tallship/v1/RollbackStatus.ts';
 import type { WaitProgressInput as _tallship_v1_WaitProgressInput, WaitProgress as _tallship_v1_WaitProgress } from '../../tallship/v1/WaitProgress.ts';
+import type { NextStepsInput as _tallship_v1_NextStepsInput, NextSteps as _tallship_v1_NextSteps } from '../../tallship/v1/NextSteps.ts';
 import type { StackImportInput as _tallship_v1_StackImportInput, StackImport as _tallship_v1_StackImport } from '../../tallship/v1/StackImport.ts';
 
 /**
@@ -64,6 +65,10 @@ export interface DeploymentStatusInput {
    * After a failure that may have changed data: the revision to roll back to together with its checkpoint, if there is one.
    */
   'checkpointRevision'?: (number);
+  /**
+   * What to do after a failure, as the cluster is now. Only `WatchDeployment` sets this field, and it is never stored.
+   */
+  'nextSteps'?: (_tallship_v1_NextStepsInput);
   /**
    * See `DesiredStack.importing`.
    */
@@ -126,6 +131,10 @@ export interface DeploymentStatus {
    * After a failure that may have changed data: the revision to roll back to together with its checkpoint, if there is one.
    */
   'checkpointRevision'?: (number);
+  /**
+   * What to do after a failure, as the cluster is now. Only `WatchDeployment` sets this field, and it is never stored.
+   */
+  'nextSteps'?: (_tallship_v1_NextSteps);
   /**
    * See `DesiredStack.importing`.
    */

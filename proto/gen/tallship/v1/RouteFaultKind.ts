@@ -18,6 +18,10 @@ export const RouteFaultKind = {
    * The task accepts connections, but does not answer requests.
    */
   ROUTE_FAULT_STALLED: 'ROUTE_FAULT_STALLED',
+  /**
+   * An attempt to connect to the task gets no answer.
+   */
+  ROUTE_FAULT_TIMEOUT: 'ROUTE_FAULT_TIMEOUT',
 } as const;
 
 /**
@@ -41,6 +45,11 @@ export type RouteFaultKindInput =
    */
   | 'ROUTE_FAULT_STALLED'
   | 3
+  /**
+   * An attempt to connect to the task gets no answer.
+   */
+  | 'ROUTE_FAULT_TIMEOUT'
+  | 4
 
 /**
  * The faults of a route that have a remedy of their own.

@@ -19,10 +19,6 @@ export const TaskObstacle = {
    * The task's container is paused or held. A running task then also has `check_failure`, whether or not it has a health check.
    */
   OBSTACLE_PAUSED: 'OBSTACLE_PAUSED',
-  /**
-   * A `pre_start` hook that the task ran as a migration has exited with an error, so it is not retried.
-   */
-  OBSTACLE_MIGRATION_FAILED: 'OBSTACLE_MIGRATION_FAILED',
 } as const;
 
 export type TaskObstacleInput =
@@ -48,10 +44,5 @@ export type TaskObstacleInput =
    */
   | 'OBSTACLE_PAUSED'
   | 4
-  /**
-   * A `pre_start` hook that the task ran as a migration has exited with an error, so it is not retried.
-   */
-  | 'OBSTACLE_MIGRATION_FAILED'
-  | 6
 
 export type TaskObstacle = typeof TaskObstacle[keyof typeof TaskObstacle]

@@ -51,10 +51,6 @@ export interface TaskStatusInput {
    */
   'fact'?: (string);
   /**
-   * Set with OBSTACLE_PAUSED if the container is not paused but stopped, and `tallship.on-stop: hold` keeps its task.
-   */
-  'held'?: (boolean);
-  /**
    * Set once the task has run the `pre_start` hooks that its service's replicas share, and all of them have succeeded.
    */
   'sharedHooksPassed'?: (boolean);
@@ -106,10 +102,6 @@ export interface TaskStatus {
    * Get and List add that advice and this field. Only format version 5 stored them.
    */
   'fact'?: (string);
-  /**
-   * Set with OBSTACLE_PAUSED if the container is not paused but stopped, and `tallship.on-stop: hold` keeps its task.
-   */
-  'held'?: (boolean);
   /**
    * Set once the task has run the `pre_start` hooks that its service's replicas share, and all of them have succeeded.
    */

@@ -4,6 +4,7 @@
 import type { TunnelTargetInput as _tallship_v1_TunnelTargetInput, TunnelTarget as _tallship_v1_TunnelTarget } from '../../tallship/v1/TunnelTarget.ts';
 import type { BypassGrantInput as _tallship_v1_BypassGrantInput, BypassGrant as _tallship_v1_BypassGrant } from '../../tallship/v1/BypassGrant.ts';
 import type { BypassSignalInput as _tallship_v1_BypassSignalInput, BypassSignal as _tallship_v1_BypassSignal } from '../../tallship/v1/BypassSignal.ts';
+import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
 
 export interface TunnelFrameInput {
   /**
@@ -31,6 +32,10 @@ export interface TunnelFrameInput {
    * Asks the leader for a BypassGrant. Only the client's first frame sets it.
    */
   'wantsBypass'?: (boolean);
+  /**
+   * With `error`: the fault with which a node's step has failed, if it has a kind.
+   */
+  'fault'?: (_tallship_v1_FaultInput);
 }
 
 export interface TunnelFrame {
@@ -59,4 +64,8 @@ export interface TunnelFrame {
    * Asks the leader for a BypassGrant. Only the client's first frame sets it.
    */
   'wantsBypass'?: (boolean);
+  /**
+   * With `error`: the fault with which a node's step has failed, if it has a kind.
+   */
+  'fault'?: (_tallship_v1_Fault);
 }

@@ -27,3 +27,8 @@ export function knownFault(stored: StoredFault | undefined): Fault | undefined {
 export function describeFault({ kind, params }: Fault): string {
   return (sentences[kind] as (given: Fault['params']) => string)(params);
 }
+
+/** Limits the size of a fault before it is stored. */
+export function withShortParams({ kind, params }: StoredFault, shorten: (text: string) => string): StoredFault {
+  return { kind, params: Object.fromEntries(Object.entries(params).map(([name, text]) => [name, shorten(text)])) };
+}

@@ -14,6 +14,8 @@ export const taskFaults = {
     login === 'rejected' ? `${error}; the service's login may have expired` : error,
   /** The task's program never ran, for a reason without a kind of its own. */
   'start-failed': ({ error }: Record<'error', string>): string => error,
+  /** A lifecycle hook has exited with an error. */
+  'hook-failed': ({ error }: Record<'error', string>): string => error,
   /** A `pre_start` hook that ran as a migration has exited with an error. `until` is `deploy`, or `run` for a scheduled job. */
   'migration-failed': ({ error, until }: Record<'error' | 'until', string>): string =>
     `${error}; the hooks are not retried until the next ${until}`,
@@ -38,7 +40,7 @@ export const taskFaults = {
   /** The OOM killer ended a process, which need not be the main one. `limitMib` is 0 without a limit. `effect` is what became of the task. */
   'out-of-memory': ({ limitMib, effect }: Record<'limitMib' | 'effect', string>): string =>
     `out of memory ${limitMib === '0' ? 'on its node' : `(limit ${limitMib} MiB)`}; ${effect}`,
-  /** The agent ended a task whose program had started, as after a failed `post_start` hook. */
+  /** The agent ended a task whose program had started, for a reason without a kind of its own. */
   aborted: ({ error }: Record<'error', string>): string => error,
 
   'host-went-down': (): string => "its host went down, or the container's monitor process was killed",

@@ -1,0 +1,209 @@
+/** The remedies for a failed deploy or update. A plain rollback comes first only if it cannot meet changed data or undo later work. */
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import type { Fault, FaultKind } from '../../../proto/model/health/faults/fault.ts';
+import { updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import { suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
+import { logsRemedy, tasksRemedy } from '../../../proto/model/health/task-advice.ts';
+import { optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
+import { completedTasks } from '../../../proto/model/services/convergence.ts';
+import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
+import { isPaused } from '../../../proto/model/services/update-state.ts';
+import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { dataChanger, mayHaveChangedData, needsCheckpoint, rollbackWithData } from '../../deployments/index.ts';
+import type { View } from '../../store/index.ts';
+import type { Advice, Present, Remedies } from './advice.ts';
+import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
+import { causeOf, culpritOf, evidenceOfDeployment, evidenceOfUpdate, lastErrorOf } from './evidence.ts';
+import { restoreObstacleOf } from './lost-data.ts';
+
+export const releaseRemedies: Remedies = {
+  'tasks-failed': ofRelease,
+  'not-converged': ofRelease,
+  'requests-failed': ofRelease,
+  'route-down': ofRelease,
+  'step-failed': ofRelease,
+};
+
+/** The faults of a task whose program has run, and has failed by itself. */
+const ofProgram: ReadonlySet<string> = new Set<FaultKind>([
+  'exited',
+  'aborted',
+  'hook-failed',
+  'migration-failed',
+  'check-fails',
+  'check-timeout',
+  'port-closed',
+]);
+
+function ofRelease(fault: Fault, present: Present): Advice[] {
+  const { view, deployment, service } = present;
+  if (deployment === undefined)
+    return service ? withEvidence(ofUpdate(view, service), evidenceOfUpdate(fault, view, service)) : [];
+  const { stack } = deployment.status;
+  if (lastRelease(view, stack)?.status.state === 'DEPLOYMENT_RUNNING')
+    return [{ remedy: suggest('stack wait', stack), wait: 'a later deploy or rollback is running' }];
+  const evidence = evidenceOfDeployment(fault, view, deployment);
+  return withEvidence(ofDeployment(fault, { ...present, deployment }, evidence.remedy), evidence);
+}
+
+/** An entry shows only the first remedy, so that one also gets the log and the hint of the failed task. */
+function withEvidence([first, ...others]: readonly Advice[], evidence: Advice | undefined): Advice[] {
+  if (first === undefined || evidence === undefined) return [first ?? evidence ?? [], others].flat();
+  const { logSource } = evidence;
+  const hint = [evidence.hint, first.hint].filter(Boolean).join('; ');
+  return [
+    { ...first, ...(logSource !== undefined && { logSource }), ...(hint !== '' && { hint }) },
+    ...others,
+    evidence,
+  ];
+}
+
+function lastRelease(view: View, stack: string): Deployment | undefined {
+  return view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+}
+
+type Failed = Present & { readonly deployment: Deployment };
+
+/** `inspect` shows the cause. It stands in where a hint has to come before any repair. */
+function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] {
+  const { view, deployment } = present;
+  const { stack, state, rollback, workingRevision, checkpointRevision } = deployment.status;
+  // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
+  const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
+  const isOutdated =
+    lastRelease(view, stack)?.id !== deployment.id || view.lookup('SERVICE', 'stack', stack).some(isChanged);
+  const revision = isOutdated ? undefined : view.get('REVISION', `${stack}/${checkpointRevision}`);
+  const saved = revision && needsCheckpoint(view, deployment, revision) ? revision : undefined;
+  const cause = causeOf(fault, view.get('TASK', lastErrorOf(deployment)?.taskId ?? ''));
+  if (rollback !== undefined && rollback.error === undefined) {
+    const hasLog = fault.kind === 'requests-failed' || cause === 'exited' || cause === 'aborted';
+    return [afterUndo(view, deployment, { hasLog, saved })];
+  }
+  const job = lateJob(view, deployment)?.spec.name;
+  if (job !== undefined)
+    return [{ remedy: logsRemedy(job), hint: `job ${job} has completed since; deploy again to finish the release` }];
+  if (isOutdated || state === 'DEPLOYMENT_SUPERSEDED') return [];
+  // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
+  const retry = rollback && {
+    remedy: suggest('stack rollback', stack, String(rollback.revision)),
+    purpose: 'retry the rollback',
+  };
+  if (retry && rollback.restored && cause === 'pull-failed')
+    return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];
+  const target = rollback === undefined ? view.get('REVISION', `${stack}/${workingRevision}`) : undefined;
+  const plain = suggest('stack rollback', stack, String(workingRevision));
+  const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
+  if (saved !== undefined) return [toCheckpoint(view, saved), ...risky];
+  const backup = backupForRollback(fault, cause, present);
+  const obstacle = backup && restoreObstacleOf(present)?.reason;
+  if (backup !== undefined && obstacle === undefined) return [backup];
+  const deferred = obstacle !== undefined && { hint: `a later release may have changed the data, but ${obstacle}` };
+  if (retry || deferred) return [{ remedy: inspect, ...deferred }, ...(retry ? [retry] : [])];
+  if (target === undefined) return [];
+  const hazard = dataChanger(view, deployment, target);
+  return hazard === undefined
+    ? [{ remedy: plain, purpose: 'roll back' }]
+    : [{ remedy: inspect, hint: describeRollbackHazard(hazard.spec.name) }, ...risky];
+}
+
+/** For a deploy that has been rolled back. `hasLog` says whether only the failed version's log says why it failed. */
+function afterUndo(
+  view: View,
+  deployment: Deployment,
+  { hasLog, saved }: { readonly hasLog: boolean; readonly saved: Revision | undefined },
+): Advice {
+  const { stack, rollback } = deployment.status;
+  const logged = hasLog ? culpritOf(view, deployment) : undefined;
+  const remedy = logged ? logsRemedy(logged.spec.name) : suggest('stack history', '--no-trunc', stack);
+  if (saved === undefined) return { remedy };
+  // The restore is not the entry's command, because the old version has started, and may have been taking writes for days.
+  const wayBack = rollbackWithData(stack, rollback?.revision ?? 0);
+  const hint = `if the previous version fails on the data, run \`${wayBack}\`, which sets the later writes aside${olderWayBack(view, saved)}`;
+  return { remedy, hint };
+}
+
+function isOfProgram({ kind }: Fault, cause: string): boolean {
+  return kind === 'requests-failed' || kind === 'route-down' || ofProgram.has(cause);
+}
+
+/**
+ * The restore for a deployment after which a version that has worked runs again, and fails by itself. What has changed since it worked is
+ * the data, so a still older release would fail too. The stack or only a blamed service may have been rolled back.
+ */
+function backupForRollback(fault: Fault, cause: string, { view, deployment }: Failed): Advice | undefined {
+  const { status, blamedServices, hasReplacedData, updatedAtMs } = deployment;
+  const { stack, rollback } = status;
+  const blamed = blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
+  // Earlier data has been tried already.
+  if (hasReplacedData === true || blamed.some(({ restoredAtMs = 0 }) => restoredAtMs > updatedAtMs)) return undefined;
+  if (rollback !== undefined)
+    return rollback.restored && isOfProgram(fault, cause) ? toBackup(view, stack, rollback.revision) : undefined;
+  const failsAgain = ({ update }: Service): boolean => {
+    const own = update.state === 'ROLLBACK_PAUSED' ? updateFaultOf(update) : undefined;
+    return own !== undefined && isOfProgram(own, causeOf(own));
+  };
+  const working = lastWorking(view.lookup('REVISION', 'stack', stack).map(({ summary }) => summary));
+  return working && blamed.some(failsAgain) ? toBackup(view, stack, working.revision) : undefined;
+}
+
+/** The revision whose checkpoint undoes a service's paused update, if that update belongs to a deployment that did not wait for it. */
+function checkpointBefore(view: View, { id, spec, specVersion, update }: Service): Revision | undefined {
+  const stack = stackOf(spec) ?? '';
+  const deployment = lastRelease(view, stack);
+  if (deployment === undefined || !isPaused(update.state) || specVersion <= deployment.startVersion) return undefined;
+  const isOwn = (one: Service): boolean =>
+    one.specVersion <= deployment.version ||
+    optionsOf(one).schedule !== undefined ||
+    (one.id === id && update.failure !== undefined);
+  // A rollback of the stack would also undo the changes that users have made since.
+  if (!view.lookup('SERVICE', 'stack', stack).every(isOwn)) return undefined;
+  const earlier = view.lookup('REVISION', 'stack', stack).slice(0, -1);
+  const number = deployment.targetRevision || lastWorking(earlier.map(({ summary }) => summary))?.revision;
+  const target = earlier.find(({ summary }) => summary.revision === number);
+  return target && needsCheckpoint(view, deployment, target) ? target : undefined;
+}
+
+/** The job for which a deployment waited until its timeout, if every service that it waited for has completed since. */
+function lateJob(view: View, { status, blamedServices }: Deployment): Service | undefined {
+  if ((status.rollback?.error ?? status.error)?.code !== 'timeout') return undefined;
+  const services = blamedServices.map((name) => view.byName('SERVICE', name));
+  const hasCompleted = (service: Service | undefined): boolean => {
+    if (service === undefined) return false;
+    const tasks = view.tasksOfService(service.id);
+    return !tasks.some(isActive) && completedTasks(service, tasks).length >= Math.max(service.spec.replicas, 1);
+  };
+  return services.every(hasCompleted) ? services[0] : undefined;
+}
+
+function ofUpdate(view: View, service: Service): Advice[] {
+  const { spec, previousSpec, update } = service;
+  const inspect = tasksRemedy(spec.name);
+  const undo = undoRotation(view, service);
+  if (undo !== undefined) return [{ remedy: undo }];
+  const saved = checkpointBefore(view, service);
+  if (saved !== undefined) return [toCheckpoint(view, saved)];
+  if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined) return [{ remedy: inspect }];
+  return mayHaveChangedData(view, service, previousSpec.task.container)
+    ? [{ remedy: inspect, hint: describeRollbackHazard(spec.name) }]
+    : [{ remedy: suggest('service rollback', spec.name) }];
+}
+
+/**
+ * The command that undoes the rotation on which a service's update has failed, if there is one. A rollback of the service would leave the
+ * new content under the name, where the next deploy would find it.
+ */
+function undoRotation(view: View, { spec, previousSpec, update }: Service): Remedy | undefined {
+  const working = update.state === 'UPDATE_PAUSED' ? previousSpec : spec;
+  for (const [kind, noun] of [
+    ['SECRET', 'secret'],
+    ['CONFIG', 'config'],
+  ] as const)
+    for (const { source } of working?.task.container[`${noun}s`] ?? []) {
+      const rotation = view.get(kind, source)?.rotation;
+      if (rotation !== undefined && view.byName(kind, rotation.name)?.rotation?.number === rotation.number + 1)
+        return suggest(`${noun} rotate`, '--rollback', rotation.name);
+    }
+  return undefined;
+}

@@ -1,0 +1,18 @@
+import { AppError, type ErrorCode } from '../../rpc/error.ts';
+import { describeFault, type Fault } from './faults/fault.ts';
+
+/** An error that carries its fault, so that a caller can record the fault or decide by its kind. */
+export class FaultError extends AppError {
+  readonly fault: Fault;
+
+  constructor(code: ErrorCode, fault: Fault, { message = describeFault(fault), cause }: Details = {}) {
+    super(code, message, cause);
+    this.fault = fault;
+  }
+}
+
+interface Details {
+  /** Default: the fault's sentence. */
+  readonly message?: string;
+  readonly cause?: unknown;
+}
