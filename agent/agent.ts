@@ -211,7 +211,14 @@ async function openMembership(
     // List the node's standby copies of replicated volumes as leftover volumes only if the host has really left. A host that the managers
     // refused may rejoin and use those copies again.
     if (member === undefined) return membership.refusal === undefined ? showLeftovers(options) : undefined;
-    const inputs = [hostFacts, capabilities, options.format, addresses, membership.renewals];
+    const inputs = [
+      hostFacts,
+      capabilities,
+      options.format,
+      addresses,
+      membership.renewals,
+      membership.manager.changes,
+    ];
     node = new ClusterNode(member, {
       ...options,
       membership,

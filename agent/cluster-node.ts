@@ -5,6 +5,7 @@ import { restoreProtocol } from '../proto/model/backups/restore.ts';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import type { Fault } from '../proto/model/health/faults/fault.ts';
 import type { RequestStats } from '../proto/model/routes/request-stats.ts';
 import type { Attachments } from './worker/attachments/index.ts';
 import { sweepStaging } from './backup/index.ts';
@@ -16,6 +17,7 @@ import type { Keyring } from './encryption/index.ts';
 import { FloatingLink } from './floating/index.ts';
 import type { ExitOptions, HandOverOptions } from './hand-over.ts';
 import { hooksIn, runDnsHook } from './host/index.ts';
+import { hostTestsOf } from './host-tests.ts';
 import type { ImageStore } from './image/index.ts';
 import { IngressLink } from './ingress/index.ts';
 import type { Member, Membership } from './membership/index.ts';
@@ -23,6 +25,7 @@ import type { HostNetwork } from './network/index.ts';
 import { describeNode } from './node-description.ts';
 import type { Runtime } from './runtime/index.ts';
 import { openBus, TransferPort, type Bus, type Session } from './session/index.ts';
+import { socketPaths } from './socket-mounts.ts';
 import type { StateFormat } from './state-format.ts';
 import { certificateStats, NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
@@ -90,6 +93,15 @@ export class ClusterNode {
           return hostname();
         },
       },
+      hostTests: hostTestsOf({
+        ...options,
+        pool: options.volumes.pool,
+        programs: options.runtime.programs,
+        sockets: () => [
+          ...Object.values(socketPaths(options)),
+          ...(membership.manager.isReady ? [membership.managerSocket] : []),
+        ],
+      }),
       hello: () => this.#hello(),
       acknowledged: () => this.#ingress.acknowledged(),
       onMessage: (message) => this.#handleMessage(message),
@@ -157,6 +169,10 @@ export class ClusterNode {
 
   get connected(): boolean {
     return this.#session.connected;
+  }
+
+  get conditions(): Fault[] {
+    return [...this.#workerNode.monitor.conditions, ...this.#options.membership.manager.conditions];
   }
 
   get imports(): WorkerNode['imports'] {
@@ -228,6 +244,7 @@ export class ClusterNode {
       ...describeNode(this.#options, network.uplinks),
       wireguardKey: network.publicKey(),
       ...this.#diskMonitor.describe(),
+      conditions: membership.manager.conditions,
       trust: membership.certificates.trust(),
     };
     const feeds = { digests: this.#ingress.digests() };

@@ -17,7 +17,10 @@ import type { VolumeStore } from './volume/index.ts';
 
 type SocketConfig = Pick<AgentConfig, 'runDirectory' | 'hosts' | 'dockerSocketMounts'>;
 
-export function socketPaths({ runDirectory }: SocketConfig): { readonly agent: string; readonly tasks: string } {
+export function socketPaths({ runDirectory }: Pick<AgentConfig, 'runDirectory'>): {
+  readonly agent: string;
+  readonly tasks: string;
+} {
   return { agent: join(runDirectory, 'agent.sock'), tasks: join(runDirectory, 'tasks.sock') };
 }
 

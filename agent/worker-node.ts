@@ -10,6 +10,7 @@ import { keepaliveTunnelPrefix } from '../proto/model/stacks/one-off.ts';
 import type { Task } from '../proto/model/index.ts';
 import { prefetchProtocol } from '../proto/model/images/prefetch.ts';
 import { replicationProtocol } from '../proto/model/data/replication-steps.ts';
+import { hasFailed } from '../proto/model/services/task-status.ts';
 import { moveProtocol } from '../proto/model/data/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import { CheckpointSteps, CloneSteps, type CloneStepsOptions } from './backup/index.ts';
@@ -27,6 +28,7 @@ import {
 } from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
 import {
+  ConditionMonitor,
   dialTask,
   FoundPaths,
   ImportSteps,
@@ -38,6 +40,7 @@ import {
 } from './worker/index.ts';
 import type {
   ClusterNetwork,
+  ConditionMonitorOptions,
   MoveStepsOptions,
   NodeStorageOptions,
   ReplicaStepsOptions,
@@ -51,6 +54,7 @@ export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
     'directory' | 'networks' | 'storage' | 'foundPaths' | 'leader' | 'managerClients' | 'serve' | 'report'
   > &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
+  Omit<ConditionMonitorOptions, 'onChange'> &
   Omit<ReplicaStepsOptions, 'storage'> &
   Omit<CloneStepsOptions, 'storage'> &
   Omit<MoveStepsOptions, 'storage'> & {
@@ -70,6 +74,7 @@ export class WorkerNode {
   readonly storage: NodeStorage;
   readonly foundPaths: FoundPaths;
   readonly imports: ImportSteps;
+  readonly monitor: ConditionMonitor;
   readonly steps = new StepServer();
   readonly #options: WorkerNodeOptions;
   readonly #networks: NetworkSync;
@@ -103,6 +108,7 @@ export class WorkerNode {
       },
     });
     const onChange = (): void => this.session.reportDescription();
+    this.monitor = new ConditionMonitor({ ...options, onChange });
     this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
     const foundPaths = (this.foundPaths = new FoundPaths({ ...options, storage: this.storage }));
     const moves = new MoveSteps({ ...options, storage: this.storage });
@@ -118,7 +124,7 @@ export class WorkerNode {
       leader: () => this.#leader(),
       managerClients: () => options.managers().map((address) => this.#managers.of(address)),
       serve: (...request) => options.network.serve(...request),
-      report: (task) => this.session.report(task.id, task.status),
+      report: (task) => this.#report(task),
     });
     const prefetch = this.worker.prefetch.bind(this.worker);
     this.imports = new ImportSteps({ ...options, storage: this.storage, foundPaths, moves, prefetch });
@@ -137,13 +143,15 @@ export class WorkerNode {
     this.#distrust(this.worker.tasks());
     this.storage.start();
     this.foundPaths.start();
+    // Test first, so that a restart of the agent does not make a sick node look sound.
+    await this.monitor.check();
     this.session.start();
   }
 
   /** Stops the session and the worker. Containers and their networks keep running. */
   async stop(): Promise<void> {
     this.#replicas.stop();
-    for (const part of [this.session, this.worker, this.storage, this.#networks]) await part.stop();
+    for (const part of [this.monitor, this.session, this.worker, this.storage, this.#networks]) await part.stop();
     this.#managers.close();
   }
 
@@ -155,6 +163,8 @@ export class WorkerNode {
   /** Keeps the leader from taking the agent's exit for a failure of the host. That matters only to replicated volumes. */
   async announceExit({ staysStopped, report }: ExitOptions): Promise<void> {
     const { volumes } = this.#options;
+    // The agent's sockets are about to close.
+    await this.monitor.stop();
     // A volume that has no task now can still fail over when its service is started.
     const mayFailOver =
       this.worker.tasks().some(({ storage }) => storage?.isFenced) ||
@@ -172,6 +182,7 @@ export class WorkerNode {
   async leave(): Promise<void> {
     // Tell the leader that this node is leaving. A failure is ignored, because the leader then notices the missing heartbeats.
     if (this.session.connected) await this.#client?.leave({}, { timeoutMs: leaveTimeoutMs }).catch(() => undefined);
+    await this.monitor.stop();
     await this.session.stop();
     this.#replicas.stop();
     await this.worker.clear();
@@ -180,6 +191,13 @@ export class WorkerNode {
     await this.#networks.clear();
     const { checkpoints } = this.#options.volumes;
     for (const name of checkpoints.list()) await checkpoints.remove(name);
+  }
+
+  /** Tests the host before it reports a failure, so that the leader knows whether the host is to blame. */
+  #report(task: Task): void {
+    const report = (): void => this.session.report(task.id, task.status);
+    if (hasFailed(task)) void this.monitor.check().then(report);
+    else report();
   }
 
   #leader(): DispatcherClient | undefined {
@@ -192,7 +210,11 @@ export class WorkerNode {
       ...(this.#handOver !== undefined && { isShuttingDown: true }),
       ...(this.#isExiting && { isExiting: true }),
     };
-    const description = { ...hello.description, storage: this.foundPaths.markIn(this.storage.inventory()) };
+    const description = {
+      ...hello.description,
+      storage: this.foundPaths.markIn(this.storage.inventory()),
+      conditions: [...this.monitor.conditions, ...(hello.description?.conditions ?? [])],
+    };
     return { ...hello, description, feeds: { digests: { ...hello.feeds?.digests, ...this.#networks.digests() } } };
   }
 

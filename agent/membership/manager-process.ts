@@ -2,9 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { closeSync } from 'node:fs';
 import * as z from 'zod';
-import { Backoff, sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import { Backoff, Notifier, sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
-import { logLostExitCode } from '../../proto/model/cluster/manager-exit.ts';
+import { fatalPrefix, logLostExitCode } from '../../proto/model/cluster/manager-exit.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import {
   createPipe,
@@ -77,6 +78,8 @@ const stableMs = 10_000;
 
 /** Supervises tsmanager while this node is a manager. */
 export class ManagerProcess {
+  /** Notifies when `conditions` changes. */
+  readonly changes = new Notifier();
   readonly #options: ManagerProcessOptions;
   #config: ManagerConfig | undefined;
   /** The running tsmanager. It is cleared on exit, because the PID can be reused. */
@@ -84,6 +87,9 @@ export class ManagerProcess {
   #sandbox: ManagerSandbox | undefined;
   #stopping = new AbortController();
   #supervision: Promise<void> | undefined;
+  #isReady = false;
+  /** Why tsmanager has exited, and then why its first restart has failed. Each change is a write to the Raft log. */
+  #failure: { readonly error: string; readonly isOfStart: boolean } | undefined;
 
   constructor(options: ManagerProcessOptions) {
     this.#options = options;
@@ -91,6 +97,15 @@ export class ManagerProcess {
 
   get running(): boolean {
     return this.#config !== undefined;
+  }
+
+  /** Whether tsmanager has started its API, and has been neither stopped nor lost since. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  get conditions(): Fault[] {
+    return this.#failure === undefined ? [] : [{ kind: 'manager-down', params: { error: this.#failure.error } }];
   }
 
   /** Resolves when the API is ready. If the first start fails, rejects and leaves nothing running. */
@@ -123,6 +138,8 @@ export class ManagerProcess {
   async stop(): Promise<void> {
     const child = this.#child;
     this.#stopping.abort();
+    this.#isReady = false;
+    this.#setFailure(undefined);
     if (child !== undefined) {
       process.kill(child.pid, 'SIGTERM');
       const cancelKill = this.#options.clock.after(stopGraceMs, () => process.kill(child.pid, 'SIGKILL'));
@@ -160,7 +177,25 @@ export class ManagerProcess {
     }
   }
 
+  #setFailure(failure: { readonly error: string; readonly isOfStart: boolean } | undefined): void {
+    if (failure === this.#failure) return;
+    this.#failure = failure;
+    this.changes.notify();
+  }
+
   async #launch(config: ManagerConfig): Promise<void> {
+    try {
+      await this.#spawn(config);
+    } catch (error) {
+      if (!this.#stopping.signal.aborted && this.#failure?.isOfStart !== true)
+        this.#setFailure({ error: error instanceof Error ? error.message : String(error), isOfStart: true });
+      throw error;
+    }
+    this.#isReady = this.#child !== undefined && !this.#stopping.signal.aborted;
+    if (this.#isReady) this.#setFailure(undefined);
+  }
+
+  async #spawn(config: ManagerConfig): Promise<void> {
     const { command, configFile, dataKeys, nodeKey } = this.#options;
     this.#sandbox = undefined;
     await endOrphan(this.#options);
@@ -175,8 +210,12 @@ export class ManagerProcess {
     const child = spawnProcess('setpriv', args, { descriptors: { 1: output.write, 2: 2 } });
     closeSync(output.write);
     this.#child = child;
-    void child.exited.then(({ code }) => {
+    let fatalError: string | undefined;
+    void child.exited.then(({ code, signal }) => {
       this.#child = undefined;
+      if (this.#isReady)
+        this.#setFailure({ error: fatalError ?? `it exited (${signal ?? `exit code ${code}`})`, isOfStart: false });
+      this.#isReady = false;
       if (code !== logLostExitCode) return;
       this.#stopping.abort();
       this.#config = undefined;
@@ -187,12 +226,13 @@ export class ManagerProcess {
     const ready = new Promise<void>((resolve) => {
       lines.on('line', (line) => {
         if (line === 'ready') resolve();
+        if (line.startsWith(fatalPrefix)) fatalError = line.slice(fatalPrefix.length);
       });
     });
     const died = child.exited.then(({ code, signal }) => {
       throw new AppError(
         'unavailable',
-        `tsmanager exited during startup (${signal ?? `exit code ${code}`}); see the agent log for details`,
+        `tsmanager exited during startup (${signal ?? `exit code ${code}`})${fatalError ? `: ${fatalError}` : '; see the agent log for details'}`,
       );
     });
     await Promise.race([ready, died]);

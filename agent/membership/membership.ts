@@ -22,6 +22,7 @@ import { isDemotionConfirmed } from './demotion.ts';
 import { HostClaim } from './host-claim.ts';
 import type { MembershipRecord } from './identity-store.ts';
 import { LocalNode, type Member } from './local-node.ts';
+import type { ManagerProcess } from './manager-process.ts';
 import { ManagerRole, type ManagerRoleOptions, type StartRequest } from './manager-role.ts';
 import { natsServerRefusal } from './nats-server.ts';
 import { PendingJoin } from './pending-join.ts';
@@ -133,6 +134,10 @@ export class Membership {
 
   get renewals(): Input {
     return this.#node.renewals;
+  }
+
+  get manager(): Pick<ManagerProcess, 'isReady' | 'conditions' | 'changes'> {
+    return this.#role.process;
   }
 
   /** The socket of this host's manager, if it runs one. */

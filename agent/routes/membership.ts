@@ -4,6 +4,7 @@ import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.t
 import { defaultDataPathPort } from '../../proto/model/network/address-plan.ts';
 import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../../proto/model/index.ts';
 import { AppError, connect, decode, encode } from '../../proto/rpc/index.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import type { StateEncryption } from '../encryption/index.ts';
 import { flag, integer, nil, text, texts, type Exchange } from '../engine-api/index.ts';
 import { setAvailability, swarmSpec, toClusterSpec, type ClusterOptions } from '../engine-api/swarm/index.ts';
@@ -42,13 +43,15 @@ const defaultSubnetSize = 24;
 export interface MembershipParts {
   readonly membership: Membership;
   readonly encryption: StateEncryption;
+  readonly node?: () => { readonly conditions: readonly Fault[] } | undefined;
   readonly clock: Clock;
 }
 
-export function clusterOptions({ membership, encryption, clock }: MembershipParts): ClusterOptions {
+export function clusterOptions({ membership, encryption, node, clock }: MembershipParts): ClusterOptions {
   return {
     member: () => membership.member,
     lockReason: () => encryption.lockReason ?? membership.refusal,
+    conditions: () => node?.()?.conditions ?? [],
     managerSocket: membership.managerSocket,
     clock,
   };

@@ -69,7 +69,7 @@ interface LoadedEntries {
 export async function loadEntries(paths: Paths): Promise<LoadedEntries> {
   await mkdir(paths.root, { recursive: true, mode: 0o710 });
   const loaded: LoadedEntries = { containers: [], leftovers: [], quarantined: new Map() };
-  for (const id of await readdir(paths.root)) {
+  for (const id of (await readdir(paths.root)).filter((name) => !name.startsWith('.'))) {
     const [record, state] = await Promise.all([
       readJson<Partial<StoredContainer> | null>(paths.record(id)).catch(ignoreUnreadable),
       readJson<Partial<StoredState> | null>(paths.state(id)).catch(ignoreUnreadable),

@@ -117,6 +117,8 @@ export interface PathStat {
 
 /** The container runtime. `ref` is an ID, a unique ID prefix or a name. Errors are `AppError`s with messages for users. */
 export interface Runtime {
+  /** The paths of the programs that every container needs: the OCI runtime and conmon. */
+  readonly programs: readonly string[];
   create(config: ContainerConfig): Promise<Container>;
   /** Starts a container, and resolves when its main process is running. Does nothing if it is already running. */
   start(ref: string): Promise<Container>;

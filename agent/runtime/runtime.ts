@@ -55,6 +55,7 @@ export class ContainerRuntime implements Runtime {
   readonly #execs: Execs;
   readonly #lifecycle: Lifecycle;
   readonly runStep: StepRunner;
+  readonly programs: readonly string[];
   #watcher: FSWatcher | undefined;
   #resolvConf: Reconciler | undefined;
 
@@ -62,6 +63,7 @@ export class ContainerRuntime implements Runtime {
     this.#context = context;
     this.#execs = new Execs(context);
     this.runStep = stepRunner(context);
+    this.programs = [context.tools.runtime, context.tools.conmon];
     this.#lifecycle = new Lifecycle(context, this.#execs);
   }
 

@@ -1,4 +1,5 @@
 export type { TaskRunner } from './task-runner.ts';
+export { ConditionMonitor, type ConditionMonitorOptions, type HostTest } from './condition-monitor.ts';
 export { dialTask } from './dial-task.ts';
 export { discardAssignments } from './discard-assignments.ts';
 export { FoundPaths } from './found-paths.ts';

@@ -8,6 +8,7 @@ import type { Node } from '../../proto/model/index.ts';
 import { waitsOnNode } from '../../proto/model/services/member-groups.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { isSick } from '../../proto/model/health/conditions.ts';
 import { pairsOf } from '../values/pairs.ts';
 import type { Context } from '../context.ts';
 import { note, print } from '../base/io.ts';
@@ -64,6 +65,7 @@ function platformOf({ description: { platform } }: Node): string {
 
 function statusOf({ status, description }: Node): string {
   if (status.state === 'READY' && status.shutdown !== undefined) return 'Shutting down';
+  if (status.state === 'READY' && isSick({ description })) return 'Ready (sick)';
   if (status.state === 'READY' && description.diskPressure !== undefined) return 'Ready (disk pressure)';
   return nodeStates[status.state];
 }

@@ -1,6 +1,9 @@
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { withShortParams } from '../../proto/model/health/faults/fault.ts';
-import { compareTaskStates, isEqual, isFinal, type Task } from '../../proto/model/index.ts';
+import { sicknessOf } from '../../proto/model/health/conditions.ts';
+import { describeFault, withShortParams } from '../../proto/model/health/faults/fault.ts';
+import { compareTaskStates, isEqual, isFinal, optionsOf, type Node, type Task } from '../../proto/model/index.ts';
+import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
+import { hasFailed } from '../../proto/model/services/task-status.ts';
 import { encodeWithRanges } from '../../proto/rpc/protocol.ts';
 
 /**
@@ -38,4 +41,15 @@ export function acceptReport(
   return isEqual(accepted, status) || encodeWithRanges('TaskStatus', accepted).length > statusBytesMax
     ? undefined
     : accepted;
+}
+
+/**
+ * Turns a failure on a sick node into a shutdown by its host, which counts against no service, release or restart policy. A one-off command
+ * and a migration keep their result, because they must not run again.
+ */
+export function blameSickHost(task: Task, status: TaskStatus, node: Node | undefined): TaskStatus {
+  const ended = { ...task, status };
+  const [fault] = node !== undefined && hasFailed(ended) ? sicknessOf(node) : [];
+  if (fault === undefined || optionsOf(task).oneOff || hasFailedMigration(ended)) return status;
+  return { ...status, state: 'SHUTDOWN', message: 'its node is sick', error: describeFault(fault), fault };
 }

@@ -3,7 +3,7 @@ import { Pace } from '../../proto/base/pace.ts';
 import type { TaskReport } from '../../proto/gen/tallship/v1/TaskReport.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { sinceVersion5, type Store } from '../store/index.ts';
-import { acceptReport } from './report.ts';
+import { acceptReport, blameSickHost } from './report.ts';
 
 const retryDelayMs = 200;
 
@@ -54,7 +54,9 @@ export class StatusWriter {
     await this.#store.updateMany(batch, (tx, [, { nodeId, taskId, status }]) => {
       const { obstacle, ...rest } = status;
       const report = { ...rest, ...(obstacle && sinceVersion5(tx.view, { obstacle })) };
-      const accepted = acceptReport(tx.get('TASK', taskId), nodeId, report, this.#clock.now());
+      const task = tx.get('TASK', taskId);
+      const blamed = task === undefined ? report : blameSickHost(task, report, tx.view.get('NODE', nodeId));
+      const accepted = acceptReport(task, nodeId, blamed, this.#clock.now());
       if (accepted !== undefined) tx.patch('TASK', taskId, { status: accepted });
     });
     // Remove only the reports that were written, and keep any that arrived during the write.

@@ -109,6 +109,8 @@ export interface Check {
    * if the targets have not been told of the end yet, so that only a new fault brings the entry back.
    */
   readonly hasHysteresis?: boolean;
+  /** Set if the check has few subjects, and must not lag behind a fact that has no event. They are judged whenever the list is read. */
+  readonly isJudgedOnRead?: boolean;
   /** Lists all subjects of this check. It is called once per leader term. */
   readonly subjects: (view: View) => readonly string[];
   /** The subjects whose verdict a change can affect. */

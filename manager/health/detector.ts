@@ -157,6 +157,8 @@ export class Detector {
   /** The whole list, or one stack's part of it. */
   list(stack = ''): Listed {
     const { store, clock } = this.#options;
+    for (const { kind, subjects } of this.#checks.filter(({ isJudgedOnRead }) => isJudgedOnRead))
+      for (const subject of subjects(store.view())) this.#judge(store.view(), `${kind}/${subject}`, clock.now());
     return this.#list.list(store.view(), this.#checks, { stack, nowMs: clock.now() });
   }
 

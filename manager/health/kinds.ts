@@ -3,10 +3,10 @@
 /** The kinds that are normally a problem. */
 export const problemKinds = {
   'quorum-lost': 'The manager that answers has no leader.',
-  'node-down': 'A node is down. For five minutes after a shutdown or a reboot, this is only a risk.',
+  'node-down': 'A node is down. For five minutes after a shutdown or a reboot of a worker, this is only a risk.',
   'host-sick':
     "A node's agent answers, but one of its disks, its container runtime or one of its sockets does not work.",
-  'manager-unreachable': "A manager's host is up, but the leader cannot reach its manager process.",
+  'manager-unreachable': 'The leader cannot reach a manager whose node is not down.',
   'manager-not-voting': 'A new manager has not joined the other managers, or has not caught up with them.',
   'link-down': 'Two nodes are up, but all test packets between them are lost.',
   'link-degraded': 'The network between two nodes loses some test packets, or all large packets.',

@@ -9,12 +9,13 @@ import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import { canaryLabel, describeCanary } from '../../proto/model/services/canary.ts';
-import { isEqual, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import { isEqual, isFinal, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
 import { withoutUnanswered } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
+import { wasInterrupted } from '../../proto/model/services/restart-policy.ts';
 import type { Plan, StartAction } from './action.ts';
 import { judgeCanary } from './verdicts/canary-verdict.ts';
 import type { IsDirty } from './dirty.ts';
@@ -136,7 +137,7 @@ function count(
 
 function failureOf(task: Task, { nowMs, plan, regression }: CanaryContext): string | undefined {
   const { state, error, message, checkFailure, goodSinceMs } = task.status;
-  if (!isWanted(task) || state === 'ORPHANED') return undefined;
+  if (wasInterrupted(task)) return undefined;
   if (task.storage?.stopFirst === true)
     return `the new version cannot run beside the previous one, because they would share data; remove the label ${canaryLabel}`;
   const found = regression(task);

@@ -104,8 +104,8 @@ export class ConstrainedPlacer {
   }
 
   /**
-   * Returns why a task must wait for the node that has its anonymous volumes, or undefined if it may go elsewhere. A pause, a reboot or a
-   * resource shortage is temporary, and is no reason to start with empty volumes on another node.
+   * Returns why a task must wait for the node that has its anonymous volumes, or undefined if it may go elsewhere. A pause, a reboot,
+   * sickness or a resource shortage is temporary, and is no reason to start with empty volumes on another node.
    */
   #explainWaitFor(node: Node): string | undefined {
     const load = this.#pass.model.nodes.get(node.id);
@@ -113,7 +113,12 @@ export class ConstrainedPlacer {
       return undefined;
     const { diskPressure: _diskPressure, ...description } = node.description;
     const status = isExpectedBack(node) ? ({ state: 'READY', message: '', address: '' } as const) : node.status;
-    const recovered: Node = { ...node, description, status, spec: { ...node.spec, availability: 'ACTIVE' } };
+    const recovered: Node = {
+      ...node,
+      description: { ...description, conditions: [] },
+      status,
+      spec: { ...node.spec, availability: 'ACTIVE' },
+    };
     if (permanentRejection(recovered, this.#requirements) !== undefined) return undefined;
     // Ignore the maximum number of replicas per node here. Like a placement constraint, it is a reason to move the task rather than to
     // wait.

@@ -27,6 +27,7 @@ it('a manager that cannot start is a problem until it runs again', async () => {
     kill -KILL $(cat /run/tallship/manager.json.pid)`;
   await onHost(cluster, follower, ['sh', '-ec', script]);
   await eventually('a problem is listed', async () => (await problems()).length > 0);
+  await eventually('it has the cause', async () => /read-only/i.test((await problems())[0]?.cause ?? ''));
   const listed = await problems();
   assert.deepEqual(
     listed.map(({ kind, object }) => `${kind} ${object}`),
@@ -34,16 +35,19 @@ it('a manager that cannot start is a problem until it runs again', async () => {
   );
   assert.equal((await tryTsctl(cluster, ['status'])).code, 1);
   const advised = await tryTsctl(cluster, listed[0]?.command.split(' ').slice(1) ?? []);
-  assert.match(advised.stdout, new RegExp(`error +.*the manager on .*${follower}`));
+  assert.match(
+    advised.stdout,
+    new RegExp(`^${follower} +node +error +the manager process does not run: .*read-only file system`, 'im'),
+  );
   await onHost(cluster, follower, ['mount', '-o', 'remount,bind,rw', directory]);
   await eventually('the problem has ended', async () => (await tryTsctl(cluster, ['status'])).code === 0);
 });
 
-it('the manager of a host that has lost power has no entry of its own', async () => {
+it('the manager of a host that has lost power has no entry beside that of its node', async () => {
   await lab.powerOff(cluster.lab, follower);
-  const kinds = new Set<string>();
+  let kinds = new Set<string>();
   await eventually('the node is down', async () => {
-    for (const { kind } of await problems()) kinds.add(kind);
+    kinds = new Set((await problems()).map(({ kind }) => kind));
     return kinds.has('node-down');
   });
   assert.ok(!kinds.has('manager-unreachable'));

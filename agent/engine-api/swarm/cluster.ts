@@ -4,6 +4,7 @@ import { retry } from '../../../proto/base/retry.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError, connect, type Client } from '../../../proto/rpc/index.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { currentActor } from '../actor.ts';
 import { Mirror, type Wanted } from './mirror.ts';
 import { nounOf, type Narrow, type Objects } from './objects.ts';
@@ -23,6 +24,7 @@ export interface ClusterOptions {
   readonly member: () => SwarmMember | undefined;
   /** Returns the message that explains why the node is locked, or undefined if it is not locked. */
   readonly lockReason?: () => string | undefined;
+  readonly conditions?: () => readonly Fault[];
   readonly clock: Clock;
   /** The socket of this host's manager. */
   readonly managerSocket: string;
@@ -70,6 +72,10 @@ export class Cluster {
 
   get lockReason(): string | undefined {
     return this.#options.lockReason?.();
+  }
+
+  get conditions(): readonly Fault[] {
+    return this.#options.conditions?.() ?? [];
   }
 
   get control(): Client<'Control'> {

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { command } from '../../../proto/base/text/command-line.ts';
+import { conditionsOf, describeConditions } from '../../../proto/model/health/conditions.ts';
 import { isOfNodes } from '../../../proto/model/health/problem-scope.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Node } from '../../../proto/model/index.ts';
@@ -145,6 +146,7 @@ function checkReinstalled(facts: Facts, former: Node | undefined, destination: s
 function checkNode(facts: Facts, { nodes }: Layout): Verdict {
   const failure = facts.agentError ?? facts.agent?.lockReason;
   if (failure !== undefined) return { status: 'error', detail: failure };
+  if (facts.agent?.conditions?.length) return { status: 'error', detail: describeConditions(facts.agent.conditions) };
   if (!isMember(facts)) return { status: 'ok', detail: 'not in a cluster' };
   if (nodeIdOf(facts) === undefined) return unchecked('it has a node certificate, but no agent that reports a node ID');
   const node = nodes.find(({ id }) => id === nodeIdOf(facts));
@@ -157,7 +159,8 @@ function checkNode(facts: Facts, { nodes }: Layout): Verdict {
 
 function unexamined(node: Node, logins: LoginStore): Row {
   const subject = { machine: node.description.hostname, check: 'node' };
-  const problem = nodeProblem(node);
+  const conditions = node.status.state === 'READY' ? conditionsOf(node) : [];
+  const problem = conditions.length > 0 ? describeConditions(conditions) : nodeProblem(node);
   if (problem !== undefined) return { ...subject, status: 'error', detail: problem };
   // A node without a login does not fail the command, because a cluster that was installed by hand has no logins at all.
   if (logins.get(node.id) === undefined)

@@ -10,7 +10,7 @@ export const kindsOfCheck: Readonly<Record<string, readonly string[]>> = {
   reachability: ['link-down', 'link-degraded'],
   tables: ['kernel-table-full'],
   domains: ['proxy-failed', 'proxy-blocked'],
-  node: ['node-down', 'manager-unreachable', 'manager-not-voting', 'network-fault'],
+  node: ['node-down', 'host-sick', 'manager-unreachable', 'manager-not-voting', 'network-fault'],
 };
 
 interface Entries {

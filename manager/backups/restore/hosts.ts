@@ -5,6 +5,7 @@ import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import { isGlobal, lackingPlacement, mountsOf, optionsOf } from '../../../proto/model/index.ts';
 import { parseConstraint, unmetConstraints, type Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
 import { membersOn } from '../../scheduler/index.ts';
 import { describeAll } from '../../volumes/inventory/node-inventory.ts';
 import { unfinishedTasks } from '../../volumes/tasks.ts';
@@ -124,7 +125,7 @@ export class Successors {
       Number(!others.some(({ source }) => volumes.get(source).ownerNodeId === node.id)),
       Number(node.id !== old.nodeId),
       Number(node.description.hostname !== old.hostname),
-      Number(node.spec.availability !== 'ACTIVE' || node.description.diskPressure !== undefined),
+      Number(node.spec.availability !== 'ACTIVE' || isSick(node) || node.description.diskPressure !== undefined),
       created.flatMap(({ task }) => unmetConstraints(node, task.placement.constraints)).length,
       sources.filter((source) => copyOn(volumes.get(source), node.id) !== undefined).length,
       taken.filter(({ id }) => id === node.id).length +

@@ -1,11 +1,18 @@
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
-import { sicknessOf } from '../../../proto/model/health/conditions.ts';
-import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
+import {
+  conditionsOf,
+  describeConditions,
+  hasBadDisk,
+  isOfDisk,
+  sicknessOf,
+} from '../../../proto/model/health/conditions.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { isReachable, type RaftNode } from '../../raft/index.ts';
 import type { View } from '../../store/index.ts';
 import {
   covered,
+  endWithAdvice,
   flapMs,
   nameOf,
   nodeFlapMs,
@@ -50,9 +57,14 @@ export const nodeDown: Check = {
     const remedy = suggest('node ps', object);
     const title = `node ${object} is down`;
     const description = { object, title, cause, remedy, nodeIds: [nodeId] };
-    // A host that was shut down has handed its work over. Whatever it could not hand over is a problem of its own.
+    // A host that was shut down has handed its work over. Whatever it could not hand over is a problem of its own, and so is a
+    // manager's vote: scripts wait for the status before they reboot the next manager.
     if (isExpectedBack(node))
-      return { state: 'failing', description: { ...description, isRisk: true }, delayMs: rebootMsMax + flapMs };
+      return {
+        state: 'failing',
+        description: { ...description, isRisk: node.manager === undefined },
+        delayMs: rebootMsMax + flapMs,
+      };
     return { state: 'failing', description: { ...description, isCritical: true } };
   },
 };
@@ -71,53 +83,65 @@ export const hostSick: Check = {
     const [first] = conditions;
     if (first === undefined) return { state: 'ok', cause: 'the node passes its tests again' };
     const object = nameOf(node);
+    const { remedy, repair } = adviceFor(first, object);
     const description = {
       object,
       title: `node ${object} is sick, and takes no tasks`,
-      cause: conditions.map(describeFault).join('; '),
-      remedy: remedyFor(first, object),
+      cause: endWithAdvice(describeConditions(conditions), repair),
+      remedy,
       nodeIds: [nodeId],
     };
     return { state: 'failing', description };
   },
 };
 
-function remedyFor({ kind }: Fault, hostname: string): Remedy {
-  const onHost = (...command: string[]): Remedy => suggest('machine ssh', hostname, 'sudo', ...command);
-  if (kind === 'socket-dead') return onHost('systemctl', 'restart', 'tsagent');
-  // Only the kernel's log says whether a disk is broken, or merely needs the file system check of a reboot.
-  if (kind === 'disk-unwritable' || kind === 'pool-unwritable') return onHost('dmesg', '--level=emerg,alert,crit,err');
-  return suggest('doctor', hostname);
+/** `repair` is the step that follows a remedy which only shows the cause. */
+function adviceFor(condition: Fault, hostname: string): { remedy: Remedy; repair?: string } {
+  if (condition.kind === 'socket-dead') return { remedy: restartAgent(hostname) };
+  if (!isOfDisk(condition))
+    return { remedy: suggest('doctor', hostname), repair: 'once that is repaired, the node takes tasks again' };
+  // Only the kernel's log says whether the disk is broken, or merely needs the file system check of a reboot.
+  const remedy = suggest('machine ssh', hostname, 'sudo', 'journalctl', '--dmesg', '--priority=warning', '--no-pager');
+  return { remedy, repair: 'repair the disk and reboot the host, or drain the node' };
 }
 
-/** How often the other managers are judged, because Raft has no event for a member that falls silent. */
+function restartAgent(hostname: string): Remedy {
+  return suggest('machine ssh', hostname, 'sudo', 'systemctl', 'restart', 'tsagent');
+}
+
+/** How often the other managers are judged for the notification targets, because Raft has no event for a member that falls silent. */
 const reachabilityPeriodMs = 2000;
 
 export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): Check {
   return {
     ...ofNodes,
     kind: 'manager-unreachable',
+    subjects: (view) => view.managers().map(({ id }) => id),
     delayMs: nodeFlapMs,
+    // Scripts wait for the status before they restart the next manager, so it must never lag behind.
+    listDelayMs: 0,
+    isJudgedOnRead: true,
     judge(view, nodeId, { nowMs }) {
       const node = memberOf(view, nodeId);
       if (node === undefined) return nodeRemoved;
       if (node.manager === undefined) return { state: 'removed', cause: 'the node is no longer a manager' };
       if (raft === undefined) return unknown;
-      const [status, { raftId }] = [raft.status(), node.manager];
+      const [status, { raftId, voter }] = [raft.status(), node.manager];
       const again = raftId !== status.raftId && { expiresAtMs: nowMs + reachabilityPeriodMs };
       if (isReachable(status, raftId)) return { state: 'ok', cause: 'the leader reaches it again', ...again };
-      if (node.status.state !== 'READY') return { ...covered, ...again };
+      const down = conditionsOf(node).filter(({ kind }) => kind === 'manager-down');
+      // `node-down` has a dead host's manager, and `manager-not-voting` one that is still joining.
+      if (node.status.state === 'DOWN' || (!voter && down.length === 0)) return { ...covered, ...again };
       const object = nameOf(node);
       const description = {
         object,
         title: `the manager on node ${object} is unreachable`,
-        cause:
-          'its agent is connected, but its manager does not answer the leader, so it does not count toward the quorum',
+        cause: describeConditions(down) || 'it does not answer the leader, so it does not count toward the quorum',
         remedy: suggest('doctor'),
         nodeIds: [nodeId],
+        causedBy: hasBadDisk(node) ? [`host-sick/${nodeId}`] : [],
       };
-      // A dead host's manager falls silent before its node counts as down, and that is the entry of `node-down`.
-      return { state: 'failing', description, listDelayMs: nodeFlapMs(view), ...again };
+      return { state: 'failing', description, ...again };
     },
   };
 }

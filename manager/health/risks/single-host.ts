@@ -1,4 +1,5 @@
 import { isEqual, isGlobal, isJob, isWanted, type Node, type Service } from '../../../proto/model/index.ts';
+import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { fitsElsewhere } from '../../scheduler/index.ts';
 import { clusterVersion, type ChangeEvent, type View } from '../../store/index.ts';
 import { reasonsToStay } from '../../volumes/index.ts';
@@ -35,7 +36,7 @@ function settingAdvice(view: View): string {
 export function changesPlacement(event: ChangeEvent): boolean {
   if (event.kind !== 'NODE') return false;
   const summaryOf = (node: Node | undefined): unknown =>
-    node && [node.spec, node.status.state, node.status.shutdown === undefined, node.description.diskPressure];
+    node && [node.spec, node.status.state, acceptsTasks(node), node.description.diskPressure];
   return event.action !== 'updated' || !isEqual(summaryOf(event.object), summaryOf(event.previous));
 }
 

@@ -12,7 +12,7 @@ import { describeAll, describeData } from '../inventory/node-inventory.ts';
 import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
-import { explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, type Group } from './group.ts';
+import { canSend, explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, type Group } from './group.ts';
 import { standbysOf } from './standbys.ts';
 import {
   activePromotion,
@@ -145,14 +145,15 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   // with their newest data.
   if (isExpectedBack(view.get('NODE', group.ownerId))) return { type: 'wait' };
   // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease. A fast
-  // failover has no grace period, because its short lease ends sooner than a host can reboot.
-  const graceMs = isFast ? 0 : outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
+  // failover has no grace period, because its short lease ends sooner than a host can reboot, unless the owner can still send its last writes.
+  const graceMs = isFast && !canSend(group) ? 0 : outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
   const untilMs = Math.max(
     ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + graceMs),
     ...records.map(({ promotion }) => pastTime(promotion?.startedAtMs ?? 0, nowMs) + retryMs),
   );
   if (untilMs > nowMs) return { type: 'wait', untilMs };
-  return hasNoWriter(group, false) ? { type: 'promote', target } : { type: 'wait' };
+  // The tasks of a sick owner end only when the promotion stops them. It then waits for their end like any other.
+  return problem === 'sick' || hasNoWriter(group, false) ? { type: 'promote', target } : { type: 'wait' };
 }
 
 export function beginPromotion(

@@ -1,6 +1,7 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { Node, Replication, Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
+import { hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
 import { intervalMsMinOf } from '../../../proto/model/data/replication-options.ts';
 import { pausesForEverySnapshot } from '../../legacy/snapshot-pauses.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
@@ -100,8 +101,14 @@ export function explainBusy({ view, sources }: Group): string | undefined {
   return undefined;
 }
 
-/** The time at which all of the owner's tasks had stopped for a host shutdown. 0 if they have not. */
-export function stoppedAtMsOf({ view, ownerId }: Pick<Group, 'view' | 'ownerId'>): number {
+/** Whether the owner can take and send snapshots. */
+export function canSend({ view, ownerId, problem }: Group): boolean {
+  return problem === 'sick' ? !hasBadDisk(view.get('NODE', ownerId)) : problem === undefined || problem === 'behind';
+}
+
+/** The time at which all of the owner's tasks had stopped, for a host shutdown or because the owner is sick. 0 if they have not. */
+export function stoppedAtMsOf({ view, ownerId, problem, records }: Group): number {
+  if (problem === 'sick') return Math.max(...records.map(({ ownerLostAtMs = 0 }) => ownerLostAtMs));
   return view.get('NODE', ownerId)?.status.shutdown?.stoppedAtMs ?? 0;
 }
 
@@ -134,6 +141,7 @@ export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement)
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
   if (node.status.shutdown !== undefined) return `${hostname} is shutting down`;
+  if (isSick(node)) return `${hostname} is sick`;
   if (node.spec.availability !== 'ACTIVE')
     return `${hostname} is ${node.spec.availability === 'DRAIN' ? 'drained' : 'paused'}`;
   if (versionOf(node) < 3) return `${hostname} needs an upgrade to hold copies`;

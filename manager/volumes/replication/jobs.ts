@@ -1,6 +1,7 @@
 /** Derives from the replication records which jobs must run on the nodes. */
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
+import { hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { untilStopped, type KeyedJob } from '../../store/jobs.ts';
@@ -10,7 +11,7 @@ import { activate, awaitInventory, inspectPool, update, type JobContext } from '
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
 import { hasNoWriter } from './fence.ts';
-import { explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
+import { canSend, explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
 import { keepCurrent } from './schedule.ts';
@@ -25,6 +26,11 @@ interface Job extends Omit<KeyedJob, 'run'> {
 const prefetchPeriodMs = 3_600_000;
 const prefetchRetryMs = 60_000;
 
+/** A node with a bad disk gets no steps, because it may report that it has no data where it only cannot read it. */
+function hasUsableDisks(nodeId: string, view: View): boolean {
+  return isReady(nodeId, view) && !hasBadDisk(view.get('NODE', nodeId));
+}
+
 export function cleanupJobsOf(source: string, view: View): Job[] {
   const record = view.get('REPLICATION', source);
   if (record === undefined || view.get('VOLUME', source)?.isUnverified) return [];
@@ -32,7 +38,7 @@ export function cleanupJobsOf(source: string, view: View): Job[] {
     ([first]) => first ?? [],
   );
   return firstOfEachNode
-    .filter(({ nodeId }) => isReady(nodeId, view))
+    .filter(({ nodeId }) => hasUsableDisks(nodeId, view))
     .map((cleanup) => ({
       key: `${cleanup.action} ${source} ${cleanup.nodeId} ${cleanup.keepAs}`,
       run: (context) => cleanUp(context, source, cleanup),
@@ -74,9 +80,9 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
   // A failed import takes its volumes back, which it can do only while they are plain and have no standby copies.
   if (group.members.some(({ serviceId }) => view.get('SERVICE', serviceId)?.importing)) return [];
   const isClean = (nodeId: string): boolean => !records.some((record) => hasCleanupOn(record, nodeId));
-  const nodeIds = standbyNodesOf(group).filter((nodeId) => isReady(nodeId, view) && isClean(nodeId));
+  const nodeIds = standbyNodesOf(group).filter((nodeId) => hasUsableDisks(nodeId, view) && isClean(nodeId));
   const specs = group.members.map(({ serviceId }) => view.get('SERVICE', serviceId)?.specVersion).join();
-  const canSync = (problem === undefined || problem === 'behind') && isClean(ownerId);
+  const canSync = canSend(group) && isClean(ownerId);
   const jobs = nodeIds.flatMap((nodeId): Job[] => [
     canSync
       ? {
@@ -92,7 +98,9 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
     jobs.push({ key: `prepare ${name}`, run: (context) => convert(context, source), input });
   }
   if (problem !== undefined || shortageOf(group, nowMs) === 0) return jobs;
-  const nodes = view.list('NODE').map(({ id, status, spec }) => [id, status.state, spec, isClean(id)]);
+  const nodes = view
+    .list('NODE')
+    .map((node) => [node.id, node.status.state, node.spec, isSick(node), isClean(node.id)]);
   return [
     ...jobs,
     { key: `recruit ${name}`, run: (context) => recruit(context, source), input: JSON.stringify([specs, nodes]) },

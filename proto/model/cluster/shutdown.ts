@@ -1,4 +1,5 @@
 import { writableMountsOf } from '../data/data-mounts.ts';
+import { isSick } from '../health/conditions.ts';
 import type { Node, Service, Task } from '../objects.ts';
 import { optionsOf } from '../services/service-options.ts';
 
@@ -26,7 +27,7 @@ export function isAgentStopped(node: Node | undefined): boolean {
 }
 
 export function acceptsTasks(node: Node | undefined): boolean {
-  return isStaying(node) && node?.spec.availability === 'ACTIVE';
+  return isStaying(node) && node?.spec.availability === 'ACTIVE' && !isSick(node);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Reads the conditions of nodes. The scheduler, the proxies, failover, `doctor` and the status all decide by these functions. */
 import type { Node } from '../objects.ts';
-import { knownFault, type Fault } from './faults/fault.ts';
+import { describeFault, knownFault, type Fault } from './faults/fault.ts';
 
 type Described = Pick<Node, 'description'>;
 
@@ -16,6 +16,19 @@ export function sicknessOf(node: Described): Fault[] {
 /** Whether a node lacks something that tasks need. Such a node is still `READY`, because its agent answers. */
 export function isSick(node: Described): boolean {
   return node.description.conditions.length > 0 && sicknessOf(node).length > 0;
+}
+
+export function isOfDisk({ kind }: Fault): boolean {
+  return kind === 'disk-unwritable' || kind === 'pool-unwritable';
+}
+
+/** Whether a node cannot write to one of its disks. Its processes may then hang, and what it reports about its data may be wrong. */
+export function hasBadDisk(node: Described | undefined): boolean {
+  return node !== undefined && conditionsOf(node).some(isOfDisk);
+}
+
+export function describeConditions(conditions: readonly Fault[]): string {
+  return conditions.map(describeFault).join('; ');
 }
 
 /**

@@ -4,6 +4,7 @@ import { transferPort } from '../data/transfer-port.ts';
 import { containsAddress, overlaps, parseAddress, parseCidr } from '../network/cidr.ts';
 import { wireguardPortOf } from '../network/encryption.ts';
 import { ingressPorts } from '../routes/ingress-settings.ts';
+import { describeConditions, isOfDisk } from './conditions.ts';
 import { architectureOf, isMember, type Facts, type HostAddress } from './host-facts.ts';
 
 export const checkNames = ['system', 'kernel', 'disk', 'ports', 'clock', 'mtu', 'addresses', 'reachability'] as const;
@@ -179,7 +180,9 @@ function checkKernel({ facts }: Subject): Verdict {
   return isOlder(kernel, '6.1') ? advice(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
 }
 
-function checkDisk({ facts: { freeBytes } }: Subject): Verdict {
+function checkDisk({ facts: { freeBytes, agent } }: Subject): Verdict {
+  const unwritable = agent?.conditions?.filter(isOfDisk) ?? [];
+  if (unwritable.length > 0) return error(describeConditions(unwritable));
   if (Number.isNaN(freeBytes)) return unchecked('`df` did not report the free space');
   const detail = `${binarySize(freeBytes)} free for /var/lib/tallship`;
   if (freeBytes < freeBytesMin) return error(`only ${detail}`);

@@ -1,4 +1,5 @@
 import { previousReleaseDirectory, releaseDirectory } from '../cluster/upgrade-state.ts';
+import { knownFault, type Fault } from './faults/fault.ts';
 
 export interface HostAddress {
   readonly device: string;
@@ -11,6 +12,8 @@ export interface AgentFacts {
   readonly nodeId: string;
   readonly isManager: boolean;
   readonly lockReason?: string;
+  /** Set if any of the agent's tests of its host fails. */
+  readonly conditions?: readonly Fault[];
 }
 
 /** What the checks need to know about a host. Collecting it changes nothing there. */
@@ -139,12 +142,13 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
 
 function parseAgent(json: string): AgentFacts {
   const info = JSON.parse(json) as {
-    Swarm: { NodeID: string; ControlAvailable: boolean; LocalNodeState: string; Error: string };
+    Swarm: { NodeID: string; ControlAvailable: boolean; LocalNodeState: string; Error: string; Conditions?: Fault[] };
   };
   return {
     nodeId: info.Swarm.NodeID,
     isManager: info.Swarm.ControlAvailable,
     ...(info.Swarm.LocalNodeState === 'locked' && { lockReason: info.Swarm.Error }),
+    ...(info.Swarm.Conditions && { conditions: info.Swarm.Conditions.flatMap((one) => knownFault(one) ?? []) }),
   };
 }
 

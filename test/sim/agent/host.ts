@@ -13,6 +13,7 @@ import { currentProcess, type SimProcess } from '../machine/process.ts';
 import { Violation } from '../violation.ts';
 import { runCommand, type ContainerCommand } from './commands.ts';
 import { Containers, isHook, type ContainerOptions } from './containers.ts';
+import { HostFaults } from './faults.ts';
 import { FakeKernel } from './kernel.ts';
 import { SimulatedPool } from './pool.ts';
 import { openVolumeStore, WorkerNode } from './product.ts';
@@ -65,6 +66,7 @@ export class SimulatedHost {
   readonly containers: Containers;
   readonly disk: SimulatedDisk;
   readonly pool: SimulatedPool | undefined;
+  readonly faults = new HostFaults();
   /** How often the host has been switched on. */
   boots = 0;
   /** The agent reads it when it starts. */
@@ -281,7 +283,7 @@ export class SimulatedHost {
       usersOf,
       ...(pool && { pool }),
     });
-    const runtime = new FakeRuntime(process, this.containers, volumes);
+    const runtime = new FakeRuntime(process, this.containers, volumes, this.faults);
     await runtime.open();
     const description = {
       hostname: this.#hostname,
@@ -305,6 +307,7 @@ export class SimulatedHost {
       managers: () => this.#options.managers,
       credentials: () => ({ certificate: '', key: '', root: '' }),
       publish: () => false,
+      hostTests: () => this.faults.tests(),
       hello: () => ({
         address,
         vtepAddress: address,

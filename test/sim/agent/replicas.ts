@@ -39,6 +39,7 @@ export class FakePool {
   }
 
   async run(step: ReplicationStep, agent: Agent, sent?: readonly string[]): Promise<ReplicationReply> {
+    await this.#host.faults.use('pool');
     if (step.type === 'inspect') {
       const states = (step.names ?? []).map((name) => {
         const state = this.#state(name, agent);

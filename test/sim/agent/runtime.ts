@@ -7,6 +7,7 @@ import { normalizeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { SimProcess } from '../machine/process.ts';
 import { isLive, type Containers } from './containers.ts';
+import type { HostFaults } from './faults.ts';
 import { blankContainer } from './product.ts';
 
 const stepMsMax = 200;
@@ -58,9 +59,11 @@ export class FakeRuntime implements WorkerRuntime {
   readonly #process: SimProcess;
   readonly #containers: Containers;
   readonly #volumes: VolumeStore;
+  readonly #faults: HostFaults;
   readonly #listeners = new Set<(event: RuntimeEvent) => void>();
 
-  constructor(process: SimProcess, containers: Containers, volumes: VolumeStore) {
+  constructor(process: SimProcess, containers: Containers, volumes: VolumeStore, faults: HostFaults) {
+    this.#faults = faults;
     this.#process = process;
     this.#containers = containers;
     this.#volumes = volumes;
@@ -108,6 +111,7 @@ export class FakeRuntime implements WorkerRuntime {
     const mounts = [];
     for (const mount of config.mounts ?? []) mounts.push(await this.#mount(mount));
     await this.#perform('create', config.name);
+    await this.#faults.use('disk');
     if (this.find(config.name) !== undefined) throw new AppError('conflict', `the name ${config.name} is in use`);
     const container = newContainer(`c${this.#process.machine.world.count}`, config, mounts);
     for (const { name } of mounts) this.#containers.newVolumes.delete(name);
@@ -119,6 +123,7 @@ export class FakeRuntime implements WorkerRuntime {
 
   async start(reference: string): Promise<Container> {
     await this.#perform('start', reference);
+    await this.#faults.use('runtime');
     const container = this.get(reference);
     if (container.status === 'running') return container;
     const { disk } = this.#process.machine;
@@ -132,6 +137,8 @@ export class FakeRuntime implements WorkerRuntime {
 
   async stop(reference: string): Promise<void> {
     await this.#perform('stop', reference, 1);
+    // A process that waits for a disk cannot end.
+    await this.#faults.errorOf('pool');
     const container = this.get(reference);
     if (isLive(container)) this.#containers.signal(container);
     await this.wait(reference);

@@ -6,6 +6,7 @@ import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts'
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
+import { ReplicatedCluster } from './replicated-cluster.ts';
 import { chain, service, Stack } from './stack.ts';
 
 async function start(t: TestContext) {
@@ -65,6 +66,19 @@ test('a host that was shut down is awaited, until it is overdue', async (t) => {
   for (const one of [risk, entry('tasks-failing')]) assert.match(one?.wait ?? '', /rejoins by itself/);
   await cluster.clock.advance(300_000);
   for (const kind of ['node-down', 'tasks-failing']) assert.equal(entry(kind).wait, undefined);
+});
+
+test("a manager's reboot is a problem, but sends no alert", async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  const { sim } = cluster;
+  const notified = await Notified.start(t, sim.store, sim.clock, sim);
+  const handOver = { balancerDelayMs: 0, report: (): void => undefined };
+  cluster.agent(3).inAgent(({ node }) => node.handOver(handOver));
+  await cluster.settle();
+  cluster.agent(3).powerOff(120_000);
+  await notified.expectListed(10_000, ['node-down node3']);
+  await notified.expect(180_000, []);
+  await notified.expectListed(0, []);
 });
 
 test('a database that waits for a drained node is repaired by the advice', async (t) => {

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { describeFault } from '../proto/model/health/faults/fault.ts';
+import { hostTestsOf } from './host-tests.ts';
+import { runOrThrow } from './host/index.ts';
+
+/* Needs root. */
+
+async function start(t: TestContext) {
+  const root = mkdtempSync(join(tmpdir(), 'ts-host-tests-'));
+  const sh = (script: string): Promise<unknown> => runOrThrow('sh', ['-ec', script], { cwd: root });
+  await runOrThrow('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', root]);
+  for (const name of ['containers', 'images', 'volumes/.pool', 'run']) mkdirSync(join(root, name), { recursive: true });
+  await sh('mount -t tmpfs -o size=64k tmpfs run');
+  const [program, socket] = [join(root, 'crun'), join(root, 'run/agent.sock')];
+  writeFileSync(program, '#!/bin/sh\n', { mode: 0o755 });
+  const server = createServer((connection) => connection.end()).listen(socket);
+  await once(server, 'listening');
+  t.after(async () => {
+    server.close();
+    await runOrThrow('umount', ['--lazy', root]);
+    rmSync(root, { recursive: true });
+  });
+  const tests = hostTestsOf({
+    stateDirectory: root,
+    runDirectory: join(root, 'run'),
+    pool: { snapshotRoot: join(root, 'volumes/.pool/snapshots') },
+    programs: [program],
+    sockets: () => [socket],
+  });
+  const found = async (): Promise<string[]> => {
+    const results = tests().map(({ run, conditionsFor }) => run().then((error) => (error ? conditionsFor(error) : [])));
+    return (await Promise.all(results)).flat().map((fault) => describeFault(fault).replaceAll(root, 'STATE'));
+  };
+  return { sh, tests, found };
+}
+
+test('each file system is written once, and a read-only one is named', async (t) => {
+  const { sh, tests, found } = await start(t);
+  await sh('mkdir volumes/.pool/snapshots');
+  assert.deepEqual([await found(), tests().length], [[], 3]);
+  await sh('mount --bind images images; mount -o remount,bind,ro images');
+  assert.deepEqual(await found(), ['STATE/images cannot be written: read-only file system']);
+  await sh('umount images; mount -o remount,bind,ro "$PWD"');
+  assert.deepEqual(await found(), [
+    'STATE cannot be written: read-only file system',
+    'the pool of replicated volumes cannot be written: read-only file system',
+  ]);
+});
+
+test('a full disk is no condition, but a full run directory is', async (t) => {
+  const { sh, found } = await start(t);
+  await sh('cat /dev/zero >filler || true');
+  assert.deepEqual(await found(), []);
+  await sh('cat /dev/zero >run/filler || true');
+  assert.deepEqual(await found(), ['the container runtime does not work: the file system of STATE/run is full']);
+});
+
+test('a runtime that fails or is missing, and a socket that was deleted, are found separately', async (t) => {
+  const { sh, found } = await start(t);
+  await sh('echo "echo no libyajl >&2; exit 127" >>crun');
+  assert.deepEqual(await found(), ['the container runtime does not work: STATE/crun fails: no libyajl']);
+  await sh('rm crun run/agent.sock');
+  assert.deepEqual(await found(), [
+    'the container runtime does not work: cannot start STATE/crun: no such file or directory (ENOENT)',
+    'the socket STATE/run/agent.sock accepts no connections: its file was deleted',
+  ]);
+});

@@ -1,0 +1,147 @@
+/** The tests behind a node's conditions. Whatever can hang runs in a child process, so that it blocks none of the agent's threads. */
+import { realpathSync, statfsSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Fault } from '../proto/model/health/faults/fault.ts';
+import { isWithin } from '../proto/model/images/content.ts';
+import { errorCodeOf, KernelError, mountInfo, run, type MountEntry } from './host/index.ts';
+import { dial } from './session/index.ts';
+import type { Pool } from './volume/index.ts';
+import type { HostTest } from './worker/index.ts';
+
+export interface HostTestOptions {
+  readonly stateDirectory: string;
+  readonly runDirectory: string;
+  readonly pool: Pick<Pool, 'snapshotRoot'> | undefined;
+  /** The paths of the OCI runtime and of conmon. */
+  readonly programs: readonly string[];
+  /** The sockets that should accept connections now. */
+  readonly sockets: () => readonly string[];
+}
+
+interface Directory {
+  readonly path: string;
+  readonly realPath: string;
+  readonly conditionFor: (error: string) => Fault;
+}
+
+/** The directories below the state directory that tasks cannot do without. Each may be a separate mount. */
+const stores = ['', 'containers', 'images', 'volumes'];
+/** The stores ignore this name. It is a directory, because older releases take every entry of `containers` for one, and remove it. */
+const testDirectory = '.write-test';
+/** The errors of starting a program that mean that the host is busy, and not that the program is broken. */
+const busyErrors = ['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE'];
+/** When a program that hangs is killed, so that the test can pass again after a repair. It is later than the test's deadline. */
+const killMs = 60_000;
+
+/** Returns a function that lists the tests that apply at the moment. */
+export function hostTestsOf(options: HostTestOptions): () => HostTest[] {
+  // Resolve the stores only once, because the agent exits if one is replaced.
+  const directories = stores.map((name): Directory => {
+    const path = join(options.stateDirectory, name);
+    const conditionFor = (error: string): Fault => ({ kind: 'disk-unwritable', params: { path, error } });
+    return { path, realPath: realpathSync(path), conditionFor };
+  });
+  return () => [
+    ...diskTests([...directories, ...poolDirectory(options)]),
+    {
+      key: 'runtime',
+      run: () => testRuntime(options),
+      conditionsFor: (error) => [{ kind: 'runtime-broken', params: { error } }],
+    },
+    ...options.sockets().map((path): HostTest => ({
+      key: path,
+      run: () => testSocket(path),
+      conditionsFor: (error) => [{ kind: 'socket-dead', params: { path, error } }],
+    })),
+  ];
+}
+
+/** The pool's directory, if the pool is mounted. A pool that fails even this lookup is mounted too. */
+function poolDirectory({ pool }: HostTestOptions): Directory[] {
+  if (pool === undefined) return [];
+  const path = dirname(pool.snapshotRoot);
+  const conditionFor = (error: string): Fault => ({ kind: 'pool-unwritable', params: { error } });
+  try {
+    if (statSync(pool.snapshotRoot, { throwIfNoEntry: false }) === undefined) return [];
+    return [{ path, realPath: realpathSync(path), conditionFor }];
+  } catch {
+    return [{ path, realPath: path, conditionFor }];
+  }
+}
+
+/** One test for each file system. A read-only mount of a file system counts as another one. */
+function diskTests(directories: readonly Directory[]): HostTest[] {
+  const mounts = mountInfo();
+  const fileSystemOf = ({ realPath }: Directory): string => {
+    const mount = mountOf(realPath, mounts);
+    return `${mount?.device} ${mount?.options.includes('ro')}`;
+  };
+  return [...Map.groupBy(directories, fileSystemOf).values()].map((group) => ({
+    key: group.map(({ path }) => path).join(),
+    run: () => testWrite(group[0]?.path ?? ''),
+    conditionsFor: (error) =>
+      group
+        .map(({ conditionFor }) => conditionFor(error))
+        .filter(({ kind }, at, all) => all.findIndex((other) => other.kind === kind) === at),
+  }));
+}
+
+/** A mount hides the earlier ones at and below its mount point, so the last one that contains the path has it. */
+function mountOf(path: string, mounts: readonly MountEntry[]): MountEntry | undefined {
+  return (
+    mounts.findLast(({ mountPoint }) => mountPoint !== '/' && isWithin(path, mountPoint)) ??
+    mounts.findLast(({ mountPoint }) => mountPoint === '/')
+  );
+}
+
+/** Overwrites one block and syncs it. That needs no free space, and does not wait for the journal behind other programs' writes. */
+async function testWrite(path: string): Promise<string | undefined> {
+  const directory = join(path, testDirectory);
+  const write = (): Promise<string | undefined> =>
+    errorOf('dd', ['if=/dev/zero', `of=${directory}/block`, 'bs=4096', 'count=1', 'conv=notrunc,fdatasync']);
+  const isMissing = (error: string | undefined): boolean => error === 'no such file or directory';
+  let error = await write();
+  if (isMissing(error)) error = (await errorOf('mkdir', [directory])) ?? (await write());
+  if (isMissing(error)) throw new Error(`${path} was unmounted or removed`);
+  // A full disk is reported as disk pressure.
+  return /^(no space left|disk quota exceeded)/.test(error ?? '') ? undefined : error;
+}
+
+/** Runs a program of coreutils, and returns the system's text for its error. */
+async function errorOf(program: string, args: readonly string[]): Promise<string | undefined> {
+  try {
+    const { code, stderr } = await run(program, args, { env: { ...process.env, LC_ALL: 'C' } });
+    if (code === null) throw new Error(`${program} was killed`);
+    return code === 0 ? undefined : (stderr.split('\n')[0]?.split(': ').at(-1) ?? '').toLowerCase();
+  } catch (error) {
+    // A root file system that has shut down cannot even be read.
+    if (error instanceof KernelError && error.errno === 'EIO') return 'input/output error';
+    throw error;
+  }
+}
+
+async function testRuntime({ programs, runDirectory }: HostTestOptions): Promise<string | undefined> {
+  const { bavail, blocks } = statfsSync(runDirectory);
+  if (blocks > 0 && bavail === 0) return `the file system of ${runDirectory} is full`;
+  for (const program of programs) {
+    try {
+      const { code, signal, stderr } = await run(program, ['--version'], { timeoutMs: killMs });
+      if (code !== 0) return `${program} fails: ${stderr.split('\n')[0] || (signal ?? `exit code ${code}`)}`;
+    } catch (error) {
+      if (!(error instanceof KernelError) || busyErrors.includes(error.errno)) throw error;
+      return error.message;
+    }
+  }
+  return undefined;
+}
+
+async function testSocket(path: string): Promise<string | undefined> {
+  try {
+    (await dial({ path })).destroy();
+    return undefined;
+  } catch (error) {
+    if (errorCodeOf(error) === 'ENOENT') return 'its file was deleted';
+    if (errorCodeOf(error) === 'ECONNREFUSED') return 'its file was replaced';
+    throw error;
+  }
+}

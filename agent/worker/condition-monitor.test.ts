@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { createLog, sleep, VirtualClock } from '../../proto/base/index.ts';
+import { ConditionMonitor, type HostTest } from './condition-monitor.ts';
+
+/** Starts a monitor of two tests, of which the first behaves as `run` does. `reports` has the errors after each change. */
+function start(t: TestContext, run: (clock: VirtualClock) => ReturnType<HostTest['run']>) {
+  const clock = new VirtualClock();
+  const runs = { first: 0, second: 0 };
+  const reports: string[][] = [];
+  const conditionsFor: HostTest['conditionsFor'] = (error) => [{ kind: 'pool-unwritable', params: { error } }];
+  const monitor: ConditionMonitor = new ConditionMonitor({
+    hostTests: () => [
+      { key: 'first', run: () => ((runs.first += 1), run(clock)), conditionsFor },
+      { key: 'second', run: async () => void (runs.second += 1), conditionsFor },
+    ],
+    onChange: () => reports.push(monitor.conditions.flatMap(({ params }) => Object.values(params))),
+    clock,
+    log: createLog({ component: 'test', level: 'error' }),
+  });
+  t.after(() => monitor.stop());
+  return { clock, runs, reports, monitor, checked: monitor.check() };
+}
+
+test('a test that hangs fails once, is not started again meanwhile, and delays no other', async (t) => {
+  const thawed = Promise.withResolvers<undefined>();
+  const { clock, runs, reports, checked } = start(t, () => thawed.promise);
+  await clock.advance(2000);
+  await checked;
+  await clock.advance(600_000);
+  assert.deepEqual([reports, runs.first], [[['no answer within 30s']], 1]);
+  assert.ok(runs.second > 40);
+  thawed.resolve(undefined);
+  await clock.advance(10_000);
+  assert.deepEqual(reports.slice(1), [[]]);
+});
+
+test('a slow test, a single failure and a test that cannot run are no conditions', async (t) => {
+  const errors = ['input/output error'];
+  for (const run of [
+    (clock: VirtualClock) => sleep(clock, 29_000).then(() => undefined),
+    async () => errors.pop(),
+    () => Promise.reject(new Error('cannot fork')),
+  ]) {
+    const { clock, reports } = start(t, run);
+    await clock.advance(600_000);
+    assert.deepEqual(reports, []);
+  }
+});
+
+test('a disk that fails now and then, with varying errors, is reported once', async (t) => {
+  let count = 0;
+  const { clock, reports } = start(t, async () => (count++ % 4 < 2 ? `error ${count}` : undefined));
+  await clock.advance(600_000);
+  assert.deepEqual(reports, [['error 2']]);
+});
+
+test('a check has the verdict without waiting for the period', async (t) => {
+  let error: string | undefined = undefined;
+  const { clock, monitor } = start(t, async () => error);
+  await clock.advance(1000);
+  error = 'read-only file system';
+  const found = monitor.check().then(() => monitor.conditions.length);
+  await clock.advance(600);
+  assert.equal(await found, 1);
+});

@@ -1,0 +1,120 @@
+import { Reconciler, sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
+import { settlesWithin } from '../host/index.ts';
+
+/** A test of one thing that tasks need. */
+export interface HostTest {
+  /** Identifies the test from one round to the next. */
+  readonly key: string;
+  /** Resolves with the error, or with undefined if the test passes. Rejects if it could not run, which says nothing about the host. */
+  readonly run: () => Promise<string | undefined>;
+  readonly conditionsFor: (error: string) => readonly Fault[];
+}
+
+export interface ConditionMonitorOptions {
+  /** Called for each round, because disks are mounted and a manager is started while the agent runs. */
+  readonly hostTests: () => readonly HostTest[];
+  readonly onChange: () => void;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const periodMs = { sound: 15_000, sick: 3000 } as const;
+/** A test that takes this long has failed. It is the time after which Linux gives up on a disk's command, so a busy disk stays below it. */
+const deadlineMs = 30_000;
+/** A failure counts only if it is still there after this time. */
+const confirmMs = 500;
+/** A condition ends after this many passes in a row, so that a disk that fails now and then is one incident. */
+const passesMin = 3;
+/** How long `check` waits for slow tests. */
+const checkMsMax = 2000;
+
+interface TestState {
+  /** Pending until the test's run has ended, even after its deadline, so that a disk that hangs blocks only one run. */
+  running?: Promise<void> | undefined;
+  /** The conditions from the first failure. Later errors do not replace them, because each change is a write to the Raft log. */
+  conditions: readonly Fault[];
+  passes: number;
+}
+
+/** Runs the host's tests, each on its own, and turns their failures into the node's conditions. */
+export class ConditionMonitor {
+  readonly #options: ConditionMonitorOptions;
+  readonly #rounds: Reconciler;
+  #states = new Map<string, TestState>();
+  #isStopped = false;
+
+  constructor(options: ConditionMonitorOptions) {
+    const { clock, log } = options;
+    this.#options = options;
+    this.#rounds = new Reconciler({
+      reconcile: () => this.#startRound(),
+      onError: (err) => log.warn({ err }, 'cannot test the host'),
+      periodMs: periodMs.sound,
+      clock,
+    });
+  }
+
+  get conditions(): Fault[] {
+    return [...this.#states.values()].flatMap(({ conditions }) => conditions);
+  }
+
+  /** Runs the tests now, and from then on periodically. Resolves when `conditions` has the verdicts of all but the slow ones. */
+  async check(): Promise<void> {
+    await this.#rounds.run().catch(() => undefined);
+    const undecided = [...this.#states.values()].filter(({ conditions }) => conditions.length === 0);
+    await settlesWithin(this.#options.clock, Promise.all(undecided.map(async ({ running }) => running)), checkMsMax);
+  }
+
+  /** Keeps the conditions as they are. It does not wait for a test that hangs. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    return this.#rounds.stop();
+  }
+
+  #startRound(): number | undefined {
+    const before = this.conditions.length;
+    const states = new Map<string, TestState>();
+    for (const test of this.#options.hostTests()) {
+      const state = this.#states.get(test.key) ?? { conditions: [], passes: 0 };
+      states.set(test.key, state);
+      state.running ??= this.#run(test, state)
+        .catch((err: unknown) => this.#options.log.debug({ err, test: test.key }, 'a test of the host could not run'))
+        .finally(() => (state.running = undefined));
+    }
+    this.#states = states;
+    if (this.conditions.length !== before) this.#options.onChange();
+    return this.conditions.length > 0 ? periodMs.sick : undefined;
+  }
+
+  async #run(test: HostTest, state: TestState): Promise<void> {
+    const { clock } = this.#options;
+    const attempt = async (): Promise<string | undefined> => {
+      const result = test.run();
+      // Wait twice, because the first timer also ends if it was the agent that stalled, with the result yet to be read.
+      if ((await settlesWithin(clock, result, deadlineMs)) || (await settlesWithin(clock, result, confirmMs)))
+        return result;
+      const error = `no answer within ${deadlineMs / 1000}s`;
+      this.#fail(test, state, error);
+      return result.then(() => error);
+    };
+    let error = await attempt();
+    if (error !== undefined && state.conditions.length === 0) error = await sleep(clock, confirmMs).then(attempt);
+    if (error !== undefined) return this.#fail(test, state, error);
+    state.passes += 1;
+    if (state.conditions.length === 0 || state.passes < passesMin || this.#isStopped) return;
+    this.#options.log.info({ test: test.key }, 'a test of the host passes again');
+    state.conditions = [];
+    this.#options.onChange();
+  }
+
+  #fail(test: HostTest, state: TestState, error: string): void {
+    state.passes = 0;
+    if (state.conditions.length > 0 || this.#isStopped) return;
+    state.conditions = test.conditionsFor(error);
+    this.#options.log.warn({ reason: state.conditions.map(describeFault).join('; ') }, 'this node takes no new tasks');
+    this.#options.onChange();
+    // Test everything again, because disks often fail together.
+    this.#rounds.markDirty();
+  }
+}
