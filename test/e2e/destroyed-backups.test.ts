@@ -11,6 +11,8 @@ import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { eventually, onHost, openOwnCluster, replaceHosts } from './cluster.ts';
+import { followRemedy } from '../remedies/follow-remedy.ts';
+import { onCallAt } from './on-call.ts';
 import { tolerateStalls, tryTsctl, tsctl, type Cluster } from './cluster.ts';
 import { postgresImage } from './compose-project/images.ts';
 
@@ -100,7 +102,8 @@ describe('backups that a node has destroyed', { skip }, () => {
   it("are at risk with an administrator's key, and protected with the manual's", async () => {
     const risk = 'root on any node can destroy the backups';
     assert.match((await configure('admin')).stdout, /^Bucket: +not protected: the access key may delete earlier/m);
-    await eventually('the risk is listed', async () => (await status()).includes(risk));
+    await followRemedy(onCallAt(cluster), 'backup-unprotected', 'backup configure', { shows: /s3:/ });
+    assert.ok((await status()).includes(risk));
     assert.match((await configure('node')).stdout, /^Bucket: +protected: .* for 30 days$/m);
     await eventually('the risk has ended', async () => !(await status()).includes(risk));
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { followRemedy } from '../remedies/follow-remedy.ts';
 import { replicasOf, tryTsctl, tsctl } from './cluster.ts';
 import { cluster, expectListed, h2, plant, plantRule, served, shell, start, stop, visit } from './faulty-hosts.ts';
+import { onCallAt } from './on-call.ts';
 
 before(async () => {
   await start('host-faults');
@@ -39,6 +41,9 @@ it('lists blocked ports, a small MTU and a duplicate address', async (t) => {
     ],
     { allowed: /^risk host-unfit|^warning network-fault: .* h1 /, meanwhile: () => visit(`${h2}:8107`) },
   );
+  const onCall = onCallAt(cluster);
+  await followRemedy(onCall, 'port-blocked', 'network trace', { object: 'f_web', code: 1, shows: /firewall|dropped/ });
+  await followRemedy(onCall, 'proxy-blocked', 'doctor', { code: 1, shows: /80,443\/tcp/ });
   const [web, quiet] = await Promise.all(
     ['f_web', 'f_quiet'].map(async (name) => {
       const id = (await replicasOf(cluster, name))[0]?.task.status.containerId;
@@ -58,7 +63,11 @@ it('lists blocked ports, a small MTU and a duplicate address', async (t) => {
     ],
     { allowed: /^\w+ (port-blocked|proxy-blocked|host-unfit): / },
   );
-  assert.match((await tryTsctl(cluster, ['doctor'])).stdout, /^h1 +mtu +warning +1300 on eth0 is too small/m);
+  await followRemedy(onCall, 'host-unfit', 'doctor', {
+    code: 1,
+    shows: /^h1 +mtu +warning +1300 on eth0 is too small/m,
+  });
+  await followRemedy(onCall, 'network-fault', 'network check', { object: 'h2', code: 1, shows: /duplicate address/ });
 });
 
 it('lists dropped VXLAN packets, and the topology shows the same entry', async (t) => {
@@ -68,4 +77,5 @@ it('lists dropped VXLAN packets, and the topology shows the same entry', async (
   const { code, stdout } = await tryTsctl(cluster, ['network', 'topology']);
   assert.equal(code, 1);
   assert.match(stdout, /^problems:\n✗ the link between h1 and h2 is down/m);
+  await followRemedy(onCallAt(cluster), 'link-down', 'network trace', { code: 1, shows: /4789/ });
 });

@@ -54,8 +54,12 @@ export interface InstalledHosts {
   down(): Promise<void>;
 }
 
-/** Starts a cluster of three managers that run the release. */
-export async function openInstalledHosts(suffix: string, release: Release): Promise<InstalledHosts> {
+/** Starts a cluster of hosts that run the release. By default, they are three managers. */
+export async function openInstalledHosts(
+  suffix: string,
+  release: Release,
+  size = { hostCount: 3, managerCount: 3 },
+): Promise<InstalledHosts> {
   const work = await mkdtemp('/var/tmp/tallship-installed-');
   const [released, current] = await Promise.all([releasePrograms(release), currentPrograms()]);
   const scripts = {
@@ -73,7 +77,7 @@ export async function openInstalledHosts(suffix: string, release: Release): Prom
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(work, 'key')]);
   const pack = `tar -C "$0" --transform 's/^[.]/tallship/S' -c . | gzip -1 >new.tar.gz`;
   const [cluster] = await Promise.all([
-    openOwnCluster(suffix, { hostCount: 3, managerCount: 3, programs: join(work, 'programs') }),
+    openOwnCluster(suffix, { ...size, programs: join(work, 'programs') }),
     run('bash', ['-eo', 'pipefail', '-c', pack, dirname(current)], { cwd: work }),
   ]);
   const machines = cluster.hosts.map((host) => `root@${host}`).join(' ');

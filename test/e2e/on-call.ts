@@ -3,7 +3,7 @@ import type { OnCall } from '../remedies/follow-remedy.ts';
 import { eventually, waitLimitMs, type Cluster } from './cluster.ts';
 
 /** An agent needs up to two minutes to confirm a fault, and the leader up to two more to list it. */
-const listedMsMax = 300_000;
+const listedMsMax = 240_000;
 
 /** A terminal in which `type` runs shell scripts. */
 export function onCallWith(type: OnCall['type']): OnCall {

@@ -3,6 +3,7 @@ import { after, before, it, type TestContext } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import { followAlert, followRemedy } from '../remedies/follow-remedy.ts';
 import {
   allReady,
   deploy,
@@ -15,6 +16,7 @@ import {
   tsctl,
 } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
+import { onCallAt } from './on-call.ts';
 import { asUser, endSshMasters, setUpSsh } from './ssh-access.ts';
 
 /* The managers are h1, h2 and h3, and h4 is a worker. The tests build on each other, and report how long each answer took. */
@@ -41,11 +43,14 @@ async function lostQuorum(t: TestContext, place: string, ask: () => Promise<lab.
   return problems[0] ?? assert.fail();
 }
 
-async function expectTold(pattern: RegExp): Promise<void> {
+async function expectTold(pattern: RegExp): Promise<{ command: string }> {
+  let told: string | undefined;
   await eventually(`the webhook is told ${pattern.source}`, async () => {
     const lines = (await onHost(cluster, 'h4', ['sh', '-c', 'cat /run/webhook || true'])).split('\n');
-    return lines.some((line) => line.includes('"event":"ended","kind":"quorum-lost"') && pattern.test(line));
+    told = lines.find((line) => line.includes('"event":"ended","kind":"quorum-lost"') && pattern.test(line));
+    return told !== undefined;
   });
+  return JSON.parse(told ?? '');
 }
 
 const powerOff = (...hosts: string[]) => Promise.all(hosts.map((host) => lab.powerOff(cluster.lab, host)));
@@ -115,13 +120,15 @@ it('the survivor, a worker and a laptop name the lost hosts and the services, an
   assert.match(limited.cause, /: shop_web \(2 of 4\)\./);
   assert.equal(limited.serviceIds.length, 1);
   t.diagnostic((await tryTsctl(cluster, ['status'])).stdout);
-  assert.match(
-    (await tryTsctl(cluster, limited.command.split(' ').slice(1))).stdout,
-    /cluster +error +the managers have no quorum/,
-  );
+  const onCall = onCallAt(cluster);
+  await followRemedy(onCall, 'quorum-lost', 'doctor', {
+    code: 1,
+    shows: /cluster +error +the managers have no quorum/,
+  });
   await powerOn('h2', 'h3');
-  await expectTold(/from \S+Z to \S+Z, there was no answer from h2, h3;/);
+  const alert = await expectTold(/from \S+Z to \S+Z, there was no answer from h2, h3;/);
   await allReady(cluster);
+  await onCall.eventually(() => followAlert(onCall, alert, 'status', { shows: /No problems found/ }));
 });
 
 it('a worker reports that all managers are down, and targets hear of it afterwards', async (t) => {

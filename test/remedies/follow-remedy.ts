@@ -1,8 +1,12 @@
 /** Does what the person on call does: reads `tsctl status`, and types the command that it prints. `test/tidy/remedies.test.ts` counts the calls. */
 import assert from 'node:assert/strict';
+import { debuglog } from 'node:util';
 import type { ProblemKind } from '../../manager/health/kinds.ts';
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { RemedyKind } from '../../proto/model/health/remedy.ts';
+
+/** `NODE_DEBUG=remedies` prints each entry and the output of its command. */
+const debug = debuglog('remedies');
 
 export interface Typed {
   readonly code: number | null;
@@ -53,6 +57,7 @@ export async function followRemedy(
     assert.ok(found, `no ${kind} suggests ${remedy}; ${describeList(entries)}`);
   });
   const entry = found ?? assert.fail();
+  debug('%s', describeList([entry]));
   await typeCommand(onCall, entry.command, expectation);
   if (expectation.ends)
     await onCall.eventually(async () => {
@@ -90,6 +95,7 @@ async function typeCommand(
   await first?.();
   const typed = await onCall.type(command);
   const transcript = `$ ${command}\n${typed.stdout}${typed.stderr}`;
+  debug('%s', transcript);
   assert.equal(typed.code, code, transcript);
   // Standard error does not count, because many commands repeat the entry there.
   if (shows !== undefined) assert.match(typed.stdout, shows, `${shows} is missing from:\n${transcript}`);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { notUpgraded } from '../../../proto/model/cluster/upgrade-state.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { describeFinished, notUpgraded, outcomeOf } from './upgrade-outcome.ts';
+import { describeFinished, outcomeOf } from './upgrade-outcome.ts';
 
 /** Each word is a node: `old`, `new` with a finished upgrade, `reversible`, `trial`, or `down` with a reversible upgrade. */
 function nodesOf(words: string) {

@@ -1,5 +1,5 @@
 import { buildName } from '../../../proto/base/version.ts';
-import { unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
+import { notUpgraded, unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { recoveryProblem } from '../health.ts';
 
@@ -23,14 +23,6 @@ export function outcomeOf({ before, after, wasUnfinished, isTrial }: UpgradeRun)
   if (!wasUnfinished && !before.some(unfinishedUpgradeOf)) return 'finish';
   const builds = new Set(nodes.map(({ description }) => buildName(description)));
   return builds.size === 1 && !nodes.some(recoveryProblem) ? 'finish' : 'wait';
-}
-
-/** The hostnames of the nodes that an unfinished upgrade has not reached. */
-export function notUpgraded(all: readonly Node[]): string[] {
-  const nodes = all.filter(({ status }) => status.hasLeft !== true);
-  const builds = new Set(nodes.filter(unfinishedUpgradeOf).map(({ description }) => buildName(description)));
-  const others = nodes.filter(({ description }) => builds.size > 0 && !builds.has(buildName(description)));
-  return others.map(({ description }) => description.hostname).toSorted();
 }
 
 /** What to say once the upgrade of all of `nodes` that had an unfinished one is finished. */

@@ -1,6 +1,6 @@
 /** Detects the unfinished states of a cluster: a promotion, an upgrade, or encryption that was asked for but is not in effect. */
 import { listSome } from '../../../proto/base/text/list-some.ts';
-import { unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
+import { notUpgraded, unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { hasInactiveEncryption, isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -56,11 +56,13 @@ export const upgradeUnfinished: Check = {
     const nodes = view.list('NODE').filter((node) => node.status.hasLeft !== true && unfinishedUpgradeOf(node));
     if (nodes.length === 0) return { state: 'ok', cause: 'the upgrade was finished or rolled back' };
     const isTrial = nodes.some((node) => unfinishedUpgradeOf(node) === 'trial');
+    // A trial can be finished only once it has reached every node.
+    const trialStep = notUpgraded(view.list('NODE')).length === 0 ? '--finish' : '--trial';
     const description = {
       object: 'cluster',
       title: `the upgrade is ${isTrial ? 'on trial' : 'not finished'} on ${listSome(nodes.map(nameOf).toSorted(), 3)}`,
       cause: 'features that store new data are off; `tsctl machine upgrade --rollback` returns to the previous release',
-      remedy: suggest('machine upgrade', ...(isTrial ? ['--finish'] : [])),
+      remedy: suggest('machine upgrade', ...(isTrial ? [trialStep] : [])),
       isRisk: true,
     };
     return { state: 'failing', description, listDelayMs: 0 };

@@ -2,6 +2,7 @@
  * A host's upgrade is unfinished while the host keeps its previous release, to which it can be rolled back. Meanwhile its state directory
  * keeps that release's format version, and so does the cluster if the host is a manager.
  */
+import { buildName } from '../../base/version.ts';
 import type { Node } from '../objects.ts';
 import { formatVersion } from './format-version.ts';
 
@@ -25,4 +26,12 @@ export function upgradeCapability(state: UnfinishedUpgrade): string {
 
 export function unfinishedUpgradeOf({ description }: Node): UnfinishedUpgrade | undefined {
   return (['trial', 'reversible'] as const).find((one) => description.capabilities.includes(upgradeCapability(one)));
+}
+
+/** The hostnames of the nodes that an unfinished upgrade has not reached. */
+export function notUpgraded(all: readonly Node[]): string[] {
+  const nodes = all.filter(({ status }) => status.hasLeft !== true);
+  const builds = new Set(nodes.filter(unfinishedUpgradeOf).map(({ description }) => buildName(description)));
+  const others = nodes.filter(({ description }) => builds.size > 0 && !builds.has(buildName(description)));
+  return others.map(({ description }) => description.hostname).toSorted();
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { pushImage } from '../../../deploy/stacks/push-image.ts';
+import { followRemedy } from '../../remedies/follow-remedy.ts';
 import { eventually } from '../cluster.ts';
 import { closeReaderHosts } from '../guides/reader.ts';
 import { dockerRoot, importCommand, ImportHosts, skip } from './hosts.ts';
@@ -62,6 +63,14 @@ volumes: { state: {} }\n`;
       await writer.expectAll(inDocker);
       await eventually('all containers run', async () => (await hosts.containers()) === running);
     });
+  });
+
+  it('lists an import whose client was killed, until the suggested command has undone it', async () => {
+    await hosts.interruptAt('notes_web: ', 'KILL');
+    await followRemedy(hosts.onCall, 'import-unfinished', 'stack import --undo', { ends: true });
+    await writer.expectAll(inDocker);
+    assert.equal(await hosts.containers(), running);
+    await hosts.followAdvice(await hosts.fails(`${importCommand} --dry-run`));
   });
 
   it('leaves the project to Docker when the host reboots', async () => {
@@ -127,8 +136,8 @@ volumes: { state: {} }\n`;
     await eventually('the status has the copy', async () =>
       (await hosts.fails('tsctl status')).includes('Docker on h2 runs a second copy of stack notes'),
     );
-    const [advice] = /tsctl machine ssh .*/.exec(await hosts.shell('tsctl stack status')) ?? assert.fail('no advice');
-    await hosts.shell(advice);
+    assert.match(await hosts.shell('tsctl stack status'), /tsctl machine ssh /);
+    await followRemedy(hosts.onCall, 'docker-copy-running', 'machine ssh', { ends: true });
     await hosts.restartDocker();
     assert.doesNotMatch(await hosts.containers(), /true/);
   });

@@ -7,8 +7,10 @@ import { dockerSocket, startDocker } from '../../bench/docker-daemon.ts';
 import { dockerDirectories, peerFile } from '../../bench/newest-peers.ts';
 import { skip as skipDocker } from '../../compat/compose-parity/engines.ts';
 import { dockerCompose } from '../../compat/compose-peer.ts';
+import type { OnCall } from '../../remedies/follow-remedy.ts';
 import { onHost, tolerateStalls, type Cluster } from '../cluster.ts';
 import { asReader, openReaderHosts } from '../guides/reader.ts';
+import { onCallWith } from '../on-call.ts';
 import { asUser, userHome } from '../ssh-access.ts';
 
 export const skip =
@@ -80,6 +82,10 @@ export class ImportHosts {
   /** Runs a script in the project's directory on the user's computer, and returns all its output. */
   shell(script: string): Promise<string> {
     return asReader(this.cluster, `exec 2>&1; ${script}`, this.project);
+  }
+
+  get onCall(): OnCall {
+    return onCallWith((command) => asUser(this.cluster, command));
   }
 
   async fails(script: string): Promise<string> {

@@ -15,7 +15,11 @@ function unexpected(): never {
 }
 
 /** Adds the steps of backups and restores, as `agent/cluster-node.ts` does. */
-export function serveBackups(agent: RunningAgent, node: BackupParts['node']): void {
+export function serveBackups(
+  agent: RunningAgent,
+  node: BackupParts['node'],
+  state: BackupParts['state'] = unexpected,
+): void {
   const { volumes, runtime: fake } = agent;
   const { steps, storage } = agent.node;
   const runtime = Object.assign(fake, {
@@ -36,7 +40,7 @@ export function serveBackups(agent: RunningAgent, node: BackupParts['node']): vo
   steps.handle(backupProtocol, (step, streams) => {
     // The simulated repository has no bucket, and its test would send real requests.
     const simulated = step.action === 'init' ? { ...step, checksProtection: false } : step;
-    return runBackupStep({ ...parts, node, state: unexpected }, simulated, streams);
+    return runBackupStep({ ...parts, node, state }, simulated, streams);
   });
   steps.handle(restoreProtocol, (step, streams) => restores.run(step, streams));
 }

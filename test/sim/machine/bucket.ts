@@ -20,6 +20,8 @@ export class Bucket {
   readonly snapshots = new Map<string, BucketSnapshot>();
   isCreated = false;
   isDown = false;
+  /** Factor on all times. */
+  slowness = 1;
 
   static of(world: World): Bucket {
     const bucket = Bucket.#all.get(world) ?? new Bucket();
@@ -114,7 +116,7 @@ class ResticCommand {
 
   async #work(): Promise<void> {
     const { world } = this.#process.machine;
-    await this.#process.perform(`restic ${this.#args[0]}`, () => world.between(5, 150));
+    await this.#process.perform(`restic ${this.#args[0]}`, () => this.#bucket.slowness * world.between(5, 150));
     this.#streams.signal.throwIfAborted();
     if (this.#bucket.isDown) throw new Error('connection refused');
   }

@@ -8,7 +8,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const agentFiles =
   /^agent\/(host\/files|runtime\/lifecycle\/watchdog|volume\/(staging|swap)|worker\/(fence|interruption-record|log-spool|task-store|move\/marker|replica\/replica|storage\/(state|file-writes)))\.ts$/;
 
-const backupFiles = /^agent\/backup\/(clone|repository|restic|stage-copy|tree-copy|restore\/(place|steps))\.ts$/;
+const backupFiles = /^agent\/backup\/(clone|probe|repository|restic|stage-copy|tree-copy|restore\/(place|steps))\.ts$/;
 
 /** Which import of which files leads to a module of `modules/`. */
 const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readonly to: string }[] = [
@@ -35,6 +35,11 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: backupFiles, name: /\/host\/index\.ts$/, to: 'host' },
   { from: /^agent\/backup\/tree-copy\.ts$/, name: /\/volume\/index\.ts$/, to: 'volume' },
   { from: /^agent\/(host\/files|backup\/staging)\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
+  { from: /^agent\/telemetry\/stats-sampler\.ts$/, name: /^node:os$/, to: 'os' },
+  { from: /^agent\/telemetry\/stats-sampler\.ts$/, name: /^node:fs$/, to: 'fs' },
+  { from: /^agent\/(membership\/certificate|backup\/state)\.ts$/, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
+  { from: /^proto\/rpc\/tls\/fetch-root\.ts$/, name: /\/client\.ts$/, to: 'rpc' },
+  { from: /^manager\/(notifications|certificates)\//, name: /\/http\/transport\.ts$/, to: 'transport' },
   { from: /^cli\/client\/engine\.ts$/, name: /^node:net$/, to: 'net' },
   {
     from: /^(agent\/(session|worker|legacy|engine-api\/swarm)|cli\/client)\//,

@@ -26,6 +26,7 @@ export class Machine {
   readonly processes = new Set<SimProcess>();
   /** What accepts the connections to each Unix socket that serves HTTP. */
   readonly sockets = new Map<string, (connection: Duplex) => void>();
+  readonly memory = { totalBytes: 4 * 2 ** 30, usedBytes: 0 };
   /** How far the machine's idea of the date is off. */
   clockOffsetMs = 0;
   isOn = true;

@@ -26,11 +26,22 @@ export interface MessageFaults {
   reordering: number;
 }
 
+/** A web server outside the cluster. */
+export type Site = (request: { method: string; url: URL; body: string }) => SiteResponse | Promise<SiteResponse>;
+
+export interface SiteResponse {
+  readonly status: number;
+  readonly headers?: Record<string, string>;
+  readonly body?: string;
+}
+
 /** All ways between machines, one for each direction. */
 export class Network {
   readonly world: World;
   readonly unruliness: MessageFaults = { loss: 0, duplication: 0, reordering: 0 };
   readonly machines: Machine[] = [];
+  /** The web servers that managers can reach, by host name. Without this, their requests are real. */
+  sites: Map<string, Site> | undefined;
   /** Sees every request as it leaves, before anything can happen to it. */
   tap: (service: string, request: object) => void = () => undefined;
   /** Sees what a called method throws. */

@@ -32,6 +32,8 @@ export const images = { good: 'web:1', next: 'web:2', crashing: 'web:crashing', 
 export const memoryLimitBytes = 64 * 2 ** 20;
 const logLinesMax = 200;
 
+export type ApplicationHosts = Pick<SimulatedCluster, 'world' | 'clock' | 'agents' | 'fate'>;
+
 export class Applications {
   /** The faults that are in effect. */
   readonly faults = new Map<FaultKind, Fault>();
@@ -42,7 +44,7 @@ export class Applications {
   acknowledgedRows = 0;
   /** Whether a run of the job has completed since one began to hang. */
   hasJobResumed = false;
-  readonly #sim: SimulatedCluster;
+  readonly #sim: ApplicationHosts;
   readonly #instances = new Map<string, Instance>();
   readonly #rows = new Map<string, number>();
   readonly #logs = new Map<string, LogRecord[]>();
@@ -50,7 +52,7 @@ export class Applications {
   lifetimeMs: number;
   #hasJobHung = false;
 
-  constructor(sim: SimulatedCluster) {
+  constructor(sim: ApplicationHosts) {
     this.#sim = sim;
     this.lifetimeMs = sim.world.pick([1000, 1000, 6000, 40_000]) ?? 0;
     sim.fate = (task) => {

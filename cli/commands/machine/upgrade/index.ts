@@ -1,9 +1,9 @@
 import { Command, Option } from 'commander';
+import { notUpgraded } from '../../../../proto/model/cluster/upgrade-state.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
 import { finishUpgrade } from '../../../machine/rolling/rolling-upgrade.ts';
-import { notUpgraded } from '../../../machine/rolling/upgrade-outcome.ts';
 import { withKeyFlags } from '../../shared/backup-key.ts';
 import { findNode } from '../nodes.ts';
 import { archiveOption, durationOption, identityOption, monitorOption } from '../options.ts';

@@ -2,7 +2,11 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { version } from '../../../../proto/base/version.ts';
 import { isOlderThan } from '../../../../proto/model/cluster/format-version.ts';
-import { oldestReversibleVersion, unfinishedUpgradeOf } from '../../../../proto/model/cluster/upgrade-state.ts';
+import {
+  notUpgraded,
+  oldestReversibleVersion,
+  unfinishedUpgradeOf,
+} from '../../../../proto/model/cluster/upgrade-state.ts';
 import { isOlder } from '../../../../proto/model/health/host-checks.ts';
 import type { Node } from '../../../../proto/model/index.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
@@ -16,7 +20,7 @@ import type { Host } from '../../../machine/host.ts';
 import { Installer } from '../../../machine/installer.ts';
 import { rollbackCommand } from '../../../machine/rolling/rollback-outcome.ts';
 import { finishUpgrade, upgradeInTurn, type UpgradeTarget } from '../../../machine/rolling/rolling-upgrade.ts';
-import { describeFinished, notUpgraded, outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
+import { describeFinished, outcomeOf } from '../../../machine/rolling/upgrade-outcome.ts';
 import { backupSecret, type KeyFlags } from '../../shared/backup-key.ts';
 import { managerAmong, throughContext, throughHost } from './cluster.ts';
 import { loginsOf, loginsOfNodes, nodeOf, type HostFlags } from './hosts.ts';

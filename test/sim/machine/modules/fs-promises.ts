@@ -168,6 +168,7 @@ export async function rm(path: string, { force = false }: { force?: boolean } = 
 }
 
 export const copyFile = link;
+export const unlink = rm;
 
 export async function stat(
   path: string,

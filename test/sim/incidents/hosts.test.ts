@@ -1,0 +1,91 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { followRemedy } from '../../remedies/follow-remedy.ts';
+import { on } from './compose.ts';
+import { Installation } from './installation.ts';
+
+const mebibyte = 2 ** 20;
+
+test('a host that loses its power', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.deploy({ services: { web: { image: 'web', deploy: { replicas: 2 } } } });
+  cluster.host(2).powerOff();
+  await followRemedy(cluster, 'node-down', 'node ps', { shows: /shop_web/ });
+});
+
+test('an agent that dies', async (t) => {
+  const cluster = await Installation.start(t);
+  cluster.host(2).machine.kill();
+  await followRemedy(cluster, 'node-down', 'machine ssh', { ends: true });
+});
+
+test('a node that is left drained, and the replicas that have gathered on the other one', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.deploy({ services: { web: { image: 'web', deploy: { replicas: 2 } } } });
+  await cluster.tsctl('node update --availability drain node2');
+  await followRemedy(cluster, 'node-drained', 'node update', { ends: true });
+  await followRemedy(cluster, 'single-host', 'service rebalance', { ends: true });
+});
+
+test('a clock that is wrong', async (t) => {
+  const cluster = await Installation.start(t, 3);
+  cluster.host(3).machine.clockOffsetMs = 20_000;
+  await followRemedy(cluster, 'clock-skew', 'machine ssh', { ends: true });
+});
+
+test("a program that takes almost all of its host's memory", async (t) => {
+  const cluster = await Installation.start(t);
+  cluster.programs.set('cache', { memoryBytes: 3900 * mebibyte });
+  await cluster.deploy({ services: { cache: { image: 'cache', deploy: on('node2') } } });
+  await followRemedy(cluster, 'memory-low', 'stats', { shows: /shop_cache.* 3\.8\d*\s?GiB/ });
+});
+
+test('a program that is close to its memory limit', async (t) => {
+  const cluster = await Installation.start(t);
+  cluster.programs.set('cache', { memoryBytes: 95 * mebibyte });
+  await cluster.deploy({ services: { cache: { image: 'cache', mem_limit: '100m' } } });
+  await followRemedy(cluster, 'memory-limit', 'service update', { ends: true });
+});
+
+test('the disk of a bind mount that fills up', async (t) => {
+  const cluster = await Installation.start(t);
+  cluster.server(2).mount('/mnt/media', { totalBytes: 1000 * mebibyte, usedBytes: 900 * mebibyte });
+  await cluster.deploy({ services: { web: { image: 'web', volumes: ['/mnt/media:/media'], deploy: on('node2') } } });
+  await followRemedy(cluster, 'bind-filling', 'machine ssh', { shows: /90% \/mnt\/media/ });
+});
+
+test('a program that needs more memory than its host has', async (t) => {
+  const cluster = await Installation.start(t, 1);
+  await cluster.deploy({ services: { cache: { image: 'cache' } } });
+  cluster.programs.set('cache', { memoryBytes: 5000 * mebibyte });
+  await followRemedy(cluster, 'crash-loop', 'node stats', { shows: /^node1 .*4(\.0+)?\s?GiB/m });
+});
+
+test('a host that is being rebooted', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.server(2).shutDown();
+  await followRemedy(cluster, 'node-down', 'node ls', { shows: /node2 +down/i });
+});
+
+/** Answers the scripts of `tsctl machine` for the host node3, which is a node already. */
+const ssh = `#!/bin/bash
+[ "$1" != -G ] || exit 0
+[[ "$*" == *node3* ]] || exit 255
+IFS= read -rd '' script || exit 0
+echo '--- tallship ---'
+case $script in
+  *uname*) echo uname Linux node3; echo 'info {"Swarm": {"NodeID": "node3", "LocalNodeState": "active", "Cluster": {"ID": "c"}}}' ;;
+  *) printf 'root\\nroot\\n' ;;
+esac`;
+
+test('a host that stays down', async (t) => {
+  const cluster = await Installation.start(t, 3);
+  writeFileSync(join(cluster.directory, 'ssh'), ssh, { mode: 0o755 });
+  cluster.env['PATH'] = `${cluster.directory}:/usr/bin:/bin`;
+  cluster.answers = 'node3\ny\n';
+  cluster.host(2).powerOff();
+  await cluster.wait(30_000);
+  await cluster.skipDays(1);
+  await followRemedy(cluster, 'node-down', 'machine replace', { ends: true });
+});

@@ -1,0 +1,229 @@
+/**
+ * A simulated cluster that a test knows only from outside: through `tsctl`, its hosts, its programs and the servers around it. The store and
+ * the health checks are out of reach, so a fault is listed only if the product finds it.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { serveTunnel } from '../../../cli/testing/serve-tunnel.ts';
+import { certificateLifetimeMs } from '../../../manager/ca/authority.ts';
+import { sleep } from '../../../proto/base/index.ts';
+import type { Implementation, Implementations } from '../../../proto/rpc/index.ts';
+import { createRoot, createSigningRequest, issueCertificate } from '../../../proto/rpc/tls/certificates.ts';
+import type { OnCall, Typed } from '../../remedies/follow-remedy.ts';
+import { SimulatedHost } from '../agent/host.ts';
+import { Terminal } from '../control-plane/terminal.ts';
+import { Bucket } from '../machine/bucket.ts';
+import { clockOf, type SimClock } from '../machine/clock.ts';
+import { Machine } from '../machine/machine.ts';
+import { Network, type Site } from '../machine/network.ts';
+import type { SimProcess } from '../machine/process.ts';
+import { World } from '../machine/world.ts';
+import type { ApplicationHosts } from '../truth/applications.ts';
+import type { Violation } from '../violation.ts';
+import { managerAddress, managerSocket, startManager, type ManagerOptions, type SimulatedManager } from './manager.ts';
+import { Programs } from './programs.ts';
+import { Server } from './server.ts';
+
+/** How long the person on call waits for an entry or for its end, and for a command. */
+const patienceMs = 8 * 60_000;
+const visitsPerSecond = 3;
+
+export class Installation implements OnCall {
+  readonly clock: SimClock;
+  /** What the containers of each image do. */
+  readonly programs: Programs['byImage'];
+  /** The web servers outside the cluster, by host name. */
+  readonly sites = new Map<string, Site>();
+  /** The bucket that `backup configure` reaches under any name. */
+  readonly bucket: Bucket;
+  /** The domains that have visitors. */
+  readonly visited = new Set<string>();
+  /** The variables of the terminal. */
+  readonly env: Record<string, string> = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
+  /** What is typed when a command asks. */
+  answers = 'y\n';
+  readonly #world = new World(1);
+  readonly #network = new Network(this.#world);
+  readonly #machine = new Machine(this.#network, {
+    name: 'node1',
+    address: '10.0.0.1',
+    role: 'manager',
+    clusterId: 'c',
+  });
+  readonly #hosts: SimulatedHost[] = [];
+  readonly #servers: Server[] = [];
+  readonly #programs: Programs;
+  readonly #terminal: Terminal;
+  readonly #violations: Violation[] = [];
+  #manager: (SimulatedManager & { readonly process: SimProcess }) | undefined;
+
+  private constructor(hostCount: number) {
+    const outside = this.#machine.start('outside');
+    this.clock = clockOf(outside);
+    this.bucket = Bucket.of(this.#world);
+    this.#network.sites = this.sites;
+    const hosts: ApplicationHosts = {
+      world: this.#world,
+      clock: this.clock,
+      agents: this.#hosts,
+      fate: () => 'RUNNING',
+    };
+    this.#programs = new Programs(hosts);
+    this.programs = this.#programs.byImage;
+    for (let number = 1; number <= hostCount; number += 1) {
+      const identity = { name: `node${number}`, address: `10.0.1.${number}`, role: 'worker', clusterId: 'c' } as const;
+      const host = new SimulatedHost({
+        machine: new Machine(this.#network, identity),
+        managers: [managerAddress],
+        hasPool: true,
+        probePeriodMs: 1000,
+        fate: (task) => hosts.fate(task),
+        onBoot: (agent) => this.server(number).boot(agent),
+        report: (violation) => this.#violations.push(violation),
+      });
+      this.#hosts.push(host);
+    }
+    this.#terminal = new Terminal(outside, {});
+    this.#terminal.serveEngine({ connect: (socket) => this.server(1).connect(socket) });
+    this.#world.listener = ({ atMs, who, text }) => {
+      if (process.env['SIM_LOG'] !== undefined) console.log((atMs / 1000).toFixed(3), who, text);
+      if (/^\S+ (info|warn|error): /.test(text))
+        this.#servers.find(({ host }) => host.nodeId === who)?.journal.push(text);
+    };
+  }
+
+  /** Starts `node1`, which has the manager, and further hosts. The manager does not share its host's faults. */
+  static async start(t: TestContext, hostCount = 2): Promise<Installation> {
+    const cluster = new Installation(hostCount);
+    t.after(async () => {
+      await cluster.#terminal.close();
+      assert.deepEqual(cluster.#violations, []);
+    });
+    await cluster.#found();
+    return cluster;
+  }
+
+  /** The terminal's home and working directory. */
+  get directory(): string {
+    return this.#terminal.directory;
+  }
+
+  server(number: number): Server {
+    return this.#servers[number - 1] ?? assert.fail(`no node${number}`);
+  }
+
+  host(number: number): SimulatedHost {
+    return this.server(number).host;
+  }
+
+  async type(command: string, stdin?: string): Promise<Typed> {
+    const [, hostname, remote = ''] = /^tsctl machine ssh (\S+) (.*)/.exec(command) ?? [];
+    const server = this.#servers.find(({ host }) => host.nodeId === hostname);
+    if (server !== undefined) return server.ssh(remote);
+    const interrupt = new AbortController();
+    const cancel = this.clock.after(patienceMs, () => interrupt.abort());
+    const options = {
+      env: this.env,
+      stdin: stdin ?? this.answers,
+      interactive: stdin === undefined,
+      signal: interrupt.signal,
+    };
+    const { code, out, err } = await this.#terminal.run(command.replace(/^tsctl /, ''), options).finally(cancel);
+    return { code, stdout: out, stderr: err };
+  }
+
+  /** Runs a command that must end with `code`, and returns its standard output. */
+  async tsctl(line: string, { stdin, code = 0 }: { stdin?: string; code?: number } = {}): Promise<string> {
+    const typed = await this.type(`tsctl ${line}`, stdin);
+    assert.equal(typed.code, code, `${line}\n${typed.stdout}${typed.stderr}`);
+    return typed.stdout;
+  }
+
+  /** Deploys the stack `shop` from a Compose file. */
+  async deploy(file: object, { flags = '', code = 0 } = {}): Promise<void> {
+    await this.tsctl(`stack deploy --no-resolve-image ${flags} -c - shop`, { stdin: JSON.stringify(file), code });
+  }
+
+  /** Time stands still while real work, such as the signing of a certificate, is under way. */
+  wait(durationMs: number): Promise<void> {
+    return this.#world.runUntil(sleep(this.clock, durationMs));
+  }
+
+  async eventually(check: () => Promise<void>): Promise<void> {
+    for (let waitedMs = 0; ;) {
+      try {
+        return await check();
+      } catch (error) {
+        if (waitedMs > patienceMs) throw error;
+      }
+      const pauseMs = 2000 + waitedMs / 5;
+      await this.wait(pauseMs);
+      waitedMs += pauseMs;
+    }
+  }
+
+  /** Lets days pass, in which the manager and the agents are stopped. */
+  async skipDays(days: number): Promise<void> {
+    this.#manager?.process.end();
+    for (const host of this.#hosts) host.restart(1000);
+    for (const machine of this.#network.machines) machine.clockOffsetMs += days * 24 * 3_600_000;
+    await this.#startManager(undefined);
+    await this.wait(10_000);
+  }
+
+  async #found(): Promise<void> {
+    const nowMs = this.clock.now();
+    const root = await createRoot('c', nowMs);
+    for (const host of this.#hosts) {
+      const { key, signingRequest } = await createSigningRequest();
+      const { nodeId } = host;
+      const role = nodeId === 'node1' ? 'manager' : 'worker';
+      const certificate = await issueCertificate({
+        root,
+        signingRequest,
+        nodeId,
+        role,
+        clusterId: 'c',
+        nowMs,
+        lifetimeMs: certificateLifetimeMs,
+      });
+      const server = new Server(host, {
+        programs: this.#programs,
+        credentials: { key, certificate, root: root.certificate },
+        peers: this.#hosts,
+        publish: (kind, data) =>
+          this.#manager?.process.after(1, () => void this.#manager?.reports[kind].receive(nodeId, data)),
+        trueOffsetMs: () => this.#machine.clockOffsetMs,
+      });
+      this.#servers.push(server);
+    }
+    await this.#startManager({ root, workerIds: this.#hosts.slice(1).map(({ nodeId }) => nodeId) });
+    for (const host of this.#hosts) host.powerOn();
+    this.#step();
+    await this.wait(3000);
+  }
+
+  async #startManager(init: ManagerOptions['init']): Promise<void> {
+    const process = this.#machine.start('manager');
+    const manager = await this.#world.runUntil(process.run(() => startManager({ init, programs: this.#programs })));
+    const Tunnel: Implementation<'Control'>['Tunnel'] = (stream) => {
+      const up = this.#servers.filter(({ host }) => host.hasAgent && host.isReachable);
+      return serveTunnel(stream, Object.fromEntries(up.map((server) => [server.host.nodeId, server])));
+    };
+    const Control = { ...(manager.forUsers.Control ?? assert.fail()), Tunnel };
+    const services: Implementations = { ...manager.forUsers, ...manager.forNodes, Control };
+    for (const address of [managerAddress, `unix:${managerSocket}`, `unix:${join(this.directory, 'manager.sock')}`])
+      this.#network.listen(address, process, services);
+    this.#manager = { ...manager, process };
+  }
+
+  #step(): void {
+    this.clock.after(1000, () => this.#step());
+    this.#programs.step();
+    const proxies = this.#servers.flatMap(({ host, ingress }) => (host.isOn ? ingress.proxy : []));
+    for (const proxy of proxies) proxy.check();
+    for (const domain of this.visited)
+      for (let count = 0; count < visitsPerSecond; count += 1) this.#world.pick(proxies)?.forward(domain, 'page');
+  }
+}

@@ -1,0 +1,127 @@
+/** A cluster's only manager, as `manager/manager.ts` puts it together, but with a bus in memory. */
+import assert from 'node:assert/strict';
+import { AuditLog, LeaderClient } from '../../../manager/api/index.ts';
+import type { Bus } from '../../../manager/bus/index.ts';
+import type { Archive } from '../../../manager/bus/telemetry/archive.ts';
+import { ReportLog } from '../../../manager/bus/telemetry/report-log.ts';
+import type { ManagerConfig } from '../../../manager/config.ts';
+import { startLeading } from '../../../manager/leading.ts';
+import { createServices } from '../../../manager/services.ts';
+import { openState } from '../../../manager/state.ts';
+import type { Store } from '../../../manager/store/index.ts';
+import { followTerms } from '../../../manager/term.ts';
+import { createLog, Notifier } from '../../../proto/base/index.ts';
+import type { NodeReport, ReportKind } from '../../../proto/model/health/telemetry.ts';
+import type { Implementations } from '../../../proto/rpc/index.ts';
+import type { KeyAndCertificate } from '../../../proto/rpc/tls/certificates.ts';
+import { processClock } from '../machine/clock.ts';
+import type { Programs } from './programs.ts';
+
+export const managerAddress = '10.0.0.1:2377';
+export const managerSocket = '/dev/null/manager.sock';
+
+export interface ManagerOptions {
+  /** Set for the first start, which founds the cluster. `node1` is the manager's own node. */
+  readonly init?: { readonly root: KeyAndCertificate; readonly workerIds: readonly string[] } | undefined;
+  readonly programs: Programs;
+}
+
+export interface SimulatedManager {
+  readonly forUsers: Implementations;
+  readonly forNodes: Implementations;
+  readonly reports: Readonly<Record<ReportKind, Pick<ReportLog, 'receive'>>>;
+}
+
+/** Call it in the manager's process. */
+export async function startManager({ init, programs }: ManagerOptions): Promise<SimulatedManager> {
+  const credentials = () => ({ key: '', certificate: '', root: '' });
+  const onFailure = assert.ifError;
+  const { store, raft, lease, metrics } = await openState({
+    config: configOf(init),
+    clusterId: 'c',
+    credentials,
+    onFailure,
+  });
+  const { bus, ...reports } = openBus(store, programs);
+  const log = createLog({ component: 'manager' });
+  const leader = new LeaderClient(raft, credentials);
+  const audit = new AuditLog({ store, raft, leader, clock: processClock, log });
+  const started = Promise.withResolvers<ReturnType<typeof startLeading>>();
+  const start = (followsOutage: boolean): ReturnType<typeof startLeading>['running'] => {
+    const { telemetry } = bus;
+    const latestReports = () => telemetry.flow.latest();
+    const term = startLeading({
+      store,
+      raft,
+      bus,
+      ...telemetry,
+      latestReports,
+      audit,
+      ownNodeId: 'node1',
+      followsOutage,
+    });
+    started.resolve(term);
+    return term.running;
+  };
+  followTerms({ raft, log, onFailure, start });
+  const term = await started.promise;
+  await store.update((tx) => init?.workerIds.forEach((id) => tx.create('NODE', { id })));
+  const services = createServices({
+    store,
+    raft,
+    lease,
+    metrics,
+    bus,
+    leader,
+    audit,
+    quorum: { monitor: { awaitVerdict: async () => undefined, period: () => assert.fail() }, ownNodeId: 'node1' },
+    dispatcher: () => term.dispatcher,
+    floating: () => term.floating,
+    backups: () => term.backups,
+    restores: () => term.restores,
+    detector: () => term.detector,
+  });
+  return { ...services, reports };
+}
+
+function configOf(init: ManagerOptions['init']): ManagerConfig {
+  return {
+    nodeId: 'node1',
+    hostname: 'node1',
+    advertiseAddress: managerAddress,
+    listenAddress: managerAddress,
+    socket: managerSocket,
+    stateDirectory: '/dev/null/manager',
+    busDirectory: '',
+    certificateFile: '',
+    keyFile: '',
+    rootFile: '',
+    mode: init === undefined ? 'restart' : 'init',
+    init: init && { clusterId: 'c', rootKey: init.root.key, rootCertificate: init.root.certificate, spec: {} },
+  };
+}
+
+/** The bus keeps the nodes' reports in memory only, and reads the logs from the programs. */
+function openBus(store: Store, programs: Programs): { bus: Bus } & Record<ReportKind, ReportLog> {
+  const archive: Pick<Archive, 'last' | 'write' | 'read'> = {
+    last: async () => undefined,
+    write: () => true,
+    async *read() {},
+  };
+  const [reports, stats] = [new Notifier<NodeReport>(), new Notifier<NodeReport>()];
+  const open = (kind: ReportKind, notifier: Notifier<NodeReport>): ReportLog =>
+    new ReportLog({
+      kind,
+      archive: archive as Archive,
+      now: () => processClock.now(),
+      publish: () => undefined,
+      hostnameOf: (id) => store.view().get('NODE', id)?.description.hostname,
+      onReport: (report) => notifier.notify(report),
+    });
+  const [flow, stat] = [open('flow', reports), open('stat', stats)];
+  const readLogs: Bus['readLogs'] = async function* ({ serviceIds, taskIds, tail }) {
+    yield* programs.logsOf(taskIds.length > 0 ? taskIds : serviceIds, tail);
+  };
+  const bus = { publish: () => undefined, addresses: () => [], readLogs, telemetry: { flow, stat, reports, stats } };
+  return { bus: bus as unknown as Bus, flow, stat };
+}

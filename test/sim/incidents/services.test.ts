@@ -1,0 +1,103 @@
+import { test, type TestContext } from 'node:test';
+import { followRemedy } from '../../remedies/follow-remedy.ts';
+import { on, site } from './compose.ts';
+import { Installation } from './installation.ts';
+
+async function start(t: TestContext, services: object): Promise<Installation> {
+  const cluster = await Installation.start(t);
+  await cluster.deploy({ services });
+  return cluster;
+}
+
+const web = { web: { image: 'web' } };
+const report = (image: string): object => ({ report: { image, restart: 'no', labels: { 'tallship.schedule': '* * * * *' } } });
+
+test('a program that crashes at its start', async (t) => {
+  const cluster = await start(t, web);
+  cluster.programs.set('web', { step: (run) => run.exit(1, 'cannot open the cache') });
+  await followRemedy(cluster, 'crash-loop', 'service logs', { shows: /cannot open the cache/ });
+});
+
+test('a program that outgrows its memory limit', async (t) => {
+  const cluster = await start(t, { web: { image: 'web', mem_limit: '100m' } });
+  cluster.programs.set('web', { memoryBytes: 150 * 2 ** 20 });
+  await followRemedy(cluster, 'crash-loop', 'service update', { ends: true });
+});
+
+test('a program that crashes after a minute', async (t) => {
+  const cluster = await start(t, web);
+  cluster.programs.set('web', { step: (run) => run.ageMs > 65_000 && run.exit(1, 'too many open files') });
+  await followRemedy(cluster, 'restarting', 'service logs', { shows: /too many open files/ });
+});
+
+test('a constraint that no node meets', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.deploy({ services: { web: { image: 'web', deploy: on('node9') } } }, { flags: '--detach' });
+  await followRemedy(cluster, 'tasks-failing', 'service ps', { shows: /node9/ });
+});
+
+test('a container that is paused or stopped by hand', async (t) => {
+  const cluster = await start(t, { web: { image: 'web', deploy: on('node2') } });
+  const id = cluster.host(2).containers.list()[0]?.id;
+  await cluster.tsctl(`--node node2 pause ${id}`);
+  await followRemedy(cluster, 'tasks-failing', 'unpause', { ends: true });
+  await cluster.tsctl(`--node node2 stop ${id}`);
+  await followRemedy(cluster, 'tasks-failing', 'start', { ends: true });
+});
+
+test('a service that is left stopped, or scaled to 0', async (t) => {
+  const cluster = await start(t, { ...web, worker: { image: 'worker' } });
+  await cluster.tsctl('stack stop -p shop worker');
+  await followRemedy(cluster, 'service-stopped', 'stack start', { ends: true });
+  await cluster.tsctl('service scale shop_worker=0');
+  await followRemedy(cluster, 'service-stopped', 'service scale', { ends: true });
+});
+
+test('a run of a scheduled job that hangs', async (t) => {
+  const cluster = await start(t, report('report'));
+  const runs = new Set<string>();
+  cluster.programs.set('report', { step: (run) => [...runs.add(run.task.id)].indexOf(run.task.id) !== 1 && run.exit(0) });
+  await followRemedy(cluster, 'job-late', 'service run', { ends: true });
+});
+
+test('a site whose program answers with errors', async (t) => {
+  const cluster = await start(t, { web: site('web') });
+  cluster.visited.add('shop.test');
+  cluster.programs.set('web', { respond: (run) => (run.log('the template is missing'), { status: 500, durationMs: 5 }) });
+  await followRemedy(cluster, 'domain-failing', 'service logs', { shows: /the template is missing/ });
+});
+
+test('a site that fails a share of its requests', async (t) => {
+  const cluster = await start(t, { web: site('web') });
+  cluster.visited.add('shop.test');
+  await cluster.wait(60_000);
+  let count = 0;
+  cluster.programs.set('web', {
+    respond: (run) => ((count += 1) % 4 > 0 ? { status: 200, durationMs: 5 } : (run.log('deadlock'), { status: 500, durationMs: 5 })),
+  });
+  await followRemedy(cluster, 'requests-failing', 'service logs', { shows: /deadlock/ });
+});
+
+test('a site that becomes slow', async (t) => {
+  const cluster = await start(t, { web: site('web') });
+  cluster.visited.add('shop.test');
+  await cluster.wait(90_000);
+  cluster.programs.set('web', { respond: () => ({ status: 200, durationMs: 3000 }) });
+  await followRemedy(cluster, 'requests-slow', 'service stats', { shows: /shop_web.*\d(\.\d+)?\s?s\b/ });
+});
+
+test("a site whose password's secret is removed from the stack", async (t) => {
+  const cluster = await start(t, { web: site('web') });
+  await cluster.tsctl('secret create users -', { stdin: 'ann:$2y$05$abcdefghijklmnopqrstuuabcdefghijklmnopqrstuvwxyz01234' });
+  await cluster.tsctl('service update --label-add tallship.domain.password=users shop_web');
+  await cluster.tsctl('secret rm users');
+  await followRemedy(cluster, 'domain-failing', 'ingress inspect', { shows: /users/ });
+});
+
+test('a label that the ingress constraint needs, and that is taken from its node', async (t) => {
+  const cluster = await start(t, { web: site('web') });
+  await cluster.tsctl('node update --label-add edge=true node2');
+  await cluster.tsctl('ingress configure --constraint node.labels.edge==true');
+  await cluster.tsctl('node update --label-rm edge node2');
+  await followRemedy(cluster, 'proxy-failed', 'ingress configure', { shows: /node.labels.edge/ });
+});
