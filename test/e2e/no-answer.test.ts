@@ -35,7 +35,9 @@ suite('without an answer', { concurrency: true }, () => {
     const onCall = onCallAt(cluster);
     const address = lab.mainAddress('router');
     const shows = new RegExp(`upstream DNS server ${address} does not answer queries from h1`);
-    const { id, nodeIds, serviceIds } = await followRemedy(onCall, 'dns-server-down', 'network check', { shows });
+    await followRemedy(onCall, 'dns-server-down', 'network check', { shows });
+    const entry = (await listEntries(onCall)).find(({ kind }) => kind === 'dns-server-down');
+    const { id, nodeIds, serviceIds } = entry ?? assert.fail('the entry has ended');
     assert.deepEqual([nodeIds.length, serviceIds.length], [1, 1]);
     await tsctl(cluster, ['status', 'ack', id]);
     assert.doesNotMatch((await onCall.type('tsctl status')).stdout, new RegExp(`${address} does not answer`));

@@ -42,13 +42,13 @@ export type Expectation = { [Name in keyof Effects]: Pick<Effects, Name> }[keyof
     readonly code?: number;
   };
 
-/** Waits for an entry of this kind with this remedy, types its command, and checks the effect. Returns the entry. */
+/** Waits for an entry of this kind with this remedy, types its command, and checks the effect. */
 export async function followRemedy(
   onCall: OnCall,
   kind: ProblemKind,
   remedy: RemedyKind,
   expectation: Expectation,
-): Promise<OpenProblem> {
+): Promise<void> {
   const isMeant = (one: OpenProblem): boolean => one.kind === kind && one.object === (expectation.object ?? one.object);
   let found: OpenProblem | undefined;
   await onCall.eventually(async () => {
@@ -67,7 +67,6 @@ export async function followRemedy(
         `${entry.command} has not ended it; ${describeList(entries)}`,
       );
     });
-  return entry;
 }
 
 /** `followRemedy` for a message that a notification target got about an incident which was over before it could be listed. */
