@@ -51,7 +51,10 @@ export function statusCommand(context: Context): Command {
       '--strict',
       'count risks and checks that could not run as problems: exit with 1, and include risks in formatted output',
     )
-    .option('-a, --all', 'also list acknowledged entries, and include them and risks in formatted output')
+    .option(
+      '-a, --all',
+      'list every entry in full, even acknowledged ones, and include those and risks in formatted output',
+    )
     .addCommand(acknowledgeCommand(context));
   return withListFlags(command).action(async (flags: StatusFlags) => {
     const { io } = context;
@@ -65,6 +68,7 @@ export function statusCommand(context: Context): Command {
     if ((flags.output ?? flags.format ?? flags.quiet) === undefined) {
       const style = {
         all,
+        strict,
         nowMs: io.clock.now(),
         width: columnsOf(io.stdout),
         evidence: await readEvidence(context, problems),

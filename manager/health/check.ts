@@ -8,9 +8,11 @@ import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 import type { Disk } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
+import type { Need } from './needs.ts';
 
 export { tsctl } from '../../proto/base/text/command-line.ts';
 export { commandOf, suggest, suggestOn, type Remedy } from '../../proto/model/health/remedy.ts';
+export { need, type Need } from './needs.ts';
 
 type Text = Pick<Notification, 'object' | 'title' | 'cause' | 'wait'>;
 
@@ -31,8 +33,11 @@ export interface Description extends Text {
    * severity rises.
    */
   readonly grade?: number;
-  /** The IDs of the problems that would explain this one, such as `node-down/ID`. It is shown under the first of them that is listed. */
-  readonly causedBy?: readonly string[];
+  /**
+   * The objects whose failure would explain this one, most likely first. The entry is shown under a listed entry about one of them. Name only
+   * what the failing thing is known to use, such as the node of a failing task, and never every object that might be the reason.
+   */
+  readonly needs?: readonly Need[];
   /** The stack that the problem belongs to. The default is the stack of the services in `serviceIds`. */
   readonly stack?: string;
   /** Set if each stack has its own share of the fault. It returns the entry for a stack's list, or undefined if the stack is not affected. */
@@ -57,10 +62,15 @@ export interface Description extends Text {
   readonly parts?: readonly string[];
   /** When the fault began, if the store records that. The default is the time at which a leader first saw the fault. */
   readonly sinceMs?: number;
-  /** The ID of the task, or else of the service, whose log probably has the cause. `tsctl` quotes a line of that log. */
+  /**
+   * Set if the application itself fails: the ID of the task, or else of the service, whose log probably has the cause. `tsctl` quotes a line
+   * of that log.
+   */
   readonly logSource?: string;
   /** The tasks that show the fault. If `logSource` is a service, the line is quoted from these tasks. */
   readonly suspectTaskIds?: readonly string[];
+  /** Whether the application is slow or does not answer, as it is while it waits for another service. */
+  readonly isWaiting?: boolean;
   /** For an application that hangs, and so seldom logs anything: the command that replaces `service logs` if no dependency is the cause. */
   readonly insteadOfLog?: Remedy;
 }
@@ -102,8 +112,6 @@ export interface Check {
   readonly delayMs?: (view: View, state: 'failing' | 'ok') => number;
   /** How long a failing verdict must hold to be listed, unless `delayMs` is shorter. Default: 10 s. */
   readonly listDelayMs?: number;
-  /** Whether the fault is found within a minute of its start, so that it cannot explain an entry that is older than that. */
-  readonly isPrompt?: boolean;
   /**
    * Set if the check needs less evidence to keep a problem than to start one. `isOpen` is then false once the entry has left the list, even
    * if the targets have not been told of the end yet, so that only a new fault brings the entry back.

@@ -4,7 +4,7 @@ import { backupConfigId } from '../../proto/model/backups/backups.ts';
 import { suggest } from '../../proto/model/health/remedy.ts';
 import { setNode, startWithNodes } from '../notifications/testing/nodes.ts';
 import { createMemoryStore } from '../store/index.ts';
-import { unknown, type Check, type Description } from './check.ts';
+import { need, unknown, type Check, type Description } from './check.ts';
 import { ProblemList } from './problem-list.ts';
 
 test('a cause is listed as severe as its worst consequence', () => {
@@ -18,8 +18,8 @@ test('a cause is listed as severe as its worst consequence', () => {
   };
   severitiesWith('cause', {});
   severitiesWith('other', {});
-  assert.deepEqual(severitiesWith('effect', { causedBy: ['tasks-failing/cause'] }), ['warning', 'warning', 'warning']);
-  const worse = { causedBy: ['tasks-failing/cause'], isCritical: true };
+  assert.deepEqual(severitiesWith('effect', { needs: [need('tasks', 'cause')] }), ['warning', 'warning', 'warning']);
+  const worse = { needs: [need('tasks', 'cause')], isCritical: true };
   assert.deepEqual(severitiesWith('effect', worse), ['critical', 'warning', 'critical']);
 });
 

@@ -13,18 +13,9 @@ import { unlessRehearsed } from './checks/backups.ts';
 import { ProxyReports } from './checks/domains.ts';
 import { createChecks, probesOf } from './checks/index.ts';
 import { HostProbes } from './host-probes.ts';
+import { newsOf, type Finding, type News, type Problems, type Tree } from './incidents.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
-import {
-  acknowledge,
-  causeDelayMs,
-  isNews,
-  problemsMax,
-  recordFindings,
-  recordListings,
-  type Finding,
-  type Listing,
-  type Root,
-} from './record-findings.ts';
+import { acknowledge, problemsMax, recordFindings, recordListings, type Listing } from './record-findings.ts';
 import type { Probes } from './remedies/index.ts';
 import { RepositoryProbe } from './repository-probe.ts';
 import type { PastReports } from './request-history.ts';
@@ -70,6 +61,8 @@ const roomRetryMs = 60_000;
  * event bus the reports never arrive.
  */
 const catchUpMs = 30_000;
+/** How long a consequence may take to recover after the announced problem is over. After that, it is announced as a problem of its own. */
+const recoveryMs = 15 * 60_000;
 
 /**
  * Runs the health checks on the subjects that have changed, and lists the problems. For the notification targets, it also stores each
@@ -90,9 +83,9 @@ export class Detector {
   readonly #dirty = new Set<string>();
   readonly #timers = new Map<string, () => void>();
   /** The verdicts that are waiting out their notification delay. They are not stored, so the delay starts again under a new leader. */
-  readonly #pending = new Map<string, { readonly state: Verdict['state']; readonly sinceMs: number }>();
-  /** The root causes as of the last pass, by the ID of the consequence. */
-  #roots = new Map<string, Root>();
+  readonly #pending = new Map<string, { readonly state: Verdict['state'] | 'outlasted'; readonly sinceMs: number }>();
+  /** The trees of causes as of the last pass, by the ID of each of their entries. */
+  #trees = new Map<string, Tree>();
 
   constructor(options: DetectorOptions) {
     const { store, clock, log, reports, stats, proxies } = options;
@@ -143,9 +136,7 @@ export class Detector {
     for (const event of events) {
       this.#repositoryProbe?.observe(event);
       for (const check of this.#checks) this.#mark(check, check.affected(event, view));
-      if (event.kind !== 'PROBLEM') continue;
-      const weight = event.action === 'removed' ? undefined : event.object.acknowledgedWeight;
-      if (weight !== event.previous?.acknowledgedWeight) this.#markId(event.object.id);
+      if (event.kind === 'PROBLEM') this.#markId(event.object.id);
     }
   }
 
@@ -217,8 +208,9 @@ export class Detector {
     const { store, clock } = this.#options;
     const view = store.view();
     const judged = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
-    const moved = this.#updateRoots(view, clock.now());
-    const due = judged.flatMap((one) => this.#findingOf(view, one, clock.now()) ?? []);
+    const moved = this.#updateTrees(view, clock.now());
+    const problems = new Map(view.list('PROBLEM').map((stored) => [stored.id, stored]));
+    const due = judged.flatMap((one) => this.#findingOf(view, problems, one, clock.now()) ?? []);
     const listings = this.#listingsOf(view, clock.now());
     this.#dirty.clear();
     for (const id of moved) this.#markId(id);
@@ -237,15 +229,17 @@ export class Detector {
       recordFindings(tx, findings);
     });
     for (const { id } of findings) this.#pending.delete(id);
+    // The entries that are waiting out their delay may belong to an incident that has just begun.
+    if (findings.length > 0) for (const id of this.#pending.keys()) this.#dirty.add(id);
     this.#reconciler.markDirty();
   }
 
-  /** Returns the stored problems whose root cause has changed, and that were not judged in this pass. */
-  #updateRoots(view: View, nowMs: number): string[] {
-    const [before, roots] = [this.#roots, this.#list.roots(view, this.#checks, nowMs)];
-    this.#roots = roots;
-    return [...before.keys(), ...roots.keys()].filter(
-      (id) => before.get(id)?.id !== roots.get(id)?.id && !this.#dirty.has(id) && view.get('PROBLEM', id) !== undefined,
+  /** Returns the entries whose root cause has changed, and that were not judged in this pass. */
+  #updateTrees(view: View, nowMs: number): string[] {
+    const [before, trees] = [this.#trees, this.#list.updateTrees(view, this.#checks, nowMs)];
+    this.#trees = trees;
+    return [...before.keys(), ...trees.keys()].filter(
+      (id) => before.get(id)?.root.id !== trees.get(id)?.root.id && !this.#dirty.has(id),
     );
   }
 
@@ -270,13 +264,14 @@ export class Detector {
   }
 
   /** Returns a finding if the verdict is news that has held for long enough. Otherwise it schedules the next look at the problem. */
-  #findingOf(view: View, { id, check, verdict }: Judged, nowMs: number): Finding | undefined {
+  #findingOf(view: View, problems: Problems, { id, check, verdict }: Judged, nowMs: number): Finding | undefined {
     const stored = view.get('PROBLEM', id);
-    const root = this.#roots.get(id);
+    const finding = { id, kind: check.kind, verdict, sinceMs: nowMs, tree: this.#trees.get(id) };
     const { state, expiresAtMs = Infinity } = verdict;
     const isWanted =
       stored !== undefined || (verdict.state === 'failing' && audienceOf(view, verdict.description).length > 0);
-    if (!isWanted || !isNews(stored, { verdict, root })) {
+    const news = isWanted ? newsOf(problems, finding) : undefined;
+    if (news === undefined) {
       // A relapse that is too short to be listed must not restart the delay of the end, because only the targets would see it.
       const isRelapse = state === 'failing' && stored !== undefined && this.#list.hasLeft(stored, nowMs);
       if (!isRelapse || this.#pending.get(id)?.state !== 'ok') this.#pending.delete(id);
@@ -284,11 +279,13 @@ export class Detector {
       return undefined;
     }
     const pending = this.#pending.get(id);
-    const sinceMs = pending?.state === state ? Math.min(pending.sinceMs, nowMs) : nowMs;
-    const dueMs = sinceMs + Math.max(delayMsOf(view, check, verdict), causeDelayMs(stored, { verdict, root }));
-    this.#pending.set(id, { state, sinceMs });
-    if (nowMs >= dueMs) return { id, kind: check.kind, verdict, sinceMs, root };
-    this.#wakeAt(id, Math.min(dueMs, expiresAtMs));
+    const awaited = isOutlasted(news) ? 'outlasted' : state;
+    const sinceMs = pending?.state === awaited ? Math.min(pending.sinceMs, nowMs) : nowMs;
+    this.#pending.set(id, { state: awaited, sinceMs });
+    const dueMs = sinceMs + (isOutlasted(news) ? recoveryMs : delayMsOf(view, check, verdict));
+    // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
+    if (nowMs >= dueMs || (news.type === 'join' && this.#list.has(id, nowMs))) return { ...finding, sinceMs };
+    this.#wakeAt(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));
     return undefined;
   }
 
@@ -311,4 +308,8 @@ export class Detector {
     const cancel = clock.after(atMs - clock.now(), () => this.#markId(id));
     this.#timers.set(id, cancel);
   }
+}
+
+function isOutlasted(news: News): boolean {
+  return news.type === 'restart' && news.why === 'outlasted';
 }

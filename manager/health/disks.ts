@@ -46,3 +46,11 @@ export function volumesOn(view: View, nodeId: string, disk: Disk): string[] {
     .map(({ id }) => id)
     .filter((source) => disk.holds(view, source, nodeId));
 }
+
+/** The IDs of the nodes that send or receive a volume's copies. While it lacks a copy, the node that it failed over from counts too. */
+export function copyNodesOf(view: View, source: string): string[] {
+  const { standbys = [], shortage = '', lastFailover } = { ...view.get('REPLICATION', source) };
+  const former = shortage === '' || lastFailover === undefined ? [] : view.nodesWithHostname(lastFailover.from);
+  const ownerId = view.get('VOLUME', source)?.ownerNodeId ?? '';
+  return [ownerId, ...standbys.map(({ nodeId }) => nodeId), ...former.map(({ id }) => id)];
+}

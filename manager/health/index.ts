@@ -1,7 +1,8 @@
 export { durationText, timeText } from './check.ts';
 export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
-export { recordFindings, type Finding } from './record-findings.ts';
+export type { Finding } from './incidents.ts';
+export { recordFindings } from './record-findings.ts';
 export { maintenanceNotes, stoppedNotes } from './notes.ts';
 export type { Present, Probes } from './remedies/index.ts';
 export { describeWaysOf, describeWithWays, nextStepsOf } from './remedies/ways.ts';

@@ -4,8 +4,8 @@ import { coversRoute } from '../../proto/model/routes/maintenance.ts';
 import { activeRoutes, ownerOf } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
 import { commandOf, tsctl } from './check.ts';
-import { startRemedy } from './checks/causes.ts';
 import { outageText } from './checks/services.ts';
+import { startRemedy } from './checks/start-advice.ts';
 
 /** One reminder for each domain in maintenance: in the cluster, or in one stack. */
 export function maintenanceNotes(view: View, stack: string): string[] {

@@ -9,6 +9,8 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Check } from './check.ts';
 import { withCauses } from './checks/causes.ts';
 import { diskLow, poolLow } from './checks/nodes.ts';
+import { dnsServerDown } from './network/dns-servers.ts';
+import { Traffic } from './network/traffic.ts';
 import { ProblemList } from './problem-list.ts';
 import { bindFilling, poolFilling } from './risks/space.ts';
 
@@ -24,15 +26,19 @@ const mounts: Record<string, MountInput> = {
 };
 const stacks = Object.keys(mounts);
 
-const failing = withCauses({
-  kind: 'domain-failing',
-  subjects: () => stacks,
-  affected: () => [],
-  judge: (_, id) => ({
-    state: 'failing',
-    description: { object: id, title: id, cause: '', remedy: logsRemedy(id), serviceIds: [id] },
-  }),
-});
+const failing = withCauses(
+  {
+    kind: 'domain-failing',
+    subjects: () => stacks,
+    affected: () => [],
+    judge: (_, id) => ({
+      state: 'failing',
+      description: { object: id, title: id, cause: '', remedy: logsRemedy(id), logSource: id, serviceIds: [id] },
+    }),
+  },
+  new Traffic(),
+  dnsServerDown(),
+);
 
 /** Returns the stacks that see the disk's entry, and the stacks whose failure is listed under it. */
 async function stacksOf(t: TestContext, check: Check, stats: NodeStatsInput, nowMs = 0): Promise<string[][]> {

@@ -1,31 +1,20 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { isFinal, type Service } from '../../proto/model/index.ts';
-import { isActive } from '../../proto/model/services/task-status.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
-import {
-  asRootCause,
-  asText,
-  delayMsOf,
-  durationText,
-  severityOf,
-  type Check,
-  type Description,
-  type Verdict,
-} from './check.ts';
+import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
 import { volumesOn, writesTo } from './disks.ts';
+import { isAcknowledged, type FailingFinding, type Tree } from './incidents.ts';
 import { logScopeOf } from './log-scope.ts';
-import { isAcknowledged, type FailingFinding, type Listing, type Root } from './record-findings.ts';
+import type { Listing } from './record-findings.ts';
+import { rootsOf, type Failure } from './root-causes.ts';
 
 /**
  * How long a fault must last before it is listed. It is long enough for a task to be replaced or a proxy to start, and short enough to
  * report a fault within 30 s.
  */
 const listDelayMs = 10_000;
-
-/** How much older than its cause an entry may be, if the cause's check `isPrompt`. */
-const promptMs = 60_000;
 
 /** For this long after a service's entry has left the list, another fault of that service takes its place without a delay. */
 const handOverMs = 5000;
@@ -72,6 +61,9 @@ export class ProblemList {
     string,
     { readonly entry: Entry; readonly atMs: number; readonly isCovered: boolean }
   >();
+
+  /** When each entry was last seen to have a cause, by ID. It is `Infinity` until a pass finds the entry without one. */
+  #explainedUntil = new Map<string, number>();
 
   ids(): string[] {
     return [...this.#entries.keys(), ...this.#unchecked.keys()];
@@ -173,7 +165,7 @@ export class ProblemList {
       stored !== undefined &&
       stored.hasLeft !== true &&
       !this.#left.has(id) &&
-      (parts?.some((part) => stored.start.title.split(' ').includes(part)) ?? true);
+      (stored.parts.length === 0 || stored.parts.some((part) => parts?.includes(part)));
     const startMs = isSame ? (stored.returnedAtMs ?? stored.start.startedAtMs) : nowMs;
     return new Map((parts ?? ['']).map((part) => [part, known?.get(part) ?? startMs]));
   }
@@ -196,12 +188,7 @@ export class ProblemList {
     const named = all.filter(
       ([, { check, verdict }]) => `${check.kind}/${asText(verdict.description).object}` === name,
     );
-    return (exact.length > 0 ? exact : named).map(([id, { check, verdict, sinceMs }]) => ({
-      id,
-      kind: check.kind,
-      verdict,
-      sinceMs,
-    }));
+    return (exact.length > 0 ? exact : named).map(([id, entry]) => findingOf(id, entry));
   }
 
   /**
@@ -217,7 +204,8 @@ export class ProblemList {
       pending: stack === '' ? [] : this.#pending(view, stack, nowMs),
     };
     const open = new Map<string, Entry & { readonly problem: OpenProblem }>();
-    for (const [id, entry] of this.#due(checks, nowMs)) {
+    for (const [id, entry] of this.#inOrder(checks)) {
+      if (!this.has(id, nowMs)) continue;
       const { description: whole } = entry.verdict;
       const description = stack === '' || whole.forStack === undefined ? whole : whole.forStack(view, stack);
       if (description === undefined) continue;
@@ -227,23 +215,50 @@ export class ProblemList {
       if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) listed.acknowledged.push(problem);
       else open.set(id, { ...share, problem });
     }
-    const roots = rootsOf(view, open);
+    const roots = rootsOf(view, this.#failuresOf(open, nowMs));
     // A cause is as severe as its worst consequence. It is never a risk, so only a critical consequence can raise it.
     const critical = new Set(
-      [...open].flatMap(([id, { problem }]) => (problem.severity === 'critical' ? (roots.get(id)?.id ?? id) : [])),
+      [...open].flatMap(([id, { problem }]) => (problem.severity === 'critical' ? (roots.get(id) ?? id) : [])),
     );
     for (const [id, { problem }] of open) {
       const severity = critical.has(id) ? 'critical' : problem.severity;
       const root = roots.get(id);
-      const entry = { ...problem, severity, ...(root !== undefined && { causedBy: root.id }) };
+      const entry = { ...problem, severity, ...(root !== undefined && { causedBy: root }) };
       listed[problem.severity === 'risk' ? 'risks' : 'problems'].push(entry);
     }
     return listed;
   }
 
-  /** The root cause of each listed entry that has one. An acknowledged entry counts too, because it still explains its consequences. */
-  roots(view: View, checks: readonly Check[], nowMs: number): Map<string, Root> {
-    return rootsOf(view, new Map(this.#due(checks, nowMs)));
+  /** The tree of each entry that has a cause or consequences, by ID. As in the list, an acknowledged entry is neither. */
+  updateTrees(view: View, checks: readonly Check[], nowMs: number): Map<string, Tree> {
+    const open = new Map(
+      this.#inOrder(checks).filter(([id, { verdict }]) => !isAcknowledged(view.get('PROBLEM', id), verdict)),
+    );
+    const failures = this.#failuresOf(open, nowMs);
+    const roots = rootsOf(view, failures);
+    this.#explainedUntil = new Map(
+      failures.map(({ id, explainedUntilMs }) => [id, roots.has(id) ? Infinity : explainedUntilMs]),
+    );
+    const trees = new Map<string, Tree & { readonly effects: FailingFinding[] }>();
+    for (const [id, rootId] of roots) {
+      const [entry, root] = [open.get(id), open.get(rootId)];
+      if (entry === undefined || root === undefined) continue;
+      const tree = trees.get(rootId) ?? { root: findingOf(rootId, root), effects: [] };
+      if (this.has(id, nowMs)) tree.effects.push(findingOf(id, entry));
+      trees.set(rootId, tree).set(id, tree);
+    }
+    return trees;
+  }
+
+  #failuresOf(entries: ReadonlyMap<string, Entry>, nowMs: number): Failure[] {
+    return [...entries].map(([id, { check, verdict, sinceMs }]) => ({
+      id,
+      kind: check.kind,
+      description: verdict.description,
+      sinceMs,
+      explainedUntilMs: Math.min(nowMs, this.#explainedUntil.get(id) ?? -Infinity),
+      isListed: this.has(id, nowMs),
+    }));
   }
 
   #pending(view: View, stack: string, nowMs: number): OpenProblem[] {
@@ -254,40 +269,15 @@ export class ProblemList {
     });
   }
 
-  #due(checks: readonly Check[], nowMs: number): [string, Entry][] {
-    return [...this.#entries]
-      .filter(([id]) => this.has(id, nowMs))
-      .toSorted(([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs);
+  #inOrder(checks: readonly Check[]): [string, Entry][] {
+    return [...this.#entries].toSorted(
+      ([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs,
+    );
   }
 }
 
-/** Follows each entry's chain of causes to its end. Entries without a cause among `entries` are left out. */
-function rootsOf(view: View, entries: ReadonlyMap<string, Entry>): Map<string, Root> {
-  const parents = new Map<string, string>();
-  const rootOf = (id: string): string => {
-    const parent = parents.get(id);
-    return parent === undefined ? id : rootOf(parent);
-  };
-  const fullDisks = [...entries].filter(([, { verdict }]) => verdict.description.disk?.isFull === true);
-  for (const [id, { verdict, sinceMs }] of entries) {
-    const disks = fullDisks
-      .filter(([, disk]) => disk.sinceMs <= sinceMs + promptMs)
-      .filter(([, disk]) => isWrittenBy(view, disk.verdict.description, verdict.description))
-      .map(([diskId]) => diskId);
-    // A problem must not be hidden under a risk, and two entries that name each other must not form a cycle.
-    const parent = [...(verdict.description.causedBy ?? []), ...disks].find((causeId) => {
-      const cause = entries.get(causeId);
-      if (cause === undefined || cause.verdict.description.isRisk === true || rootOf(causeId) === id) return false;
-      return cause.check.isPrompt !== true || cause.sinceMs <= sinceMs + promptMs;
-    });
-    if (parent !== undefined) parents.set(id, parent);
-  }
-  const roots = new Map<string, Root>();
-  for (const id of parents.keys()) {
-    const root = entries.get(rootOf(id));
-    if (root) roots.set(id, { id: rootOf(id), cause: asRootCause(root.check.kind, root.verdict.description) });
-  }
-  return roots;
+function findingOf(id: string, { check, verdict, sinceMs }: Entry): FailingFinding {
+  return { id, kind: check.kind, verdict, sinceMs };
 }
 
 function stacksOf(view: View, { stack, serviceIds = [] }: Description): string[] {
@@ -357,18 +347,6 @@ function servicesOnNodes(view: View, { stack, serviceIds, nodeIds = [], disk }: 
     .filter((task) => !isFinal(task.status.state) && (disk === undefined || writesTo(view, task, disk)))
     .map(({ serviceId }) => serviceId);
   return [...new Set(ids)].flatMap((id) => view.get('SERVICE', id) ?? []);
-}
-
-/** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */
-function isWrittenBy(
-  view: View,
-  { disk, nodeIds = [] }: Description,
-  { writerIds = [], logSource }: Description,
-): boolean {
-  return writerIds
-    .flatMap((id) => view.tasksOfService(id))
-    .filter((task) => nodeIds.includes(task.nodeId) && (isActive(task) || task.id === logSource))
-    .some((task) => disk !== undefined && writesTo(view, task, disk));
 }
 
 /**

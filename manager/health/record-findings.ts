@@ -1,32 +1,17 @@
 import { createHash } from 'node:crypto';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
-import type { RootCause } from '../../proto/gen/tallship/v1/RootCause.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { clusterVersion, type Transaction } from '../store/index.ts';
-import { asText, flapMs, levelOf, weightOf, type Description, type Verdict } from './check.ts';
+import { levelFields, storedLevelOf } from '../legacy/problem-level.ts';
+import { clusterVersion, type NewObject, type Transaction } from '../store/index.ts';
+import { asRootCause, asText, levelOf, severityOf, weightOf } from './check.ts';
+import { membersOf, newsOf, type FailingFinding, type Finding } from './incidents.ts';
 import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
 export const problemsMax = 1000;
 
-/** A problem is announced with at most this many root causes, unless it becomes worse. */
-const causesMax = 4;
-
-/** The entry under which a problem is listed. */
-export interface Root {
-  readonly id: string;
-  readonly cause: RootCause;
-}
-
-/** A health check's verdict that has held for long enough to be stored and notified. */
-export interface Finding {
-  /** The ID of the finding's `Problem` object. */
-  readonly id: string;
-  readonly kind: string;
-  readonly verdict: Verdict;
-  readonly sinceMs: number;
-  readonly root?: Root | undefined;
-}
+/** The most consequences that one message names. */
+const effectsMax = 10;
 
 /** The news that the entry of a stored problem has left the list, or has returned to it. */
 export interface Listing {
@@ -35,68 +20,25 @@ export interface Listing {
   readonly returnedAtMs?: number;
 }
 
-export type FailingFinding = Finding & { readonly verdict: { readonly state: 'failing' } };
+type Ending = Pick<Notification, 'cause' | 'hasWorsened' | 'hasNewCause'>;
 
-type Failing = FailingFinding['verdict'];
-
-type Judgement = Pick<Finding, 'verdict' | 'root'>;
-
-/** The ways in which a stored problem can be outdated, and what the message that ends it says for each. */
+/** What the message says that ends a problem although its fault continues. */
 const endings = {
   repeated: { cause: 'it has happened again' },
   eased: { cause: 'only a risk remains' },
   worse: { cause: 'it has become worse', hasWorsened: true },
-  newCause: { cause: 'its cause has changed', hasNewCause: true },
+  outlasted: { cause: 'it is over, but one of its effects remains', hasNewCause: true },
 } as const;
-
-/**
- * How a verdict differs from a stored problem, or undefined if that is still a fair description. Each level is announced once for each root
- * cause, so a problem that alternates between severities or causes soon sends nothing more.
- */
-function changeOf(stored: Problem, verdict: Failing, root?: Root): keyof typeof endings | undefined {
-  const { description, occurrence } = verdict;
-  const [isRisk, wasRisk] = [description.isRisk === true, stored.start.isRisk === true];
-  if (stored.occurrence !== (occurrence?.id ?? '')) return 'repeated';
-  if (weightOf(description) <= (stored.acknowledgedWeight ?? -1)) return undefined;
-  if (isRisk !== wasRisk) return isRisk ? 'eased' : 'worse';
-  if (stored.acknowledgedWeight !== undefined) return 'worse';
-  if (stored.announced === undefined) return undefined;
-  const levels = Object.values(stored.announced.levels);
-  const level = stored.announced.levels[root?.id ?? ''];
-  if (levelOf(description) > (level ?? Math.max(...levels))) return 'worse';
-  // A single event keeps the cause that it had, and a problem that is ending by itself is expected to outlast its cause.
-  const canChange = !isRisk && occurrence === undefined && description.wait === undefined;
-  return canChange && level === undefined && levels.length < causesMax ? 'newCause' : undefined;
-}
-
-export function isAcknowledged(stored: Problem | undefined, verdict: Failing): boolean {
-  return stored?.acknowledgedWeight !== undefined && changeOf(stored, verdict) === undefined;
-}
-
-/** Whether the verdict differs from what the notification targets were last told. */
-export function isNews(stored: Problem | undefined, { verdict, root }: Judgement): boolean {
-  if (verdict.state === 'unknown') return false;
-  if (verdict.state !== 'failing') return stored !== undefined;
-  if (stored === undefined || changeOf(stored, verdict, root) !== undefined) return true;
-  return verdict.occurrence?.end !== undefined && !stored.hasEnded;
-}
-
-/**
- * How long a change of the root cause must last to be announced, or 0 for other news. The loss of a cause must last longer, because a
- * consequence needs time to recover, and a new leader needs time to find the cause again.
- */
-export function causeDelayMs(stored: Problem | undefined, { verdict, root }: Judgement): number {
-  if (stored === undefined || verdict.state !== 'failing' || changeOf(stored, verdict, root) !== 'newCause') return 0;
-  return root === undefined ? 2 * flapMs : flapMs;
-}
 
 /** Stores the problems and queues their messages in one transaction, so each is queued once, whichever manager leads. */
 export function recordFindings(tx: Transaction, findings: readonly Finding[]): void {
-  const targets = listeners(tx.view);
-  const listeningSinceMs = Math.min(...targets.map(({ createdAtMs }) => createdAtMs));
-  const messages = findings.flatMap((finding) => record(tx, finding, listeningSinceMs));
-  for (const target of targets) {
-    const wanted = messages.filter((message) => wants(target.spec, message));
+  const recorder = new Recorder(tx);
+  // Record the faults first, so that an incident does not end just before its next stage joins it.
+  const isOver = ({ verdict }: Finding): number => Number(verdict.state !== 'failing');
+  for (const finding of findings.toSorted((a, b) => isOver(a) - isOver(b))) recorder.record(finding);
+  for (const id of recorder.released) tx.remove('PROBLEM', id);
+  for (const target of listeners(tx.view)) {
+    const wanted = recorder.messages.filter((message) => wants(target.spec, message));
     tx.patch('NOTIFY_TARGET', target.id, enqueue(target, wanted));
   }
 }
@@ -110,77 +52,165 @@ export function recordListings(tx: Transaction, listings: readonly Listing[]): v
 export function acknowledge(tx: Transaction, finding: FailingFinding, { undo }: { undo: boolean }): void {
   if (clusterVersion(tx.view) < 5)
     throw new AppError('unsupported', 'the managers are too old to store an acknowledgement; upgrade all of them');
-  const { id, verdict, sinceMs } = finding;
+  const { id, verdict } = finding;
   const stored = tx.get('PROBLEM', id);
-  const kept = {
-    ...(stored?.returnedAtMs !== undefined && { returnedAtMs: stored.returnedAtMs }),
-    ...(stored?.announced !== undefined && { announced: stored.announced }),
-  };
-  if (undo) {
-    if (stored?.acknowledgedWeight === undefined) return;
-    // Forget a problem whose start was never announced, so that the targets are told of it.
-    if (stored.hasEnded) tx.remove('PROBLEM', id);
-    else tx.put('PROBLEM', { id, start: stored.start, occurrence: stored.occurrence, hasEnded: false, ...kept });
-    return;
+  if (!undo) {
+    const known = stored ?? { ...problemOf(finding, startOf(tx, finding)), hasEnded: true };
+    const occurrence = verdict.occurrence?.id ?? '';
+    return void tx.put('PROBLEM', { ...known, occurrence, acknowledgedWeight: weightOf(verdict.description) });
   }
-  const start = stored?.start ?? startOf(tx, finding, verdict.description, sinceMs);
-  const [occurrence, hasEnded] = [verdict.occurrence?.id ?? '', stored?.hasEnded ?? true];
-  tx.put('PROBLEM', { id, start, occurrence, hasEnded, acknowledgedWeight: weightOf(verdict.description), ...kept });
+  if (stored?.acknowledgedWeight === undefined) return;
+  const { acknowledgedWeight: _acknowledgedWeight, ...rest } = stored;
+  // Forget a problem that was not announced, so that the targets are told of it unless it joins an incident.
+  if (stored.hasEnded) tx.remove('PROBLEM', id);
+  else tx.put('PROBLEM', rest);
 }
 
-function startOf(
-  tx: Transaction,
-  { id, kind, root }: Finding,
-  description: Description,
-  startedAtMs: number,
-): Notification {
+/** Carries out what `newsOf` decides, for the findings of one transaction. */
+class Recorder {
+  readonly messages: Notification[] = [];
+  /** The IDs of the problems to remove at the end, because a transaction cannot create an object that it has removed. */
+  readonly released = new Set<string>();
+  readonly #tx: Transaction;
+  /** The stored problems, including this transaction's changes. */
+  readonly #problems = new Map<string, Problem>();
+
+  constructor(tx: Transaction) {
+    this.#tx = tx;
+    for (const { id } of tx.view.list('PROBLEM')) this.#read(id);
+  }
+
+  record(finding: Finding): void {
+    const { id, verdict } = finding;
+    const news = newsOf(this.#problems, finding);
+    if (news === undefined || verdict.state === 'unknown') return;
+    if (verdict.state !== 'failing') return this.#release(id, { cause: verdict.cause });
+    const failing = { ...finding, verdict };
+    if (news.type === 'concluded') this.#conclude(id, verdict.occurrence?.end ?? '');
+    if (news.type === 'start') this.#announce(failing);
+    if (news.type === 'join') this.#join(failing, news.carrier);
+    if (news.type === 'restart') this.#announce(failing, news.carrier, endings[news.why]);
+    if (news.type !== 'outdated') return;
+    this.#release(id, endings[news.why]);
+    this.record(finding);
+  }
+
+  /** Removes a problem. If it is the last one of its incident, the incident ends. Otherwise another problem takes over the ending. */
+  #release(id: string, ending: Ending): void {
+    const stored = this.#problems.get(id);
+    this.released.add(id);
+    this.#problems.delete(id);
+    if (stored?.hasEnded !== false) return;
+    const { start } = stored;
+    // From now on, the incident is as severe as its worst remaining part.
+    const [heir] = membersOf(this.#problems, stored).toSorted((a, b) => storedLevelOf(b) - storedLevelOf(a) || 0);
+    if (heir === undefined) {
+      const isOfEffect = !id.startsWith(`${start.kind}/`) && ending.hasWorsened !== true;
+      return this.#end(stored, isOfEffect ? { cause: 'it is over, and so are its effects' } : ending);
+    }
+    const age = clusterVersion(this.#tx.view) >= 5 && { returnedAtMs: heir.returnedAtMs ?? heir.start.startedAtMs };
+    this.#put({ ...heir, start, hasEnded: false, ...age });
+  }
+
+  #conclude(id: string, cause: string): void {
+    const stored = this.#problems.get(id);
+    if (stored === undefined) return;
+    this.#end(stored, { cause });
+    this.#put({ ...stored, hasEnded: true });
+  }
+
+  #join(finding: FailingFinding, { start: { problemId } }: Problem): void {
+    const stored = this.#problems.get(finding.id);
+    const level = levelFields(levelOf(finding.verdict.description), clusterVersion(this.#tx.view));
+    const member = stored ?? problemOf(finding, startOf(this.#tx, finding));
+    this.#put({ ...member, start: { ...member.start, problemId }, hasEnded: true, ...level });
+  }
+
+  /** Announces a finding's root cause. The new incident replaces that of `replaced`, and takes over its problems. */
+  #announce(finding: FailingFinding, replaced?: Problem, ending: Ending = endings.worse): void {
+    const tx = this.#tx;
+    const { root, parts } = announcementOf(finding);
+    const { description, occurrence } = root.verdict;
+    if (audienceOf(tx.view, description).length === 0) return;
+    const start = { ...startOf(tx, root), ...summaryOf(root, parts) };
+    for (const id of new Set([replaced?.id ?? root.id, root.id])) {
+      const carrier = this.#problems.get(id);
+      if (carrier?.hasEnded !== false) continue;
+      this.#end(carrier, ending);
+      for (const member of [carrier, ...membersOf(this.#problems, carrier)])
+        this.#put({ ...member, start: { ...member.start, problemId: start.problemId }, hasEnded: true });
+    }
+    // An acknowledgement ends when its entry has become worse.
+    const { acknowledgedWeight, ...own } = { ...this.#problems.get(finding.id) };
+    if (acknowledgedWeight !== undefined) this.#put({ ...own, id: finding.id });
+    const level = Math.max(...parts.map(({ verdict }) => levelOf(verdict.description)));
+    const hasEnded = occurrence?.end !== undefined;
+    this.#put({ ...problemOf(root, start), hasEnded, ...levelFields(level, clusterVersion(tx.view)) });
+    // Send no messages about an event that is over and that began before any notification target existed.
+    if (hasEnded && listeners(tx.view).every(({ createdAtMs }) => start.startedAtMs < createdAtMs)) return;
+    this.messages.push(start);
+    if (occurrence?.end !== undefined) this.#end({ start }, { cause: occurrence.end });
+  }
+
+  #end({ start }: Pick<Problem, 'start'>, ending: Ending): void {
+    // A problem that has ended leaves nothing to wait for or to explain.
+    const { wait: _wait, causedBy: _causedBy, ...rest } = start;
+    this.messages.push({ ...rest, effects: [], event: 'ended', atMs: this.#tx.nowMs, ...ending });
+  }
+
+  #put(problem: NewObject<'PROBLEM'> & { readonly id: string }): void {
+    this.released.delete(problem.id);
+    this.#tx.put('PROBLEM', problem);
+    this.#read(problem.id);
+  }
+
+  #read(id: string): void {
+    const stored = this.#tx.get('PROBLEM', id);
+    if (stored !== undefined) this.#problems.set(id, stored);
+  }
+}
+
+/** The entry that a message about a finding is named after, and all the entries that the message covers. */
+function announcementOf(finding: FailingFinding): { root: FailingFinding; parts: FailingFinding[] } {
+  const { tree } = finding;
+  if (tree === undefined || !isLasting(finding)) return { root: finding, parts: [finding] };
+  const others = [tree.root, ...tree.effects.filter(isLasting)].filter(({ id }) => id !== finding.id);
+  return { root: tree.root.id === finding.id ? finding : tree.root, parts: [finding, ...others] };
+}
+
+/** Whether an entry can be part of an incident, which risks and single events cannot. */
+function isLasting({ verdict }: FailingFinding): boolean {
+  return verdict.occurrence === undefined && verdict.description.isRisk !== true;
+}
+
+function summaryOf(root: FailingFinding, parts: readonly FailingFinding[]): Pick<Notification, 'severity' | 'effects'> {
+  const worstFirst = parts.toSorted((a, b) => levelOf(b.verdict.description) - levelOf(a.verdict.description));
+  const effects = worstFirst.filter(({ id }) => id !== root.id).slice(0, effectsMax);
+  return {
+    severity: severityOf((worstFirst[0] ?? root).verdict.description),
+    effects: effects.map(({ kind, verdict }) => asRootCause(kind, verdict.description)),
+  };
+}
+
+function problemOf(
+  { id, verdict }: FailingFinding,
+  start: Notification,
+): Pick<Problem, 'id' | 'start' | 'occurrence' | 'parts'> {
+  return { id, start, occurrence: verdict.occurrence?.id ?? '', parts: [...(verdict.description.parts ?? [])] };
+}
+
+function startOf(tx: Transaction, { id, kind, verdict, sinceMs, tree }: FailingFinding): Notification {
+  const { description, occurrence } = verdict;
   const seed = JSON.stringify([tx.view.cluster()?.id, id, tx.view.version, tx.nowMs]);
   const problemId = createHash('sha256').update(seed).digest('hex').slice(0, 16);
   const { wait, ...text } = asText(description);
+  const root = tree?.root.id === id ? undefined : tree?.root;
   const ofVersion5 = {
     ...(wait !== undefined && { wait }),
     ...(description.isRisk === true && { isRisk: true }),
-    ...(root !== undefined && { causedBy: root.cause }),
+    ...(root !== undefined && { causedBy: asRootCause(root.kind, root.verdict.description) }),
   };
-  const message = { ...text, problemId, event: 'started', kind, startedAtMs, atMs: tx.nowMs };
+  const startedAtMs = occurrence?.atMs ?? sinceMs;
+  const message = { ...text, problemId, event: 'started', kind, startedAtMs, atMs: tx.nowMs, effects: [] };
   return clusterVersion(tx.view) < 5 ? message : { ...message, ...ofVersion5 };
-}
-
-function record(tx: Transaction, finding: Finding, listeningSinceMs: number): Notification[] {
-  const { id, verdict, sinceMs, root } = finding;
-  const stored = tx.get('PROBLEM', id);
-  if (verdict.state === 'unknown' || !isNews(stored, finding)) return [];
-  const open = stored?.hasEnded === false ? [stored.start] : [];
-  // A problem that has ended leaves nothing to wait for or to explain.
-  const endOf = ({ wait: _wait, causedBy: _causedBy, ...start }: Notification, cause: string): Notification => ({
-    ...start,
-    event: 'ended',
-    cause,
-    atMs: tx.nowMs,
-  });
-  if (verdict.state !== 'failing') {
-    tx.remove('PROBLEM', id);
-    return open.map((start) => endOf(start, verdict.cause));
-  }
-  const { id: occurrence = '', atMs: startedAtMs = sinceMs, end } = verdict.occurrence ?? {};
-  const change = stored && changeOf(stored, verdict, root);
-  if (stored !== undefined && change === undefined) {
-    tx.patch('PROBLEM', id, { hasEnded: true });
-    return open.map((start) => endOf(start, end ?? ''));
-  }
-  const { description } = verdict;
-  const replaced = change === undefined ? [] : open.map((start) => ({ ...endOf(start, ''), ...endings[change] }));
-  if (audienceOf(tx.view, description).length === 0) {
-    if (stored !== undefined) tx.remove('PROBLEM', id);
-    return replaced;
-  }
-  const start = startOf(tx, finding, description, startedAtMs);
-  const earlier = change === 'worse' || change === 'newCause' ? stored?.announced?.levels : undefined;
-  const kept = stored?.start.isRisk === true ? undefined : earlier;
-  const announced = { levels: { ...kept, [root?.id ?? '']: levelOf(description) } };
-  const ofVersion5 = clusterVersion(tx.view) >= 5 && { announced };
-  tx.put('PROBLEM', { id, start, occurrence, hasEnded: end !== undefined, ...ofVersion5 });
-  if (end === undefined) return [...replaced, start];
-  // Send no messages about an event that is over and that began before any notification target existed.
-  return startedAtMs < listeningSinceMs ? replaced : [...replaced, start, endOf(start, end)];
 }

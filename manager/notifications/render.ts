@@ -12,6 +12,9 @@ export interface WebhookRequest {
   readonly body?: string;
 }
 
+/** With this limit on the titles of its effects, a message still fits into ntfy's 4096 bytes. */
+const effectsLengthMax = 200;
+
 const json = { 'content-type': 'application/json' };
 
 /** Builds the HTTP request for a notification target. `message` is undefined for a heartbeat. */
@@ -49,10 +52,10 @@ interface Content {
 }
 
 function asJson(cluster: Sender, message: Notification): Content {
-  const { problemId, event, kind, object, title, cause, command, wait, isRisk, causedBy } = message;
+  const { problemId, event, kind, object, title, cause, command, wait, isRisk, severity, causedBy, effects } = message;
   const times = { startedAt: new Date(message.startedAtMs), time: new Date(message.atMs) };
-  const text = { object, title, cause, causedBy, command, wait };
-  const body = { id: messageId(message), problemId, event, kind, isRisk, cluster, ...text, ...times };
+  const text = { object, title, cause, causedBy, ...(effects.length > 0 && { effects }), command, wait };
+  const body = { id: messageId(message), problemId, event, kind, severity, isRisk, cluster, ...text, ...times };
   return { headers: json, body: JSON.stringify(body) };
 }
 
@@ -103,5 +106,7 @@ function headline({ name }: Sender, message: Notification): string {
 function details(message: Notification): string {
   const advice = message.wait === undefined ? 'Run' : `Wait: ${message.wait}\nWatch`;
   const root = message.causedBy === undefined ? '' : `\nCaused by: ${message.causedBy.title}`;
-  return `${message.cause}${root}\n${advice}: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
+  const titles = oneLine(message.effects.map(({ title }) => title).join('; '), effectsLengthMax);
+  const effects = titles && `\nBecause of that: ${titles}`;
+  return `${message.cause}${root}${effects}\n${advice}: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
 }

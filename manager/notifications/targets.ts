@@ -123,5 +123,6 @@ export function testMessage(name: string, problemId: string, nowMs: number): Not
     command: 'tsctl cluster notify show',
     startedAtMs: nowMs,
     atMs: nowMs,
+    effects: [],
   };
 }

@@ -11,7 +11,7 @@ import type { View } from '../store/index.ts';
 import type { QuorumLoss } from './quorum-monitor.ts';
 
 /** The most names that one list in the text has. The entry's IDs are complete. */
-const namesMax = 10;
+const namesMax = 5;
 /** How old a node's flow report may be to count as evidence of which hosts are up. */
 const reportAgeMsMax = 15_000;
 
@@ -42,8 +42,7 @@ export function describeLoss(view: View, loss: QuorumLoss, context: LossContext)
       `Test packets still reach ${hostnames(view, upIds)}, so the fault is in the manager process or its port`,
     workerIds.length > 0 && `Also unreachable: ${hostnames(view, workerIds)}`,
     ...effects.sentences,
-    'Other containers keep running, but nothing is deployed, replaced or backed up',
-    `This is what ${own} knows; ${age.replace(own, 'it')}`,
+    'Other containers keep running, but nothing is repaired',
     quorumAdvice.text,
   ];
   const problem = {
@@ -75,7 +74,7 @@ function explain(view: View, { voterIds, silentIds }: QuorumLoss, own: string): 
   }
   return {
     title: `the managers have no quorum: no answer from ${silent}`,
-    reason: `${own} reaches ${answering} of ${voterIds.length} managers, and a quorum needs ${needed}. The others may be down, or only cut off from ${own} and still running`,
+    reason: `${own} reaches ${answering} of ${voterIds.length} managers, and needs ${needed}. The others may be down, or only cut off from ${own}`,
   };
 }
 
@@ -130,13 +129,11 @@ function effectsOf(
   return {
     serviceIds: [...new Set([...hit, ...stranded, ...fenced].map(({ id }) => id))],
     sentences: [
-      hit.length > 0 ? `Services with tasks on the unreachable hosts: ${listText(counts)}` : '',
+      hit.length > 0 ? `Tasks on those hosts: ${listText(counts)}` : '',
       stranded.length > 0
-        ? `Services that were already down, and whose data is on the unreachable hosts: ${listText(stranded.map(({ spec }) => spec.name))}`
+        ? `Already down, with data on those hosts: ${listText(stranded.map(({ spec }) => spec.name))}`
         : '',
-      fenced.length > 0
-        ? `Services that stop without a quorum, because they are fenced: ${listText(fenced.map(({ name }) => name))}`
-        : '',
+      fenced.length > 0 ? `Stopped because they are fenced: ${listText(fenced.map(({ name }) => name))}` : '',
     ],
   };
 }

@@ -135,12 +135,10 @@ async function describe(
 }
 
 test('the entry names the hosts, the services and its age, and suggests no recovery', async () => {
-  const { title, cause = '', command, nodeIds, serviceIds = [] } = await describe();
+  const { title, cause = '', command, nodeIds, serviceIds = [], sinceMs } = await describe();
+  assert.equal(sinceMs, 10_000);
   assert.equal(title, 'the managers have no quorum: no answer from h2, h3');
-  assert.match(
-    cause,
-    /only cut off from h1.*: blog_web \(1 of 1\), shop_web \(1 of 2\)\. .* fenced: shop_db\. .* 1m 30s ago/,
-  );
+  assert.match(cause, /only cut off from h1.*: blog_web \(1 of 1\), shop_web \(1 of 2\)\. .* fenced: shop_db\. /);
   assert.deepEqual(
     [nodeIds, serviceIds.toSorted()],
     [
@@ -165,7 +163,7 @@ test('the entry names a service that was already waiting for its data on a lost 
   const context = { ownNodeId: 'h1', nowMs: 100_000, reports: [], stack: '', isVisible: () => true };
   const loss = { sinceMs: 10_000, voterIds: ids, silentIds: ['h2', 'h3'] };
   const { cause = '', serviceIds = [] } = describeLoss(store.view(), loss, context).problems?.[0] ?? assert.fail();
-  assert.match(cause, /already down, and whose data is on the unreachable hosts: crm_db\. /);
+  assert.match(cause, /Already down, with data on those hosts: crm_db\. /);
   assert.ok(serviceIds.includes('crm_db'));
 });
 

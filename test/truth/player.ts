@@ -14,6 +14,13 @@ export interface Entry extends Pick<OpenProblem, 'id' | 'kind' | 'title' | 'caus
   readonly subjects: readonly Subject[];
 }
 
+/** A message to a target of the type `json`. */
+export interface Alert extends Record<'problemId' | 'event' | 'kind' | 'object' | 'title' | 'cause' | 'time', string> {
+  readonly severity?: string;
+  readonly effects?: readonly { readonly title: string }[];
+  readonly isRisk?: boolean;
+}
+
 export interface Typed {
   readonly code: number;
   /** Standard output and standard error. */

@@ -1,6 +1,7 @@
 import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { isOnlyShowing } from '../../../proto/model/health/remedy.ts';
 import { wrap } from '../../base/wrap.ts';
 import type { Paint } from '../../output/paint.ts';
 import { ago } from '../../output/units.ts';
@@ -9,24 +10,34 @@ interface Style {
   readonly paint: Paint;
   readonly width: number;
   readonly nowMs: number;
-  /** Whether to draw the acknowledged entries too. */
+  /** Whether to draw the acknowledged entries too, and every consequence in full. */
   readonly all: boolean;
+  /** Whether risks count as problems, so that none of them is left out. */
+  readonly strict?: boolean;
   /** The log line that explains an entry, by the entry's ID. */
   readonly evidence?: ReadonlyMap<string, string> | undefined;
   /** Whether an entry suggests the command that is drawing it. That suggestion is left out. */
   readonly suggestsItself?: (entry: OpenProblem) => boolean;
 }
 
-/** Renders the health list, with each consequence under its cause. Commands are never wrapped, so that they can be copied. */
+/**
+ * Renders the health list, with each consequence under its cause. During a problem, the risks that do not follow from one are only counted.
+ * Commands are never wrapped, so that they can be copied.
+ */
 export function drawStatus(list: ListProblemsResponse, style: Style): string[] {
   const { problems, risks, acknowledged } = list;
-  const blocks = drawEntries([...problems, ...risks], style);
+  const showsAll = problems.length === 0 || style.all || style.strict === true;
+  const shown = risks.filter(({ causedBy }) => showsAll || problems.some(({ id }) => id === causedBy));
+  const blocks = drawEntries([...problems, ...shown], style);
   const accepted = (style.all ? acknowledged : []).flatMap((entry) => [
     ...drawEntry({ ...entry, title: `${entry.title}, acknowledged` }, style),
     ...adviseAcknowledging(entry, 'to list it again', '--undo'),
     '',
   ]);
-  return [...blocks, ...accepted, ...summaryOf(list, style)];
+  const isShort =
+    shown.length < risks.length || (!style.all && problems.some(({ causedBy }) => causedBy !== undefined));
+  const more = isShort ? ['`tsctl status --all` lists every entry in full.'] : [];
+  return [...blocks, ...accepted, ...more, ...summaryOf(list, style)];
 }
 
 /** Renders open problems and risks, each followed by its consequences and an empty line. */
@@ -35,26 +46,45 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
   return open.filter(isRoot).flatMap((root) => {
     const consequences = open.filter(({ causedBy }) => causedBy === root.id);
     const accept = root.severity === 'risk' ? adviseAcknowledging(root, 'or accept it') : [];
-    const below = consequences.flatMap((entry) => drawEntry(entry, { ...style, width: style.width - 4 }, root));
+    const below = consequences.flatMap((entry) => drawConsequence(entry, root, { ...style, width: style.width - 4 }));
     const heading = below.length > 0 ? ['  Because of that:'] : [];
     return [...drawEntry(root, style), ...accept, ...heading, ...below.map((line) => `    ${line}`), ''];
   });
 }
 
+/** A consequence is only named, unless it has a step of its own. The repair of its cause is all that the others need. */
+function drawConsequence(entry: OpenProblem, root: OpenProblem, style: Style): string[] {
+  const { command, remedy, wait } = entry;
+  const hasStep = command !== root.command && wait === undefined && !isOnlyShowing(remedy?.kind ?? '');
+  return hasStep || style.all ? drawEntry(entry, style, root) : drawTitle(entry, '', style);
+}
+
+function drawTitle({ severity, title }: OpenProblem, suffix: string, { paint, width }: Style): string[] {
+  const [first = '', ...rest] = indent(`${severity === 'risk' ? 'risk: ' : ''}${title}${suffix}`, width);
+  const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', severity === 'risk' ? '△' : '!');
+  return [mark + first.slice(1), ...rest];
+}
+
+function indent(text: string, width: number): string[] {
+  return wrap(text, Math.max(20, width - 2)).map((line) => `  ${line}`);
+}
+
 /** Renders one entry. A consequence leaves out a command that its cause already suggests. */
 function drawEntry(entry: OpenProblem, style: Style, root?: OpenProblem): string[] {
-  const { paint, width, evidence, suggestsItself } = style;
-  const { severity, title, cause, command, wait, sinceMs } = entry;
-  const indented = (text: string): string[] => wrap(text, Math.max(20, width - 2)).map((line) => `  ${line}`);
-  const [first = '', ...rest] = indented(
-    `${severity === 'risk' ? 'risk: ' : ''}${title} (${ago(sinceMs, style.nowMs)})`,
-  );
-  const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', severity === 'risk' ? '△' : '!');
+  const { width, evidence, suggestsItself } = style;
+  const { cause, command, wait, sinceMs } = entry;
+  const indented = (text: string): string[] => indent(text, width);
   const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
   const next = command === root?.command || suggestsItself?.(entry) === true ? [] : [`  ${commandLine(command, wait)}`];
   const line = evidence?.get(entry.id);
   const log = line === undefined ? [] : indented(`log: ${line}`);
-  return [mark + first.slice(1), ...rest, ...indented(cause), ...log, ...waiting, ...next];
+  return [
+    ...drawTitle(entry, ` (${ago(sinceMs, style.nowMs)})`, style),
+    ...indented(cause),
+    ...log,
+    ...waiting,
+    ...next,
+  ];
 }
 
 /** Labels an entry's command. If waiting is enough, the command only shows the progress. */

@@ -18,9 +18,10 @@ import { lossOf as faultOfCopy } from '../../volumes/placement/data-faults.ts';
 import { Volumes } from '../../volumes/volumes.ts';
 import { hasStackData, isOfStack } from '../../backups/index.ts';
 import type { View } from '../../store/index.ts';
-import { nameOf, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import { nameOf, need, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
 import type { Probes } from '../remedies/index.ts';
 import { withStep } from '../remedies/ways.ts';
+import { needsOfNodes } from './causes.ts';
 import { isDeleted } from './missing-data.ts';
 import { fullDirectoryAdvice } from './full-directory.ts';
 
@@ -109,12 +110,16 @@ function describe(
   const failed = failedItemsOf(last);
   const losses = failed.flatMap((item) => lossOf(view, item) ?? []);
   const explaining = last?.error === '' && losses.length === failed.length ? losses : [];
-  const causedBy = [
-    `backup-unreachable/${backupConfigId}`,
-    ...explaining.map(({ source }) => `data-missing/${source}`),
+  const needs = [
+    need('repository', backupConfigId),
+    ...explaining.map(({ source }) => need('volume', source)),
+    ...needsOfNodes(
+      view,
+      failed.map(({ nodeId }) => nodeId),
+    ),
   ];
   const volumes = last?.error === '' ? failed.flatMap(({ sources }) => sources.map(({ source }) => source)) : [];
-  const entry = { object: backupConfigId, title: 'backups are late or failing', cause, causedBy, volumes };
+  const entry = { object: backupConfigId, title: 'backups are late or failing', cause, needs, volumes };
   const host = repositoryHostOf(view)?.node;
   if (host?.status.state === 'DOWN') {
     const wait = `no backup works until ${nameOf(host)}, which has the backup directory, is back`;

@@ -1,40 +1,90 @@
-/** Connects the problem of a service to what may have caused it: a service that it needs, or a failed release. */
-import { dataMountsOf, writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import { isGlobal, isJob, type Node, type Service } from '../../../proto/model/index.ts';
-import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
+/** Connects the problem of a service to what has caused it: its nodes, its data, a service that it uses, or a failed release. */
+import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
+import { isJob, type Service } from '../../../proto/model/index.ts';
+import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dependenciesOf, namesService, type ChangeEvent, type View } from '../../store/index.ts';
-import { nameOf, suggest, type Check, type Description, type Remedy } from '../check.ts';
+import type { ChangeEvent, View } from '../../store/index.ts';
+import { endWithAdvice, need, type Check, type Description, type Need } from '../check.ts';
+import type { DnsServerCheck } from '../network/dns-servers.ts';
+import type { Traffic } from '../network/traffic.ts';
 import { taskStep } from '../remedies/ways.ts';
+import { namesText } from '../risks/risk.ts';
+import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
 import { isCrashing } from './services.ts';
 
-/** Adds causes to the verdicts of a check whose subjects are services. */
-export function withCauses(check: Check): Check {
-  const failing = new Set<string>();
+/** A service needs another one if it has used it since this long before its entry began. A new leader must watch the flows for as long. */
+const usedMs = 120_000;
+
+/** Adds the objects that a service needs to the verdicts of a check whose subjects are services. */
+export function withCauses(check: Check, traffic: Traffic, ofDns: DnsServerCheck): Check {
+  /** Since when each service has been failing. */
+  const failing = new Map<string, number>();
+  let watchedSinceMs = Infinity;
+  const dependenciesOf = (view: View, service: Service, nowMs: number): Dependency[] => {
+    const used = usedServices(view, service, traffic, (failing.get(service.id) ?? nowMs) - usedMs);
+    // The configuration says only what a service may use, so it counts only while the flows cannot say what it does use.
+    const configured = nowMs < watchedSinceMs + usedMs ? configuredServices(view, service) : [];
+    const unseen = configured.filter(({ id }) => !used.some((one) => one.service.id === id));
+    return [...used, ...unseen.map((one) => ({ service: one, connections: [] }))];
+  };
   return {
     ...check,
-    affected: (event, view) => [...check.affected(event, view), ...(canChangeCauses(event) ? failing : [])],
+    affected: (event, view) => [...check.affected(event, view), ...(canChangeCauses(event) ? failing.keys() : [])],
+    observeFlows(view, report, nowMs) {
+      watchedSinceMs = Math.min(watchedSinceMs, nowMs);
+      const records = failing.size === 0 ? [] : [...report.flows, ...report.dnsFailures];
+      const names = new Set(records.map(({ source }) => source.service));
+      const clients = [...names].flatMap((name) => view.byName('SERVICE', name)?.id ?? []);
+      return [...(check.observeFlows?.(view, report, nowMs) ?? []), ...clients.filter((id) => failing.has(id))];
+    },
     judge(view, id, context) {
+      const { nowMs } = context;
       const verdict = check.judge(view, id, context);
       const service = view.get('SERVICE', id);
       if (verdict.state !== 'failing' || service === undefined) {
         failing.delete(id);
         return verdict;
       }
-      failing.add(id);
-      const description = withDependencies(view, service, verdict.description);
-      const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service), ...missingData(view, id)];
-      const isInLog = description.remedy.kind === 'service logs';
-      // A full disk can explain only a failure of the application itself, for which the advice is to read the log.
-      const ofLog = isInLog && {
-        logSource: id,
-        writerIds: [id, ...neededServices(view, service).map((one) => one.id)],
-      };
-      const remedy = (isInLog ? description.insteadOfLog : undefined) ?? description.remedy;
-      return { ...verdict, description: { ...ofLog, ...description, remedy, causedBy } };
+      failing.set(id, failing.get(id) ?? nowMs);
+      const own = verdict.description;
+      const ofNodes = needsOfNodes(view, nodesOfFault(view, service, own, nowMs));
+      const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
+      // Other services and full disks can explain only a failure of the application itself.
+      const description =
+        own.logSource === undefined
+          ? stated
+          : withDependencies(view, service, stated, dependenciesOf(view, service, nowMs), nowMs);
+      const needs = [
+        ...(description.needs ?? []),
+        ...ofDns.neededBy(id),
+        ...failedReleases(view, service),
+        ...volumesOf(view, id),
+      ];
+      return { ...verdict, description: { ...description, needs } };
     },
   };
+}
+
+/** The nodes on which something fails explain that only if all of them are down or sick. Otherwise it fails on a sound node too. */
+export function needsOfNodes(view: View, nodeIds: readonly string[]): Need[] {
+  const areUnwell = nodeIds.every((id) => {
+    const node = view.get('NODE', id);
+    return node !== undefined && (node.status.state === 'DOWN' || isSick(node));
+  });
+  return areUnwell ? [...new Set(nodeIds)].map((id) => need('node', id)) : [];
+}
+
+/** The IDs of the nodes of the tasks that show a service's fault. */
+function nodesOfFault(view: View, { id, spec }: Service, description: Description, nowMs: number): string[] {
+  const { suspectTaskIds, logSource = '' } = description;
+  const context = { nodeOf: (nodeId: string) => view.get('NODE', nodeId), nowMs, isJob: isJob(spec.mode) };
+  const taskIds = suspectTaskIds ?? [
+    logSource,
+    ...slotFaults(view.tasksOfService(id), context).map(({ task }) => task.id),
+  ];
+  return taskIds.flatMap((taskId) => view.get('TASK', taskId)?.nodeId || []);
 }
 
 /** Points from a deploy that was rolled back to a failing service that the blamed one needs, because the next deploy would fail too. */
@@ -47,7 +97,7 @@ export function withFailedDependency(check: Check): Check {
       if (verdict.state !== 'failing' || verdict.description.wait !== undefined) return verdict;
       if (last?.status.rollback === undefined || last.status.rollback.error !== undefined) return verdict;
       const blamed = last.blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
-      for (const service of blamed.flatMap((one) => neededServices(view, one))) {
+      for (const service of blamed.flatMap((one) => configuredServices(view, one))) {
         const tasks = view.tasksOfService(service.id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
         const failed = tasks.findLast(hasFailed);
         if (failed === undefined || (tasks.some(isServing) && !isCrashing(view, service))) continue;
@@ -62,97 +112,64 @@ export function withFailedDependency(check: Check): Check {
   };
 }
 
-/** The IDs of the problems that would report that a service's data was deleted. */
-function missingData(view: View, serviceId: string): string[] {
+function volumesOf(view: View, serviceId: string): Need[] {
   const mounts = view.tasksOfService(serviceId).flatMap((task) => dataMountsOf(task));
-  return [...new Set(mounts.map(({ source }) => `data-missing/${source}`))];
+  return [...new Set(mounts.map(({ source }) => need('volume', source)))];
 }
 
 function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {
   if (kind === 'TASK') return isServing(object) !== (previous !== undefined && isServing(previous));
   if (kind === 'DEPLOYMENT') return object.status.state !== previous?.status.state;
-  if (kind === 'NODE') return object.description.diskPressure !== previous?.description.diskPressure;
-  return kind === 'SERVICE';
+  if (kind !== 'NODE' || previous === undefined) return kind === 'SERVICE';
+  const isSame =
+    object.description.diskPressure === previous.description.diskPressure && isSick(object) === isSick(previous);
+  return !isSame || object.status.state !== previous.status.state;
 }
 
-function withDependencies(view: View, service: Service, description: Description): Description {
-  // A dependency can explain only a failure of the application itself, for which the advice is to read the log.
-  if (description.remedy.kind !== 'service logs') return description;
-  const needed = neededServices(view, service);
-  const down = needed.filter(({ id }) => !view.tasksOfService(id).some(isServing));
-  const causes = down.flatMap(({ id }) => [`crash-loop/${id}`, `restarting/${id}`, `tasks-failing/${id}`]);
-  const causedBy = [...(description.causedBy ?? []), ...causes];
-  const [cramped] = down.length > 0 ? [] : needed.flatMap((one) => crampedWriters(view, one));
-  if (cramped !== undefined) {
-    const cause = `${description.cause}; it needs ${cramped.name}, whose node ${nameOf(cramped.node)} is low on disk space`;
-    return { ...description, cause, causedBy: [...causedBy, `disk-low/${cramped.node.id}`] };
-  }
-  const stopped = down.find((one) => startRemedy(view, one) !== undefined);
-  const remedy = stopped && startRemedy(view, stopped);
-  if (stopped === undefined || remedy === undefined) return { ...description, causedBy };
-  const cause = `${description.cause}; it needs ${stopped.spec.name}, which is stopped`;
-  const successor = successorOf(stopped, view.lookup('SERVICE', 'stack', stackOf(service.spec) ?? ''));
-  return successor === undefined
-    ? { ...description, causedBy, cause, remedy }
-    : { ...description, causedBy, cause: `${cause}, and which ${successor.spec.name} may have replaced` };
-}
-
-/** The nodes without disk space on which a service writes data. A database may keep running there, and fail every query. */
-function crampedWriters(view: View, { id, spec }: Service): { name: string; node: Node }[] {
-  return view.tasksOfService(id).flatMap((task) => {
-    const node = isServing(task) && writableMountsOf(task).length > 0 ? view.get('NODE', task.nodeId) : undefined;
-    return node?.description.diskPressure ? [{ name: spec.name, node }] : [];
+function withDependencies(
+  view: View,
+  { id }: Service,
+  description: Description,
+  dependencies: readonly Dependency[],
+  nowMs: number,
+): Description {
+  const explained = dependencies.flatMap((one) => {
+    const explanation = explain(view, one, nowMs);
+    return explanation === undefined ? [] : { name: one.service.spec.name, ...explanation };
   });
+  const called = dependencies.filter(({ connections }) => connections.length > 0);
+  const needs = [
+    ...(description.needs ?? []),
+    ...explained.flatMap((one) => one.needs),
+    need('connections', id),
+    ...called.flatMap(({ service }) => [need('domains', service.id), need('responses', service.id)]),
+  ];
+  const first = explained.find(({ remedy }) => remedy !== undefined) ?? explained[0];
+  const calls =
+    description.isWaiting === true && called.length > 0 ? called.map((one) => dependencyText(view, one)) : [];
+  const finding = first
+    ? `it needs ${first.name}, ${first.finding}`
+    : calls.length > 0
+      ? `it may be waiting for ${namesText(calls)}`
+      : undefined;
+  return {
+    ...description,
+    cause: endWithAdvice(description.cause, finding),
+    remedy: first?.remedy ?? description.insteadOfLog ?? description.remedy,
+    needs,
+    writerIds: [id, ...dependencies.map(({ service }) => service.id)],
+  };
 }
 
-/** The long-running services of its stack that a service depends on, or names in its command or environment. */
-function neededServices(view: View, { id, spec }: Service): Service[] {
-  const stack = stackOf(spec);
-  if (stack === undefined) return [];
-  const declaredBy = (serviceName: string): string[] => dependenciesOf(view, { serviceName, labels: spec.labels });
-  const declared = declaredBy(spec.name);
-  const { dependencies = [] } = { ...view.lookup('DEPLOYMENT', 'stack', stack).at(-1) };
-  const oneShots = dependencies.filter(({ on }) => on.until === 'UNTIL_COMPLETED').map(({ on }) => on.name);
-  return view.lookup('SERVICE', 'stack', stack).filter((other) => {
-    const { name, mode } = other.spec;
-    if (other.id === id || other.removing || isJob(mode) || oneShots.includes(name)) return false;
-    return declared.includes(name) || (namesService(spec.task, other) && !declaredBy(name).includes(spec.name));
-  });
-}
-
-/** The number of replicas that a service should have: that of its stack's last deploy, or else the one before it was last changed. */
-export function intendedReplicas(view: View, { spec, previousSpec }: Service): number {
-  const stack = stackOf(spec);
-  if (stack === undefined) return previousSpec?.replicas ?? 0;
-  const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
-  const revision = view.get('REVISION', `${stack}/${last?.status.rollback?.revision ?? last?.status.revision}`);
-  return revision?.services.find(({ name }) => name === spec.name)?.replicas ?? 0;
-}
-
-/** The command that brings back the replicas of a service that was scaled to 0. */
-export function scaleRemedy(view: View, service: Service): Remedy {
-  return suggest('service scale', `${service.spec.name}=${Math.max(1, intendedReplicas(view, service))}`);
-}
-
-/** The command that starts a service which a user has stopped or scaled to 0. There is none during a deployment, which would refuse it. */
-export function startRemedy(view: View, service: Service): Remedy | undefined {
-  const { spec, stopped, awaitedDeployment } = service;
-  const stack = stackOf(spec) ?? '';
-  if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return undefined;
-  if (stopped === true)
-    return awaitedDeployment === undefined ? suggest('stack start', '-p', stack, spec.name) : undefined;
-  return !isGlobal(spec.mode) && spec.replicas === 0 ? scaleRemedy(view, service) : undefined;
-}
-
-/** The IDs of the problems that report the failure of the update, deploy or rollback which gave the service its current spec. */
-function failedReleases(view: View, { id, spec, specVersion, update }: Service): string[] {
+/** The update, deploy or rollback which gave the service its current spec, if it has failed. */
+function failedReleases(view: View, { id, spec, specVersion, update }: Service): Need[] {
   const stack = stackOf(spec) ?? '';
   const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
   const isWritten = last !== undefined && specVersion > last.startVersion && specVersion <= last.version;
   const { state, rollback } = { ...last?.status };
   const isLeft = state === 'DEPLOYMENT_FAILED' && (rollback === undefined || rollback.error !== undefined);
   return [
-    ...(isWritten && isLeft ? [`deploy-failed/${stack}`] : []),
-    ...(update.state === 'UPDATE_PAUSED' ? [`update-failed/${id}`] : []),
+    ...(isWritten && isLeft ? [need('release', stack)] : []),
+    ...(update.state === 'UPDATE_PAUSED' ? [need('update', id)] : []),
   ];
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../proto/model/routes/certificates.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { suggest, timeText, unknown, type Check } from '../check.ts';
+import { need, suggest, timeText, unknown, type Check } from '../check.ts';
 
 /** Detects domains whose certificate cannot be obtained or renewed. Its subjects are domain names. */
 export const certificateFailed: Check = {
@@ -65,8 +65,8 @@ export const certificateExpiring: Check = {
     const remedy = isOwn
       ? suggest('ingress cert add', '--name', object, '--key', 'privkey.pem', 'fullchain.pem')
       : suggest('ingress cert renew', object);
-    const causedBy = [`certificate-failed/${object}`];
-    const description = { object, title, cause, remedy, causedBy, serviceIds, isCritical: hasExpired };
+    const needs = [need('certificate', object)];
+    const description = { object, title, cause, remedy, needs, serviceIds, isCritical: hasExpired };
     if (!hasExpired) return { state: 'failing', description, expiresAtMs };
     // The entry's age counts from the expiry, and targets that were warned hear of the expiry at once.
     const wasWarned = view.get('PROBLEM', `${certificateExpiring.kind}/${id}`) !== undefined;

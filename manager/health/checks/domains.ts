@@ -22,13 +22,23 @@ import {
   type RouteFault,
 } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, suggest, type Check, type Remedy, type Verdict } from '../check.ts';
-import { scaleRemedy } from './causes.ts';
+import {
+  covered,
+  flapMs,
+  nameOf,
+  need,
+  suggest,
+  type Check,
+  type Description,
+  type Remedy,
+  type Verdict,
+} from '../check.ts';
 import type { Denials } from './denials.ts';
 import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
 import { faultOf, isCrashing, routesText } from './services.ts';
+import { scaleRemedy } from './start-advice.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
 const anyNode = 'any';
@@ -96,8 +106,9 @@ export function proxyFailed(reports: ProxyReports): Check {
       const settings = ingressSettingsOf(view);
       const verdict = (object: string, title: string, cause: string, remedy: Remedy): Verdict => {
         const scope = { serviceIds: routedIds(view), nodeIds: id === anyNode ? [] : [id], isCritical: true };
+        const needs = [need('node', id)];
         if (scope.serviceIds.length === 0) return { state: 'removed', cause: 'no service has a domain' };
-        return { state: 'failing', description: { object, title, cause, remedy, ...scope } };
+        return { state: 'failing', description: { object, title, cause, remedy, needs, ...scope } };
       };
       if (id === anyNode)
         return view.list('NODE').some((node) => isIngressNode(node, settings))
@@ -160,13 +171,14 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
       if (fault.nodeIds === undefined)
         return failing(service, affected, { ...fault, health }, suggest('ingress inspect', formatRoute(fault.route)));
       // List a task's fault without a delay, because the proxy has already confirmed it.
-      const confirmed = (error: string, remedy: Remedy): Failing => ({
-        ...failing(service, affected, { ...fault, error }, remedy),
-        listDelayMs: 0,
-      });
+      const confirmed = (error: string, remedy: Remedy, more: Partial<Description> = {}): Failing => {
+        const { description } = failing(service, affected, { ...fault, error }, remedy);
+        return { state: 'failing', description: { ...description, ...more }, listDelayMs: 0 };
+      };
       const hanging = (error: string): Failing => {
-        const { description, ...verdict } = confirmed(error, hangRemedy(view, service, fault));
-        return { ...verdict, description: { ...description, insteadOfLog: traceRemedy(service, fault.route) } };
+        const restart = hangRemedy(view, service, fault);
+        const ofLog = { logSource: id, isWaiting: true, insteadOfLog: traceRemedy(service, fault.route) };
+        return restart === undefined ? confirmed(error, logsRemedy(name), ofLog) : confirmed(error, restart);
       };
       if (fault.hungNodeId !== undefined) {
         const node = view.get('NODE', fault.hungNodeId);
@@ -183,7 +195,7 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
         if (!hangs && fault.health === 'degraded' && erring.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
-        const verdict = hangs ? hanging(fault.error) : confirmed(fault.error, logsRemedy(name));
+        const verdict = hangs ? hanging(fault.error) : confirmed(fault.error, logsRemedy(name), { logSource: id });
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
         const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;
         return mayBeDown ? { ...verdict, listDelayMs: proxyLagMs } : verdict;
@@ -247,7 +259,7 @@ function failing(
     nodeIds,
     suspectTaskIds: taskIds,
     parts: routes.map(formatRoute),
-    causedBy: [...new Set(links.map((link) => `link-down/${link.toSorted().join('/')}`))],
+    needs: links.map((link) => need('link', ...link)),
     isCritical: health === 'inactive' || health === 'down',
   };
   return { state: 'failing', description };

@@ -1,4 +1,4 @@
-import { flapMs, nameOf, suggest, type Check, type Verdict } from '../check.ts';
+import { flapMs, nameOf, need, suggest, type Check, type Verdict } from '../check.ts';
 
 export const floatingIpDown: Check = {
   kind: 'floating-ip-down',
@@ -8,10 +8,10 @@ export const floatingIpDown: Check = {
   judge(view, address) {
     const ip = view.get('FLOATING_IP', address);
     if (ip === undefined || ip.removing) return { state: 'removed', cause: 'the floating IP was removed' };
-    const causedBy = ip.lease === undefined ? [] : [`node-down/${ip.lease.nodeId}`];
+    const needs = ip.lease === undefined ? [] : [need('node', ip.lease.nodeId)];
     const failing = (title: string, cause: string): Verdict => ({
       state: 'failing',
-      description: { object: address, title, cause, remedy: suggest('ingress ip ls'), isCritical: true, causedBy },
+      description: { object: address, title, cause, remedy: suggest('ingress ip ls'), isCritical: true, needs },
     });
     if (ip.lease === undefined || ip.lease.durationMs === 0)
       return failing(`no node holds floating IP ${address}`, ip.releaseReason || 'no node has taken it');

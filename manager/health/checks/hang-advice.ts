@@ -1,5 +1,4 @@
 import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -8,17 +7,21 @@ import type { View } from '../../store/index.ts';
 import { suggest, type Remedy } from '../check.ts';
 
 /**
- * The command for a task that accepts requests and never answers. Such a task seldom logs anything, and a restart repairs it. The restart
- * is suggested only if other tasks show that the same version works, and if it can neither spread a release nor interrupt a writer of data.
+ * The restart for a task that accepts requests and never answers. Such a task seldom logs anything, and a restart repairs it. The restart
+ * is returned only if other tasks show that the same version works, and if it can neither spread a release nor interrupt a writer of data.
  */
-export function hangRemedy(view: View, service: Service, { hasSoundTasks }: Pick<RouteFault, 'hasSoundTasks'>): Remedy {
+export function hangRemedy(
+  view: View,
+  service: Service,
+  { hasSoundTasks }: Pick<RouteFault, 'hasSoundTasks'>,
+): Remedy | undefined {
   const { name } = service.spec;
   const stack = stackOf(service.spec);
   const tasks = view.tasksOfService(service.id).filter((task) => isActive(task) && task.desiredState === 'RUNNING');
   const isSettled = tasks.every((task) => isServing(task) && isUpToDate(task, service));
   const isDeploying = view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack);
   const writes = tasks.some((task) => writableMountsOf(task).length > 0);
-  if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return logsRemedy(name);
+  if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return undefined;
   // Any other order, and `stack restart` too, may stop the sound tasks before their successors serve.
-  return service.spec.update.order === 'START_FIRST' ? suggest('service update', '--force', name) : logsRemedy(name);
+  return service.spec.update.order === 'START_FIRST' ? suggest('service update', '--force', name) : undefined;
 }

@@ -4,7 +4,7 @@ import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
-import { nameOf, suggest, type Check, type Remedy } from '../check.ts';
+import { nameOf, need, suggest, type Check, type Need, type Remedy } from '../check.ts';
 import { probePeriodMs, type HostProbes, type SignOfLife } from '../host-probes.ts';
 import type { Probes } from '../remedies/index.ts';
 import { revivalOf } from '../remedies/nodes.ts';
@@ -14,7 +14,7 @@ import { stepRecheckMs, withStep } from '../remedies/ways.ts';
 const firstResultMs = 1000;
 /** How long a host is down before its replacement is the next step. */
 const lostMs = 10 * 60_000;
-const downPrefix = 'node-down/';
+const nodePrefix = need('node', '');
 
 const findings: Partial<Record<SignOfLife, string>> = {
   agent: 'its agent runs, but has no session with the leader',
@@ -81,11 +81,11 @@ export function withHostState(check: Check, probes: HostProbes): Check {
   };
 }
 
-/** The fault of the first node among an entry's causes that is down. */
-export function downNodeAmong(view: View, causedBy: readonly string[] = []): Fault | undefined {
-  const node = causedBy
-    .filter((id) => id.startsWith(downPrefix))
-    .map((id) => view.get('NODE', id.slice(downPrefix.length)))
+/** The fault of the first node that an entry needs and that is down. */
+export function downNodeAmong(view: View, needs: readonly Need[] = []): Fault | undefined {
+  const node = needs
+    .filter((id) => id.startsWith(nodePrefix))
+    .map((id) => view.get('NODE', id.slice(nodePrefix.length)))
     .find((one) => one?.status.state === 'DOWN' && one.status.hasLeft !== true);
   return node && { kind: 'node-down', params: { nodeId: node.id, hostname: nameOf(node) } };
 }
@@ -97,7 +97,7 @@ export function withRevival(check: Check, probes: Probes): Check {
     judge(view, subject, context) {
       const verdict = check.judge(view, subject, context);
       if (verdict.state !== 'failing' || verdict.description.wait !== undefined) return verdict;
-      const fault = downNodeAmong(view, verdict.description.causedBy);
+      const fault = downNodeAmong(view, verdict.description.needs);
       if (fault === undefined) return verdict;
       const expiresAtMs = Math.min(verdict.expiresAtMs ?? Infinity, context.nowMs + stepRecheckMs);
       return { ...verdict, description: withStep(verdict.description, fault, { view, probes }), expiresAtMs };

@@ -1,7 +1,9 @@
 import type { RaftNode } from '../../raft/index.ts';
 import type { Check } from '../check.ts';
 import type { HostProbes } from '../host-probes.ts';
+import { dnsServerDown } from '../network/dns-servers.ts';
 import { withNetworkChecks } from '../network/index.ts';
+import { Traffic } from '../network/traffic.ts';
 import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import type { PastReports } from '../request-history.ts';
@@ -46,6 +48,9 @@ export function probesOf(hosts: HostProbes, repository: RepositoryProbe | undefi
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
 export function createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft }: CheckSources): Check[] {
   const denials = new Denials();
+  const traffic = new Traffic();
+  const ofDns = dnsServerDown();
+  const ofService = (check: Check): Check => withCauses(check, traffic, ofDns);
   const erring = new Set<string>();
   const ofDomains = domainFailing(proxyReports, denials, erring);
   const probes = probesOf(hostProbes, repositoryProbe);
@@ -64,13 +69,13 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     dataMissing(probes),
     importUnfinished,
     dockerCopyRunning(),
-    ...[crashLoop, restarting, tasksFailing(probes), jobLate].map(withCauses),
-    withCauses({
+    ...[crashLoop, restarting, tasksFailing(probes), jobLate].map(ofService),
+    ofService({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
     }),
-    ...requestChecks(ofDomains, pastStats, erring).map(withCauses),
+    ...requestChecks(ofDomains, pastStats, erring).map(ofService),
     certificateFailed,
     certificateExpiring,
     withFailedDependency(deployFailed(probes)),
@@ -85,5 +90,10 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
     notifyFailing,
     ...createRiskChecks(repositoryProbe, probes),
   ];
-  return [...withNetworkChecks(checks, proxyReports), upgradeUnfinished, versionsMixed, networkUnencrypted];
+  return [
+    ...withNetworkChecks(checks, proxyReports, traffic, ofDns),
+    upgradeUnfinished,
+    versionsMixed,
+    networkUnencrypted,
+  ];
 }

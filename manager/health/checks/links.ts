@@ -1,6 +1,6 @@
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { covered, nameOf, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
+import { covered, nameOf, need, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
 import { memberOf } from './nodes.ts';
 
 /**
@@ -28,7 +28,6 @@ interface Observation {
 export class LinkCheck implements Check {
   readonly kind: keyof typeof faults;
   readonly delayMs = nodeFlapMs;
-  readonly isPrompt: boolean;
   /** The observations by subject and reporting node. Healthy links are not kept, unless their problem is still open. */
   readonly #links = new Map<string, Map<string, Observation>>();
   /** The subjects of each node's faulty links, oldest first. */
@@ -36,7 +35,6 @@ export class LinkCheck implements Check {
 
   constructor(kind: keyof typeof faults) {
     this.kind = kind;
-    this.isPrompt = kind === 'link-down';
   }
 
   /** Records the paths in a node's report. Returns the subjects whose verdict may have changed. */
@@ -76,13 +74,13 @@ export class LinkCheck implements Check {
     const [hub, peer] = ends.toSorted((a, b) => b.links.size - a.links.size);
     if (verdict.state !== 'failing' || hub?.node === undefined || hub.links.size < 2) return verdict;
     // Faulty links that share a node are one incident, which the oldest of them stands for.
-    const [oldest] = hub.links;
+    const [oldest = subject] = hub.links;
     const { description } = verdict;
     const name = nameOf(hub.node);
     const finding = `; ${hub.links.size} links of ${name} have this fault, so check the firewall and the network of ${name}`;
     const cause = description.cause + (hub.links.size === peer?.links.size ? '' : finding);
-    const causedBy = oldest === subject ? [] : [`${this.kind}/${oldest}`];
-    return { ...verdict, description: { ...description, cause, causedBy } };
+    const needs = oldest === subject ? [] : [need('link', oldest)];
+    return { ...verdict, description: { ...description, cause, needs } };
   }
 
   #judgeLink(view: View, subject: string, { nowMs, isOpen }: { nowMs: number; isOpen: boolean }): Verdict {

@@ -4,7 +4,7 @@ import { notUpgraded, unfinishedUpgradeOf } from '../../../proto/model/cluster/u
 import type { Node } from '../../../proto/model/index.ts';
 import { hasInactiveEncryption, isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { covered, flapMs, nameOf, suggest, type Check } from '../check.ts';
+import { covered, flapMs, nameOf, need, suggest, type Check } from '../check.ts';
 import { memberOf } from './nodes.ts';
 
 /** How long a new manager may take to start and catch up with the leader. */
@@ -40,7 +40,7 @@ export const managerNotVoting: Check = {
       cause: `it ${state}, so it does not count toward the quorum`,
       remedy: suggest('doctor'),
       nodeIds: [nodeId],
-      causedBy: [`manager-unreachable/${nodeId}`],
+      needs: [need('manager', nodeId)],
     };
     return { state: 'failing', description, listDelayMs: promotionMs };
   },

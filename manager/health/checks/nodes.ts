@@ -15,6 +15,7 @@ import {
   endWithAdvice,
   flapMs,
   nameOf,
+  need,
   nodeFlapMs,
   suggest,
   unknown,
@@ -139,7 +140,7 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
         cause: describeConditions(down) || 'it does not answer the leader, so it does not count toward the quorum',
         remedy: suggest('doctor'),
         nodeIds: [nodeId],
-        causedBy: hasBadDisk(node) ? [`host-sick/${nodeId}`] : [],
+        needs: hasBadDisk(node) ? [need('node', nodeId)] : [],
       };
       return { state: 'failing', description, ...again };
     },

@@ -10,7 +10,7 @@ import { isUnderway, type Restore } from '../../../proto/model/backups/restore.t
 import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { suggest, tsctl, type Check, type Verdict } from '../check.ts';
+import { need, suggest, tsctl, type Check, type Verdict } from '../check.ts';
 import type { Probes } from '../remedies/index.ts';
 import { sourceOfMove } from '../remedies/operations.ts';
 import { stepRecheckMs, withStep } from '../remedies/ways.ts';
@@ -44,7 +44,7 @@ export const moveFailed = (probes: Probes): Check => ({
       title: `the move of ${describeSource(source, anonymous)} to ${to} failed`,
       cause: describeFault(fault),
       remedy: suggest('node ls'),
-      causedBy: absentIds.map((nodeId) => `node-down/${nodeId}`),
+      needs: [move.fromId, move.toId].map((nodeId) => need('node', nodeId)),
       serviceIds: members.map(({ serviceId }) => serviceId),
       volumes: sources,
     };
@@ -76,7 +76,7 @@ export const restoreFailed = (probes: Probes): Check => ({
       cause: `${error}; if the data needs no restore any more, an admin can run \`${dismiss}\``,
       remedy: suggest('operation wait', retry?.id ?? id),
       ...(retry !== undefined && { wait: 'a later restore is running' }),
-      causedBy: [`backup-unreachable/${backupConfigId}`],
+      needs: [need('repository', backupConfigId)],
       serviceIds: [...new Set(names)].flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
       volumes: items.map(({ data }) => data.source),
     };

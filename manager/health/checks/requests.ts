@@ -18,7 +18,7 @@ import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
-import { covered, durationText, flapMs, suggest, unknown, type Check, type Description } from '../check.ts';
+import { covered, durationText, flapMs, need, suggest, unknown, type Check, type Description } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { Repairs, stateAfterRepair } from '../repairs.ts';
 import { RequestHistory, type Bucket, type PastReports } from '../request-history.ts';
@@ -372,6 +372,8 @@ function describe(
     ...(hangs && { insteadOfLog: stats }),
     serviceIds: [id],
     grade: errorShare(counts) >= 0.5 ? 1 : 0,
-    causedBy: ['crash-loop', 'restarting', 'tasks-failing', 'domain-failing'].map((cause) => `${cause}/${id}`),
+    logSource: id,
+    isWaiting: hangs || slowMs !== undefined,
+    needs: [need('tasks', id), need('domains', id)],
   };
 }

@@ -76,8 +76,9 @@ function failedToStart({ status: { state, containerId, exitCode } }: Task): bool
 
 export const crashLoop: Check = {
   kind: 'crash-loop',
-  // Delay the end of the problem, because a new spec resets the count of crashes and needs time to show whether it works.
-  delayMs: (_, state) => (state === 'ok' ? flapMs : 0),
+  // A crash loop may begin seconds before its cause is known, and a new spec, which resets the count of crashes, needs time to prove itself.
+  delayMs: () => flapMs,
+  listDelayMs: 0,
   ...ofServiceTasks,
   judge(view, id, { isOpen }) {
     const service = serviceOf(view, id);

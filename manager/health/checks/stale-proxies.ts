@@ -8,7 +8,7 @@ import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { nameOf, type Check, type Description } from '../check.ts';
+import { nameOf, need, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes } from '../host-probes.ts';
 import { revivalOf } from '../remedies/nodes.ts';
 import { routesText } from './services.ts';
@@ -77,6 +77,6 @@ function describe(
     nodeIds: [node.id],
     parts: routes.map(formatRoute),
     isHarmless: hasOwn,
-    causedBy: [`node-down/${node.id}`],
+    needs: [need('node', node.id)],
   };
 }

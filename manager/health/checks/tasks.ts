@@ -6,7 +6,7 @@ import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
-import { covered, flapMs, suggest, type Check, type Description } from '../check.ts';
+import { covered, flapMs, need, suggest, type Check, type Description, type Need } from '../check.ts';
 import type { Probes } from '../remedies/index.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
 import { downNodeAmong } from './host-advice.ts';
@@ -44,18 +44,18 @@ export const tasksFailing = (probes: Probes): Check => ({
     const wait = waitFaultOf(view, fault.task);
     const { name, mode } = service.spec;
     const { readyTasks, desiredTasks } = countTasks(view, service);
-    const causedBy = causesOf(view, fault, wait);
+    const needs = needsOf(view, fault, wait);
     const own = {
       object: name,
       title: isJob(mode)
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
       ...repairOf(view, service, fault),
-      causedBy,
+      needs,
       serviceIds: [id],
       isCritical: readyTasks === 0 && !isJob(mode),
     };
-    const awaited = wait ?? downNodeAmong(view, causedBy);
+    const awaited = wait ?? downNodeAmong(view, needs);
     const verdict = {
       state: 'failing',
       description: withStep(own, awaited, { view, probes, service, task: fault.task }),
@@ -67,10 +67,9 @@ export const tasksFailing = (probes: Probes): Check => ({
   },
 });
 
-/** The IDs of the problems that would explain a slot's fault. */
-function causesOf(view: View, { kind, task }: SlotFault, wait: Fault | undefined): string[] {
-  if (kind === 'node-down') return [`node-down/${task.nodeId}`];
-  if (kind !== 'unplaced') return [`host-sick/${task.nodeId}`, `restarting/${task.serviceId}`];
+function needsOf(view: View, { kind, task }: SlotFault, wait: Fault | undefined): Need[] {
+  if (kind === 'node-down') return [need('node', task.nodeId)];
+  if (kind !== 'unplaced') return [need('tasks', task.serviceId)];
   // A task without a node may be waiting for the node that has its data, or for the node on which its predecessor ran.
   const sources = dataMountsOf(task).map(({ source }) => source);
   const claims = sources.flatMap((source) => view.get('VOLUME', source)?.claims ?? []);
@@ -84,8 +83,8 @@ function causesOf(view: View, { kind, task }: SlotFault, wait: Fault | undefined
     previous ?? task,
   ].map(({ nodeId }) => nodeId);
   return [
-    ...sources.map((source) => `volume-unavailable/${source}`),
-    ...nodeIds.flatMap((nodeId) => [`node-down/${nodeId}`, `host-sick/${nodeId}`, `disk-low/${nodeId}`]),
+    ...sources.map((source) => need('volume', source)),
+    ...nodeIds.flatMap((nodeId) => [need('node', nodeId), need('disk', nodeId)]),
   ];
 }
 

@@ -16,7 +16,7 @@ export function throughRestarts(check: Check): Check {
     judge(view, id, context) {
       const { nowMs } = context;
       const verdict = check.judge(view, id, context);
-      if (verdict.state === 'failing' && verdict.description.causedBy?.some((one) => one.startsWith('link-down/'))) {
+      if (verdict.state === 'failing' && verdict.description.needs?.some((one) => one.startsWith('link/'))) {
         kept.set(id, undefined);
         return verdict;
       }

@@ -5,7 +5,8 @@ import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { View } from '../../store/index.ts';
 import { lossOf, placeOf, unavailabilityOf } from '../../volumes/placement/data-faults.ts';
 import { Volumes } from '../../volumes/volumes.ts';
-import { durationText, flapMs, nameOf, suggest, timeText, unknown, type Check, type Verdict } from '../check.ts';
+import { durationText, flapMs, nameOf, need, suggest, timeText, unknown, type Check, type Verdict } from '../check.ts';
+import { copyNodesOf } from '../disks.ts';
 import type { Probes } from '../remedies/index.ts';
 import { stepRecheckMs, withStep } from '../remedies/ways.ts';
 
@@ -74,7 +75,7 @@ export const copyLate: Check = {
         title: `a copy of volume ${name} is late`,
         cause,
         remedy: listRemedy,
-        causedBy: lateCauses(view, name, { standbys, shortage }),
+        needs: copyNodesOf(view, name).flatMap((id) => [need('node', id), need('pool', id)]),
         serviceIds: usersOf(view, name),
         ...(snapshot === undefined &&
           hostname !== '' &&
@@ -88,19 +89,6 @@ export const copyLate: Check = {
       };
     }),
 };
-
-/** The problems of the nodes that send or receive a volume's copies. If no node can take a copy, any node's problem may be the reason. */
-function lateCauses(
-  view: View,
-  name: string,
-  { standbys, shortage }: Pick<Replication, 'standbys' | 'shortage'>,
-): string[] {
-  const nodeIds =
-    shortage === ''
-      ? [view.get('VOLUME', name)?.ownerNodeId ?? '', ...standbys.map(({ nodeId }) => nodeId)]
-      : view.list('NODE').map(({ id }) => id);
-  return nodeIds.flatMap((id) => [`node-down/${id}`, `host-sick/${id}`, `pool-low/${id}`]);
-}
 
 /** Why the owner's copy is unavailable. An owner that is up and has its copy is sick, or behind its standby copies. */
 function faultOfOwner(view: View, name: string, ownerId: string): Fault {
@@ -130,7 +118,7 @@ export const volumeUnavailable = (probes: Probes): Check => ({
         title: `volume ${name} is unavailable`,
         cause,
         remedy: listRemedy,
-        causedBy: [`node-down/${ownerId}`, `host-sick/${ownerId}`],
+        needs: [need('node', ownerId)],
         serviceIds: usersOf(view, name),
         isCritical: true,
       };
@@ -160,7 +148,7 @@ export const failover: Check = {
       ...(shortage + error === '' && {
         wait: `the volume is in use on ${last.to}, and the cluster is replacing the lost copy`,
       }),
-      causedBy: view.nodesWithHostname(last.from).flatMap(({ id }) => [`node-down/${id}`, `host-sick/${id}`]),
+      needs: view.nodesWithHostname(last.from).map(({ id }) => need('node', id)),
       serviceIds: end === undefined ? usersOf(view, name) : [],
     };
     const occurrence = { id: last.id, atMs: last.atMs, end };

@@ -8,7 +8,7 @@ import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, suggest, type Check, type Description, type Verdict } from '../check.ts';
+import { covered, flapMs, nameOf, need, suggest, type Check, type Description, type Verdict } from '../check.ts';
 import type { ProxyReports } from '../checks/domains.ts';
 import { memberOf } from '../checks/nodes.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
@@ -127,7 +127,7 @@ export function hostUnfit(): Check {
         remedy: suggest('doctor'),
         isRisk: true,
         grade: found.length + 10 * found.filter(({ status }) => status === 'error').length,
-        causedBy: managers.map(({ id }) => `manager-unreachable/${id}`),
+        needs: managers.map(({ id }) => need('manager', id)),
       };
     },
   );
@@ -277,6 +277,6 @@ function describeBlocked(view: View, node: Node, { blockedPorts, fromId }: Probe
     remedy: suggest('doctor'),
     serviceIds: view.routedServices().map(({ id }) => id),
     nodeIds: [node.id],
-    causedBy: [`link-down/${[node.id, fromId].toSorted().join('/')}`, `kernel-table-full/${node.id}`],
+    needs: [need('link', node.id, fromId), need('network', node.id)],
   };
 }

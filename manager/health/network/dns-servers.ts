@@ -2,7 +2,7 @@
 import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, suggest, type Check } from '../check.ts';
+import { covered, flapMs, nameOf, need, suggest, type Check, type Need } from '../check.ts';
 import { memberOf } from '../checks/nodes.ts';
 import { freshMs } from './audit-checks.ts';
 
@@ -15,8 +15,8 @@ interface Finding {
 }
 
 export interface DnsServerCheck extends Check {
-  /** The IDs of the problems that explain a service's failed lookups. */
-  readonly causesOf: (view: View, serviceId: string) => string[];
+  /** The silent servers that a service has asked. */
+  readonly neededBy: (serviceId: string) => Need[];
 }
 
 export function dnsServerDown(): DnsServerCheck {
@@ -41,14 +41,11 @@ export function dnsServerDown(): DnsServerCheck {
     subjects: () => [],
     affected: () => [],
     observeFlows: record,
-    causesOf(view, serviceId) {
+    neededBy(serviceId) {
       const own = [...nodes.values()].flatMap(({ findings }) =>
         findings.filter((one) => one.serviceIds.includes(serviceId)),
       );
-      // Servers that the user can do without, as in a cluster without Internet access, explain no other problem.
-      return [...new Set(own.map(({ subject }) => `${kind}/${subject}`))].filter(
-        (id) => view.get('PROBLEM', id)?.acknowledgedWeight === undefined,
-      );
+      return own.map(({ subject }) => need('dns', subject));
     },
     judge(view, subject, { nowMs, isOpen }) {
       startedAtMs ??= nowMs;

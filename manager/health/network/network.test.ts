@@ -470,3 +470,23 @@ test('an upgrade that can be rolled back is a risk, with the command that ends i
   ]);
   assert.deepEqual(await risksWith('format-6'), []);
 });
+
+test('a failing service names the replica that refuses it, and stands under no service that it is only configured to use', async (t) => {
+  for (const isUsed of [true, false]) {
+    const { notified, report } = await start(t, ['DB_HOST=db']);
+    const fail = (id: string): Promise<unknown> =>
+      notified.store.update((tx) => {
+        const { status } = tx.get('TASK', id) ?? assert.fail();
+        tx.patch('TASK', id, { status: { ...status, healthy: false, error: 'unhealthy' } });
+      });
+    const entry = () => notified.problems().find(({ id }) => id === 'tasks-failing/web') ?? assert.fail();
+    const flows = isUsed ? [{ ...refused, destination: { ...refused.destination, name: 'shop_db.1.db1' } }] : [];
+    await report(130, { flows: [] });
+    await fail('web1');
+    await report(15, { flows });
+    assert.equal(/it needs shop_db, whose replica .* refuses connections$/.test(entry().cause), isUsed);
+    await fail('db1');
+    await report(15, { flows });
+    assert.equal(entry().causedBy, isUsed ? 'tasks-failing/db' : undefined);
+  }
+});

@@ -10,7 +10,7 @@ import { PortIndex } from '../../../proto/model/network/port-index.ts';
 import { portsAt, type PortRange } from '../../../proto/model/network/port-range.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, suggest, type Check, type Description } from '../check.ts';
+import { covered, flapMs, nameOf, need, suggest, type Check, type Description } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { confirmMs, freshMs } from './audit-checks.ts';
 
@@ -198,12 +198,9 @@ function describe(view: View, service: Service, faults: readonly Fault[]): Descr
     nodeIds,
     isRisk: harm === undefined,
     grade: Math.min(999, new Set(faults.map((fault) => fault.port)).size),
-    causedBy: [
-      ...[...new Set([fromId, ...taskNodeIds])].flatMap((id) => [
-        `node-down/${id}`,
-        `link-down/${[nodeId, id].toSorted().join('/')}`,
-      ]),
-      ...nodeIds.flatMap((id) => [`network-fault/${id}`, `kernel-table-full/${id}`]),
+    needs: [
+      ...[...new Set([fromId, ...taskNodeIds])].flatMap((id) => [need('node', id), need('link', nodeId, id)]),
+      ...nodeIds.map((id) => need('network', id)),
     ],
   };
 }

@@ -6,9 +6,19 @@ import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
-import { covered, flapMs, suggest, type Check, type Description, type Remedy, type Verdict } from '../check.ts';
-import { startRemedy } from '../checks/causes.ts';
+import {
+  covered,
+  flapMs,
+  need,
+  suggest,
+  type Check,
+  type Description,
+  type Need,
+  type Remedy,
+  type Verdict,
+} from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
+import { startRemedy } from '../checks/start-advice.ts';
 import type { DnsServerCheck } from './dns-servers.ts';
 import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
 import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';
@@ -56,9 +66,8 @@ export function lookupsFailing(traffic: Traffic, ofDns: DnsServerCheck): Check {
     if (!context.isOpen && !isExpectedToResolve(view, { source, target, client, lookup })) return undefined;
     const isEarly = !lookup.streak.isFailing(context, releaseMs);
     if (isEarly && (isDeploying(view, source) || (target !== undefined && isReleasing(view, target)))) return undefined;
-    const causedBy =
-      target === undefined && lookup.code === 'SERVFAIL' ? ofDns.causesOf(view, source.id) : problemsOf(target);
-    const description = { ...describeLookup(view, source, target, lookup), causedBy };
+    const objects = target === undefined && lookup.code === 'SERVFAIL' ? ofDns.neededBy(source.id) : tasksOf(target);
+    const description = { ...describeLookup(view, source, target, lookup), needs: objects };
     return failing(view, { source, target, streak: lookup.streak }, description, context);
   };
   return {
@@ -233,8 +242,7 @@ function describeConnection(
   const amount = streak.share > 0.95 ? 'its connections' : `${Math.round(streak.share * 100)}% of its connections`;
   const symptom = `${amount} ${rule === undefined ? outcome : `are denied by ${rule}`}`;
   const nodeIds = [failed?.source.nodeId ?? '', failed?.destination.nodeId ?? ''].filter((id) => id !== '');
-  const link = nodeIds.toSorted().join('/');
-  const ofNodes = nodeIds.flatMap((id) => [`node-down/${id}`, `network-fault/${id}`, `kernel-table-full/${id}`]);
+  const ofNodes = nodeIds.flatMap((id) => [need('node', id), need('network', id)]);
   const denied = suggest('network flows', '--filter', 'status=denied', '--filter', `source=${name}`);
   return {
     object: name,
@@ -243,7 +251,7 @@ function describeConnection(
     ...(rule === undefined
       ? {
           ...adviceOf(view, { source, target, symptom, address }),
-          causedBy: [...problemsOf(target), ...ofNodes, `link-down/${link}`, `link-degraded/${link}`],
+          needs: [...tasksOf(target), ...ofNodes, need('link', ...nodeIds)],
         }
       : { cause: `${symptom}; add a rule for them to that list, and deploy again`, remedy: denied }),
   };
@@ -259,10 +267,8 @@ function describeLookup(view: View, source: Service, target: Service | undefined
   };
 }
 
-function problemsOf(target: Service | undefined): string[] {
-  return target === undefined
-    ? []
-    : ['crash-loop', 'restarting', 'tasks-failing'].map((kind) => `${kind}/${target.id}`);
+function tasksOf(target: Service | undefined): Need[] {
+  return target === undefined ? [] : [need('tasks', target.id)];
 }
 
 function adviceOf(

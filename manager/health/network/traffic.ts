@@ -63,12 +63,6 @@ export class Traffic {
     return this.#clients.get(serviceIdOf(subject));
   }
 
-  /** The subjects of a service's connections or lookups that have failed lately. */
-  activeOf(serviceId: string, what: 'connections' | 'lookups', nowMs: number): string[] {
-    const all: ReadonlyMap<string, Connection | Lookup> = this.#clients.get(serviceId)?.[what] ?? new Map();
-    return [...all].filter(([, { streak }]) => streak.isActive(nowMs)).map(([subject]) => subject);
-  }
-
   forget(serviceId: string): void {
     this.#clients.delete(serviceId);
   }

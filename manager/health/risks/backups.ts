@@ -3,7 +3,7 @@ import { describeSource, isEqual, type Node } from '../../../proto/model/index.t
 import { dataCopiesOfServices, turnedOff, type DataCopy } from '../../backups/index.ts';
 import { newestBackupOf, repositoryHostOf } from '../../protection/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
+import { covered, flapMs, nameOf, need, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { allGroups, changedGroups, groupOf, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
@@ -89,7 +89,7 @@ function judgeHost({ node, path }: { node: Node | undefined; path: string }): Ve
   }
   if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
   const cause = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}`;
-  const description = { ...unreachable, cause, remedy: configureHelp, causedBy: [`node-down/${node.id}`] };
+  const description = { ...unreachable, cause, remedy: configureHelp, needs: [need('node', node.id)] };
   return { state: 'failing', description };
 }
 
@@ -163,13 +163,13 @@ export const noBackup = dataCheck('no-backup', (view, group, copies) => {
   if (config?.target === undefined)
     return risk({ ...entry, cause: `backups are not set up, so none has ${names}`, remedy: configureHelp });
   const cause = `no backup has ${names} yet`;
-  const causedBy = ['backup-paused', 'backup-unreachable', 'backup-failed'].map((kind) => `${kind}/${backupConfigId}`);
-  if (config.paused !== '') return risk({ ...entry, cause, remedy: resume, causedBy });
+  const needs = [need('backups', backupConfigId), need('repository', backupConfigId)];
+  if (config.paused !== '') return risk({ ...entry, cause, remedy: resume, needs });
   const isRunning = !view.list('BACKUP_RUN').every(isFinished);
   const advice = isRunning
     ? { wait: 'a backup is running', remedy: suggest('backup ls') }
     : { remedy: suggest('backup run') };
-  return risk({ ...entry, cause, ...advice, causedBy });
+  return risk({ ...entry, cause, ...advice, needs });
 });
 
 export const backupOnSameHost = dataCheck('backup-on-same-host', (view, group, copies) => {

@@ -5,7 +5,7 @@ import { isJob } from '../../../proto/model/index.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
 import { storageOf, type View } from '../../store/index.ts';
-import { nameOf, suggest, suggestOn, tsctl, type Check } from '../check.ts';
+import { nameOf, need, suggest, suggestOn, tsctl, type Check } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { isMember, minuteMs, risk, riskDelays } from './risk.ts';
 
@@ -60,7 +60,7 @@ export const dataLeftBehind: Check = {
       remedy: isReachable
         ? suggestOn(host, 'volume backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
         : suggest('service ps', name),
-      causedBy: isReachable ? [] : [`node-down/${node.id}`],
+      needs: [need('node', node.id)],
       serviceIds: [id],
       grade: Math.min(999, left.length),
     };

@@ -4,9 +4,10 @@ import { dataCopiesOfServices } from '../../backups/index.ts';
 import { divergedVolumesOf, explainSharedNode } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
 import { failoverShortfallsOf } from '../../volumes/settings/index.ts';
-import { flapMs, suggest, suggestOn, timeText, tsctl, type Check, type Remedy, type Verdict } from '../check.ts';
+import { flapMs, need, suggest, suggestOn, timeText, tsctl, type Check, type Remedy, type Verdict } from '../check.ts';
+import { copyNodesOf } from '../disks.ts';
 import { allGroups, changedGroups, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
-import { downNodes, isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
+import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
 import { changesPlacement } from './single-host.ts';
 
 function usersOf(view: View, source: string): Service[] {
@@ -38,7 +39,7 @@ export function lostWrites(): Check {
     if (found === undefined || !isMember(node)) return { state: 'ok', cause: 'no node keeps these writes any longer' };
     const writes = last === undefined ? 'writes' : `the writes after ${timeText(last.snapshotAtMs)}`;
     const entry = { object, serviceIds: usersOf(view, source).map(({ id }) => id), nodeIds: [node.id] };
-    const causedBy = [`node-down/${node.id}`];
+    const needs = [need('node', node.id)];
     if (found.isPending)
       return risk({
         ...entry,
@@ -46,7 +47,7 @@ export function lostWrites(): Check {
         cause: `the volume failed over without ${writes}`,
         wait: `when ${hostname} is back, it keeps them as a diverged volume`,
         remedy: suggest('volume ls', '--cluster'),
-        causedBy,
+        needs,
       });
     const remove = tsctl('--node', hostname, 'volume', 'rm', '--leftover', object);
     return risk({
@@ -54,7 +55,7 @@ export function lostWrites(): Check {
       title: `${hostname} keeps diverged data of volume ${source}`,
       cause: `it may be the only copy of ${writes}; save it and take what you need, and then delete it with \`${remove}\``,
       remedy: suggestOn(hostname, 'volume backup', '-o', `${object}.tar.gz`, object),
-      causedBy,
+      needs,
       grade: 1,
     });
   };
@@ -107,7 +108,7 @@ export const failoverUnready: Check = {
         title: `${namesText(found.map(({ source }) => source).toSorted())} cannot fail over ${hasFailedOver ? 'again at present' : 'as requested'}`,
         cause: [...new Set(found.flatMap(({ reasons }) => reasons))].join('; '),
         remedy: showRemedy(group),
-        causedBy: downNodes(view),
+        needs: found.flatMap(({ source }) => copyNodesOf(view, source)).map((id) => need('node', id)),
         grade: Math.min(999, found.length),
       };
       return risk(description, { expiresAtMs: nowMs + 5 * minuteMs });

@@ -1,5 +1,4 @@
 import type { Node } from '../../../proto/model/index.ts';
-import type { View } from '../../store/index.ts';
 import { flapMs, type Check, type Description, type Verdict } from '../check.ts';
 
 export const minuteMs = 60_000;
@@ -15,11 +14,6 @@ export function risk(description: Description, timing: { listDelayMs?: number; e
 /** Whether the node is in the cluster. A node that has left keeps its object until it is removed. */
 export function isMember(node: Node | undefined): node is Node {
   return node !== undefined && node.status.hasLeft !== true;
-}
-
-/** The IDs of the `node-down` problems that the cluster has, for `causedBy`. */
-export function downNodes(view: View): string[] {
-  return view.list('NODE').flatMap(({ id, status }) => (status.state === 'DOWN' ? `node-down/${id}` : []));
 }
 
 const namesMax = 3;

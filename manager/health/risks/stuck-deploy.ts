@@ -8,7 +8,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
 import { doubtMsMax, isWatchingRequests } from '../../orchestrator/index.ts';
 import { describeJobWait, isJobTask, type View } from '../../store/index.ts';
-import { suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import { need, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
 import { allServices, serviceRemoved } from '../checks/services.ts';
 import { minuteMs, risk, riskDelays } from './risk.ts';
 
@@ -69,7 +69,7 @@ export function deployStuck(): Check {
         title: `the ${deployment === undefined ? 'update' : 'deploy'} of service ${name} makes no progress`,
         cause,
         ...adviceOf(view, service, tasks),
-        causedBy: ['crash-loop', 'tasks-failing', 'job-late'].map((kind) => `${kind}/${id}`),
+        needs: [need('tasks', id), need('runs', id)],
         serviceIds: [id],
         sinceMs: stage.sinceMs,
       });

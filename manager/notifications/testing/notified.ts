@@ -13,7 +13,9 @@ import type { SendWebhook } from '../webhook.ts';
 
 export type Payload = Readonly<
   Record<'id' | 'problemId' | 'event' | 'kind' | 'object' | 'title' | 'cause' | 'command', string> & {
+    severity?: string;
     causedBy?: RootCause;
+    effects?: RootCause[];
   }
 >;
 

@@ -1,13 +1,14 @@
 /** The commands that health entries suggest. Code decides by a remedy's kind, and only `commandOf` turns one into text. */
 import { tsctl } from '../../base/text/command-line.ts';
 
-const keepsData = { losesData: false } as const;
-const losesData = { losesData: true } as const;
+const onlyShows = { acts: false, losesData: false } as const;
+const keepsData = { acts: true, losesData: false } as const;
+const losesData = { acts: true, losesData: true } as const;
 
 /** A kind is a command's name. It includes a flag if that flag changes what the command does to data. */
 export const remedyKinds = {
   'backup configure': keepsData,
-  'backup ls': keepsData,
+  'backup ls': onlyShows,
   'backup rehearse': keepsData,
   'backup restore': losesData,
   'backup restore --dry-run': keepsData,
@@ -15,62 +16,62 @@ export const remedyKinds = {
   'backup run': keepsData,
   'backup verify': keepsData,
   'cluster ca': keepsData,
-  'cluster notify show': keepsData,
+  'cluster notify show': onlyShows,
   'cluster notify test': keepsData,
   'cluster update': keepsData,
   'config rotate': keepsData,
   'credential create': keepsData,
-  'credential ls': keepsData,
+  'credential ls': onlyShows,
   'credential revoke': keepsData,
-  doctor: keepsData,
+  doctor: onlyShows,
   'ingress cert add': keepsData,
   'ingress cert renew': keepsData,
   'ingress configure': keepsData,
-  'ingress inspect': keepsData,
-  'ingress ip ls': keepsData,
+  'ingress inspect': onlyShows,
+  'ingress ip ls': onlyShows,
   'machine replace': keepsData,
   'machine ssh': keepsData,
   'machine upgrade': keepsData,
-  'network check': keepsData,
-  'network flows': keepsData,
-  'network trace': keepsData,
-  'node ls': keepsData,
-  'node ps': keepsData,
+  'network check': onlyShows,
+  'network flows': onlyShows,
+  'network trace': onlyShows,
+  'node ls': onlyShows,
+  'node ps': onlyShows,
   'node rm': losesData,
-  'node stats': keepsData,
+  'node stats': onlyShows,
   'node update': keepsData,
-  'operation ls': keepsData,
-  'operation wait': keepsData,
+  'operation ls': onlyShows,
+  'operation wait': onlyShows,
   'secret rotate': keepsData,
-  'service inspect': keepsData,
-  'service logs': keepsData,
-  'service ps': keepsData,
+  'service inspect': onlyShows,
+  'service logs': onlyShows,
+  'service ps': onlyShows,
   'service rebalance': keepsData,
   'service rm': losesData,
   'service rollback': keepsData,
   'service run': keepsData,
   'service scale': keepsData,
-  'service stats': keepsData,
+  'service stats': onlyShows,
   'service update': keepsData,
-  'stack history': keepsData,
+  'stack history': onlyShows,
   'stack import --undo': losesData,
-  'stack ps': keepsData,
+  'stack ps': onlyShows,
   'stack rollback': keepsData,
   'stack rollback --with-data': losesData,
   'stack start': keepsData,
-  'stack status': keepsData,
-  'stack wait': keepsData,
+  'stack status': onlyShows,
+  'stack wait': onlyShows,
   start: keepsData,
-  stats: keepsData,
-  status: keepsData,
-  'system df': keepsData,
+  stats: onlyShows,
+  status: onlyShows,
+  'system df': onlyShows,
   'system prune': keepsData,
   unpause: keepsData,
   'volume adopt': losesData,
   'volume backup': keepsData,
   'volume forget': losesData,
-  'volume inspect': keepsData,
-  'volume ls': keepsData,
+  'volume inspect': onlyShows,
+  'volume ls': onlyShows,
   'volume merge': keepsData,
   'volume move': keepsData,
   'volume promote': losesData,
@@ -89,7 +90,12 @@ export interface Remedy {
 }
 
 export function suggest(kind: RemedyKind, ...args: readonly string[]): Remedy {
-  return { kind, args: [...args], ...remedyKinds[kind] };
+  return { kind, args: [...args], losesData: remedyKinds[kind].losesData };
+}
+
+/** Whether a command changes nothing. That is not known of a kind from a later release. */
+export function isOnlyShowing(kind: string): boolean {
+  return Object.hasOwn(remedyKinds, kind) && !remedyKinds[kind as RemedyKind].acts;
 }
 
 /** A remedy that acts on one node's own containers, images or volumes. */

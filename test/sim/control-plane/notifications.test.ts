@@ -29,7 +29,7 @@ test('a crash loop lasts through its restarts and another bad spec, until a task
   const { cluster } = await Stack.start(t);
   const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
   const id = await cluster.create({ name: 'web', replicas: 1, task: { container: { image: 'bad' } } });
-  await notified.expect(20_000, ['started crash-loop web']);
+  await notified.expect(50_000, ['started crash-loop web']);
   assert.match(notified.last.cause, /^a task failed 3 or more times in a row: .+/);
   assert.equal(notified.last.command, 'tsctl service logs --tail 50 web');
   await notified.elect();
@@ -40,7 +40,7 @@ test('a crash loop lasts through its restarts and another bad spec, until a task
   await cluster.update(id, (spec) => ({ ...spec, task: { container: { image: 'v2' } } }));
   await notified.expect(45_000, ['ended crash-loop web']);
   const api = await cluster.create({ name: 'api', replicas: 1, task: { container: { image: 'bad' } } });
-  await notified.expect(20_000, ['started crash-loop api']);
+  await notified.expect(50_000, ['started crash-loop api']);
   await cluster.store.update((tx) => tx.patch('SERVICE', api, { removing: true }));
   await notified.expect(1000, ['ended crash-loop api']);
   assert.equal(notified.last.cause, 'the service was removed');

@@ -42,6 +42,8 @@ export class Applications {
   /** The connections from `web` to `db`, which the agents take for their reports. */
   connections: Connection[] = [];
   acknowledgedRows = 0;
+  /** Whether `web` and `report` exit when they cannot reach the database. Otherwise only the writes of `web` fail. */
+  exitsWithoutDatabase = false;
   /** Whether a run of the job has completed since one began to hang. */
   hasJobResumed = false;
   readonly #sim: ApplicationHosts;
@@ -104,6 +106,11 @@ export class Applications {
   step(): void {
     for (const instance of this.running()) {
       const ageMs = this.#sim.clock.now() - instance.startedAtMs;
+      const isClient = this.exitsWithoutDatabase && (instance.service === 'web' || instance.service === 'report');
+      if (isClient && this.#connect(instance).outcome !== 'answered') {
+        this.#exit(instance, 1, logLines.noDatabase);
+        continue;
+      }
       if (instance.service === 'web') this.#stepWeb(instance, ageMs);
       if (instance.service === 'report') this.#stepJob(instance, ageMs);
       if (instance.service === 'db' && this.faults.has('database-down')) this.#exit(instance, 1, logLines.crash);
@@ -155,11 +162,16 @@ export class Applications {
     return link !== undefined && [from, to].every((end) => hostOf(end) === link.host || hostOf(end) === link.peer);
   }
 
-  /** Returns the error that the client of the database gets, if any. */
-  #store(from: Instance): string | undefined {
+  #connect(from: Instance): Connection {
     const [to] = this.running('db');
     const outcome = to === undefined ? 'refused' : this.reaches(from.host, to.host) ? 'answered' : 'unanswered';
     this.connections.push({ from, to, outcome });
+    return { from, to, outcome };
+  }
+
+  /** Returns the error that the client of the database gets, if any. */
+  #store(from: Instance): string | undefined {
+    const { to, outcome } = this.#connect(from);
     if (to === undefined || outcome !== 'answered') return `connection ${outcome}`;
     if (this.faults.has('database-read-only') || this.isDiskFull(to.host)) {
       const error = this.isDiskFull(to.host) ? 'error: no space left on device' : logLines.readOnly;

@@ -8,7 +8,7 @@ import { reportPeriodMs, type NodeReport } from '../../../proto/model/health/tel
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { stack, type ServiceName } from '../../truth/plan.ts';
-import type { Attempt } from '../../truth/player.ts';
+import type { Alert, Attempt } from '../../truth/player.ts';
 import { BackupCluster } from '../control-plane/backup-cluster.ts';
 import type { SimulatedCluster } from '../control-plane/cluster.ts';
 import { raft } from '../control-plane/data-backups.ts';
@@ -26,14 +26,19 @@ export class Shop {
   readonly applications: Applications;
   readonly hosts: readonly IngressHost[];
   readonly backups: BackupCluster;
-  readonly health: ReturnType<typeof startNotifier>;
+  health: ReturnType<typeof startNotifier>;
+  /** The messages that the target `chat` has accepted. */
+  readonly alerts: Alert[] = [];
   /** Every report that has reached the leader. */
   readonly reports: NodeReport[] = [];
   /** The results that the observers have not taken yet. */
   readonly attempts: Readonly<Record<'visitor' | 'writer', Attempt[]>> = { visitor: [], writer: [] };
   /** The notification targets. */
-  readonly send: SendWebhook = async () =>
-    this.applications.faults.has('alerts-fail') ? { reason: 'HTTP 500', blames: 'unknown' } : undefined;
+  readonly send: SendWebhook = async ({ body }) => {
+    if (this.applications.faults.has('alerts-fail')) return { reason: 'HTTP 500', blames: 'unknown' };
+    if (body !== undefined) this.alerts.push(JSON.parse(body) as Alert);
+    return undefined;
+  };
   readonly #flows = new Notifier<NodeReport>();
   readonly #visitsPerSecond: number;
   readonly #rollsBack: boolean;
@@ -41,24 +46,13 @@ export class Shop {
   #deploys = 0;
 
   constructor(sim: SimulatedCluster) {
-    const { store, clock, world, stats, dispatcher = assert.fail() } = sim;
+    const { clock, world } = sim;
     this.sim = sim;
     this.applications = new Applications(sim);
     this.hosts = sim.agents.map((host) => new IngressHost(host, this.applications));
     this.#visitsPerSecond = world.pick([2, 3, 6]) ?? 0;
     this.#rollsBack = world.chance(0.5);
-    sim.proxies = () => dispatcher.ingress.nodes();
-    this.health = startNotifier({
-      store,
-      clock,
-      log: createLog({ component: 'notifications', level: 'error' }),
-      reports: this.#flows,
-      stats,
-      proxies: dispatcher.ingress,
-      isHostAlive: async (address) => sim.agents.some((host) => host.address === address && host.isReachable),
-      confirmTerm: async () => true,
-      send: this.send,
-    });
+    this.health = this.#startHealth();
     this.backups = new BackupCluster(new DataCluster(sim), clock);
     this.backups.onStep = (node) => {
       if (this.applications.faults.has('backups-fail')) throw new AppError('forbidden', 'access denied');
@@ -90,6 +84,14 @@ export class Shop {
     await Promise.all([this.health.stop(), this.backups.leader.stop(), this.sim.abdicate()]);
   }
 
+  /** Replaces the leader, after a time without one. The backups go on as before. */
+  async elect(gapMs: number): Promise<void> {
+    await Promise.all([this.health.stop(), this.sim.abdicate()]);
+    await this.sim.clock.advance(gapMs);
+    this.sim.lead();
+    this.health = this.#startHealth();
+  }
+
   /** Starts a deploy of the whole stack, with this image for `web`. */
   async deploy(image: string): Promise<void> {
     const services = servicesOf(image);
@@ -104,6 +106,23 @@ export class Shop {
       options: { rollbackOnFailure: this.#rollsBack },
     });
     await submitDeployment(this.sim.store, raft, decode('SubmitDeploymentRequest', request), 'user');
+  }
+
+  #startHealth(): Shop['health'] {
+    const { sim } = this;
+    const { store, clock, stats, dispatcher = assert.fail() } = sim;
+    sim.proxies = () => dispatcher.ingress.nodes();
+    return startNotifier({
+      store,
+      clock,
+      log: createLog({ component: 'notifications', level: 'error' }),
+      reports: this.#flows,
+      stats,
+      proxies: dispatcher.ingress,
+      isHostAlive: async (address) => sim.agents.some((host) => host.address === address && host.isReachable),
+      confirmTerm: async () => true,
+      send: this.send,
+    });
   }
 
   #step(): void {

@@ -49,6 +49,14 @@ export interface NotificationInput {
    * True if the message ends a problem only because it continues with another root cause.
    */
   'hasNewCause'?: (boolean);
+  /**
+   * The severity of the incident's worst part: `critical`, `warning` or `risk`.
+   */
+  'severity'?: (string);
+  /**
+   * In a start message, the problem's main consequences at that time, worst first.
+   */
+  'effects'?: (_tallship_v1_RootCauseInput)[];
 }
 
 export interface Notification {
@@ -96,4 +104,12 @@ export interface Notification {
    * True if the message ends a problem only because it continues with another root cause.
    */
   'hasNewCause'?: (boolean);
+  /**
+   * The severity of the incident's worst part: `critical`, `warning` or `risk`.
+   */
+  'severity'?: (string);
+  /**
+   * In a start message, the problem's main consequences at that time, worst first.
+   */
+  'effects': (_tallship_v1_RootCause)[];
 }

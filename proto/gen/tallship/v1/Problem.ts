@@ -6,7 +6,7 @@ import type { AnnouncementsInput as _tallship_v1_AnnouncementsInput, Announcemen
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * A problem, stored from its start to its end. Its ID is `KIND/SUBJECT`.
+ * A problem, stored from its start to its end. Its ID is `KIND/SUBJECT`. The problems of one incident share `start.problem_id`.
  */
 export interface ProblemInput {
   'id'?: (string);
@@ -23,7 +23,7 @@ export interface ProblemInput {
   'occurrence'?: (string);
   /**
    * True if no message about the problem's end is due. A single event that has ended stays stored like this, so that it is not reported
-   * again, and so does a problem that was acknowledged before its start was announced.
+   * again, and so does a problem that was acknowledged before its start was announced. In an incident, only one problem lacks this.
    */
   'hasEnded'?: (boolean);
   /**
@@ -39,13 +39,21 @@ export interface ProblemInput {
    */
   'returnedAtMs'?: (number | string | Long);
   /**
-   * What the targets have been told since the problem began. It is absent if an older cluster announced the start.
+   * Takes the place of `level` in format version 5.
    */
   'announced'?: (_tallship_v1_AnnouncementsInput);
+  /**
+   * How severe the problem has been at worst. For the problem that owes an incident's ending, how severe the incident was said to be.
+   */
+  'level'?: (number);
+  /**
+   * The parts of the subject that were failing when the problem was stored, such as routes.
+   */
+  'parts'?: (string)[];
 }
 
 /**
- * A problem, stored from its start to its end. Its ID is `KIND/SUBJECT`.
+ * A problem, stored from its start to its end. Its ID is `KIND/SUBJECT`. The problems of one incident share `start.problem_id`.
  */
 export interface Problem {
   'id': (string);
@@ -62,7 +70,7 @@ export interface Problem {
   'occurrence': (string);
   /**
    * True if no message about the problem's end is due. A single event that has ended stays stored like this, so that it is not reported
-   * again, and so does a problem that was acknowledged before its start was announced.
+   * again, and so does a problem that was acknowledged before its start was announced. In an incident, only one problem lacks this.
    */
   'hasEnded': (boolean);
   /**
@@ -78,7 +86,15 @@ export interface Problem {
    */
   'returnedAtMs'?: (number);
   /**
-   * What the targets have been told since the problem began. It is absent if an older cluster announced the start.
+   * Takes the place of `level` in format version 5.
    */
   'announced'?: (_tallship_v1_Announcements);
+  /**
+   * How severe the problem has been at worst. For the problem that owes an incident's ending, how severe the incident was said to be.
+   */
+  'level'?: (number);
+  /**
+   * The parts of the subject that were failing when the problem was stored, such as routes.
+   */
+  'parts': (string)[];
 }

@@ -3,7 +3,7 @@
 
 
 /**
- * The problem under which another one is listed.
+ * Names a problem that is the cause or a consequence of another one.
  */
 export interface RootCauseInput {
   'kind'?: (string);
@@ -12,7 +12,7 @@ export interface RootCauseInput {
 }
 
 /**
- * The problem under which another one is listed.
+ * Names a problem that is the cause or a consequence of another one.
  */
 export interface RootCause {
   'kind': (string);

@@ -1,0 +1,103 @@
+/** Finds out which other services a failing service needs, and whether one of them is the reason for its failure. */
+import type { FlowPeer } from '../../../proto/gen/tallship/v1/FlowPeer.ts';
+import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
+import { isJob, type Node, type Service, type Task } from '../../../proto/model/index.ts';
+import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { dependenciesOf, namesService, type View } from '../../store/index.ts';
+import { nameOf, need, type Need, type Remedy } from '../check.ts';
+import type { Connection, Traffic } from '../network/traffic.ts';
+import { startRemedy } from './start-advice.ts';
+
+export interface Dependency {
+  readonly service: Service;
+  /** The connections to the service that have been seen lately. */
+  readonly connections: readonly Connection[];
+}
+
+/** Why a dependency explains the failure of its client. */
+export interface Explanation {
+  /** A clause that follows the dependency's name. */
+  readonly finding: string;
+  readonly needs: readonly Need[];
+  readonly remedy?: Remedy;
+}
+
+/** The long-running services of its stack that a service depends on, or names in its command or environment. */
+export function configuredServices(view: View, { id, spec }: Service): Service[] {
+  const stack = stackOf(spec);
+  if (stack === undefined) return [];
+  const declaredBy = (serviceName: string): string[] => dependenciesOf(view, { serviceName, labels: spec.labels });
+  const declared = declaredBy(spec.name);
+  const { dependencies = [] } = { ...view.lookup('DEPLOYMENT', 'stack', stack).at(-1) };
+  const oneShots = dependencies.filter(({ on }) => on.until === 'UNTIL_COMPLETED').map(({ on }) => on.name);
+  return view.lookup('SERVICE', 'stack', stack).filter((other) => {
+    const { name, mode } = other.spec;
+    if (other.id === id || other.removing || isJob(mode) || oneShots.includes(name)) return false;
+    return declared.includes(name) || (namesService(spec.task, other) && !declaredBy(name).includes(spec.name));
+  });
+}
+
+/** The services that a client has connected to, or has failed to look up, since a time. */
+export function usedServices(view: View, client: Service, traffic: Traffic, sinceMs: number): Dependency[] {
+  const { connections, lookups } = { ...traffic.clientOf(client.id) };
+  const isRecent = ({ seenAtMs }: { readonly seenAtMs: number }): boolean => seenAtMs >= sinceMs;
+  const calls = [...(connections?.values() ?? [])].filter((one) => one.isService && isRecent(one));
+  const missing = [...(lookups?.values() ?? [])].filter(isRecent).map(({ name }) => name);
+  const names = [
+    ...calls.map(({ host }) => host),
+    ...missing.flatMap((name) => [`${stackOf(client.spec)}_${name}`, name]),
+  ];
+  return [...new Set(names)]
+    .flatMap((name) => view.byName('SERVICE', name) ?? [])
+    .filter(({ id, spec }) => id !== client.id && !isJob(spec.mode))
+    .map((service) => ({ service, connections: calls.filter(({ host }) => host === service.spec.name) }));
+}
+
+/** Returns undefined if nothing is known to be wrong with the dependency. */
+export function explain(view: View, { service, connections }: Dependency, nowMs: number): Explanation | undefined {
+  const serving = view.tasksOfService(service.id).filter(isServing);
+  if (serving.length === 0) return explainOutage(view, service);
+  const failed = connections.find(({ streak }) => streak.isFailing({ nowMs, isOpen: true }))?.failed;
+  if (failed !== undefined) {
+    const outcome = failed.refused > 0 ? 'refuses connections' : 'does not answer';
+    const needs = [need('node', failed.destination.nodeId), need('tasks', service.id)];
+    return { finding: `${replicaClause(view, failed.destination)} ${outcome}`, needs };
+  }
+  // A database may keep running on a broken or full disk, and fail every query.
+  for (const task of serving.filter((one) => writableMountsOf(one).length > 0)) {
+    const node = view.get('NODE', task.nodeId);
+    if (node !== undefined && isSick(node))
+      return { finding: `whose replica ${replicaOf(task, node)} is on a sick node`, needs: [need('node', node.id)] };
+    if (node?.description.diskPressure)
+      return { finding: `whose node ${nameOf(node)} is low on disk space`, needs: [need('disk', node.id)] };
+  }
+  return undefined;
+}
+
+function explainOutage(view: View, service: Service): Explanation {
+  const needs = [need('tasks', service.id)];
+  const remedy = startRemedy(view, service);
+  if (remedy === undefined) return { finding: 'which has no task that is ready', needs };
+  const successor = successorOf(service, view.lookup('SERVICE', 'stack', stackOf(service.spec) ?? ''));
+  return successor === undefined
+    ? { finding: 'which is stopped', needs, remedy }
+    : { finding: `which is stopped, and which ${successor.spec.name} may have replaced`, needs };
+}
+
+function replicaClause(view: View, { name }: FlowPeer): string {
+  const task = view.get('TASK', name.slice(name.lastIndexOf('.') + 1));
+  return task === undefined ? 'which' : `whose replica ${replicaOf(task, view.get('NODE', task.nodeId))}`;
+}
+
+function replicaOf({ serviceName, slot, nodeId }: Task, node: Node | undefined): string {
+  return `${serviceName}${slot === 0 ? '' : `.${slot}`} on ${node === undefined ? nodeId : nameOf(node)}`;
+}
+
+/** Names a dependency by its replica if it has only one, such as `shop_db.1 on vm2`. */
+export function dependencyText(view: View, { service }: Dependency): string {
+  const [task, other] = view.tasksOfService(service.id).filter(isServing);
+  return task === undefined || other !== undefined ? service.spec.name : replicaOf(task, view.get('NODE', task.nodeId));
+}

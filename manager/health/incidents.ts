@@ -1,0 +1,122 @@
+/**
+ * Pure functions that decide what a verdict means for the notification targets. An incident is the stored problems that share a
+ * `start.problemId`. Exactly one of them, the carrier, has the message that was sent and still owes its ending. The others have `hasEnded`.
+ */
+import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
+import { storedLevelOf } from '../legacy/problem-level.ts';
+import { asText, levelOf, weightOf, type Verdict } from './check.ts';
+import { sufferingServiceOf } from './needs.ts';
+
+/** A health check's verdict on one subject. */
+export interface Finding {
+  /** The ID of the finding's `Problem` object. */
+  readonly id: string;
+  readonly kind: string;
+  readonly verdict: Verdict;
+  readonly sinceMs: number;
+  /** Set if the entry has a cause or consequences. */
+  readonly tree?: Tree | undefined;
+}
+
+export type FailingFinding = Finding & { readonly verdict: { readonly state: 'failing' } };
+
+/** A root cause, and the listed entries that stand under it. */
+export interface Tree {
+  readonly root: FailingFinding;
+  readonly effects: readonly FailingFinding[];
+}
+
+/** The stored problems, by ID. */
+export type Problems = ReadonlyMap<string, Problem>;
+
+export type News =
+  /** The fault is over. */
+  | { readonly type: 'over' }
+  /** The consequences of a single event are over. */
+  | { readonly type: 'concluded' }
+  /** The stored problem describes something else than the verdict does, and must make room for it. */
+  | { readonly type: 'outdated'; readonly why: 'repeated' | 'eased' | 'worse' }
+  | { readonly type: 'start' }
+  /** The entry belongs to an open incident, which sends no message. */
+  | { readonly type: 'join'; readonly carrier: Problem }
+  /** An open incident must be announced anew. */
+  | { readonly type: 'restart'; readonly why: 'worse' | 'outlasted'; readonly carrier: Problem };
+
+export function isAcknowledged(stored: Problem | undefined, verdict: FailingFinding['verdict']): boolean {
+  const isSame = stored?.occurrence === (verdict.occurrence?.id ?? '');
+  return isSame && weightOf(verdict.description) <= (stored.acknowledgedWeight ?? -1);
+}
+
+/** How a finding differs from what is stored, or undefined if nothing has to be stored or sent. */
+export function newsOf(problems: Problems, finding: Finding): News | undefined {
+  const { id, verdict, tree } = finding;
+  const stored = problems.get(id);
+  if (verdict.state === 'unknown') return undefined;
+  if (verdict.state !== 'failing') return stored && { type: 'over' };
+  const { occurrence, description } = verdict;
+  const isRisk = description.isRisk === true;
+  if (stored !== undefined) {
+    if (stored.occurrence !== (occurrence?.id ?? '')) return { type: 'outdated', why: 'repeated' };
+    if (occurrence?.end !== undefined) return stored.hasEnded ? undefined : { type: 'concluded' };
+    if (isAcknowledged(stored, verdict)) return undefined;
+    if (isRisk !== (stored.start.isRisk === true)) return { type: 'outdated', why: isRisk ? 'eased' : 'worse' };
+    if (stored.acknowledgedWeight !== undefined)
+      return stored.hasEnded ? { type: 'outdated', why: 'worse' } : { type: 'restart', why: 'worse', carrier: stored };
+  }
+  // A single event, such as a failover that lost writes, is a fact of its own, which the end of its cause does not undo.
+  if (occurrence !== undefined) return stored ? undefined : { type: 'start' };
+  // A risk may outlast its cause for good, so it joins no incident. It is announced if it remains once its cause is over.
+  if (isRisk) return stored || tree ? undefined : { type: 'start' };
+  return newsOfProblem(problems, { ...finding, verdict });
+}
+
+function newsOfProblem(problems: Problems, finding: FailingFinding): News | undefined {
+  const { description } = finding.verdict;
+  const [stored, carrier] = [problems.get(finding.id), incidentOf(problems, finding)];
+  if (carrier === undefined) return { type: 'start' };
+  if (stored?.start.problemId !== carrier.start.problemId) return { type: 'join', carrier };
+  if (levelOf(description) > storedLevelOf(carrier)) return { type: 'restart', why: 'worse', carrier };
+  if (levelOf(description) > storedLevelOf(stored)) return { type: 'join', carrier };
+  // What was announced is over, and this consequence does not recover by itself, as a failed backup does not.
+  const isLeftOver = stored === carrier && !isNamedBy(carrier, finding) && description.wait === undefined;
+  return isLeftOver ? { type: 'restart', why: 'outlasted', carrier } : undefined;
+}
+
+/**
+ * The carrier of the open incident to which an entry belongs. A root cause never joins an incident only because they have a consequence in
+ * common, or the failure of a second node could go unannounced.
+ */
+function incidentOf(problems: Problems, finding: FailingFinding): Problem | undefined {
+  const { root = finding, effects = [] } = { ...finding.tree };
+  const serviceId = sufferingServiceOf(root.id);
+  // An entry without a cause continues an earlier one, unless it is worse than a mere consequence was. That is a new fault. If the earlier
+  // one is the carrier, the incident is announced anew instead.
+  const isContinuedBy = (earlier: Problem): boolean =>
+    (earlier.id === root.id || (serviceId !== undefined && sufferingServiceOf(earlier.id) === serviceId)) &&
+    earlier.acknowledgedWeight === undefined &&
+    (!earlier.hasEnded || levelOf(root.verdict.description) <= storedLevelOf(earlier));
+  const own = problems.get(finding.id);
+  const candidates = [
+    ...(own !== undefined && (root.id !== finding.id || isContinuedBy(own)) ? [own] : []),
+    ...problems.values().filter(isContinuedBy),
+    // The cause was found only after its effect had been announced.
+    ...effects.flatMap((effect) => {
+      const stored = problems.get(effect.id);
+      return stored?.hasEnded === false && isNamedBy(stored, effect) ? stored : [];
+    }),
+  ];
+  return candidates
+    .values()
+    .filter(({ occurrence, start }) => occurrence === '' && start.isRisk !== true)
+    .map((stored) => (stored.hasEnded ? membersOf(problems, stored).find(({ hasEnded }) => !hasEnded) : stored))
+    .find((carrier) => carrier !== undefined);
+}
+
+function isNamedBy({ start }: Problem, { verdict }: FailingFinding): boolean {
+  return start.object === asText(verdict.description).object;
+}
+
+/** The other problems of a stored problem's incident. */
+export function membersOf(problems: Problems, { id, start }: Problem): Problem[] {
+  return [...problems.values().filter((other) => other.id !== id && other.start.problemId === start.problemId)];
+}

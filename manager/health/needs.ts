@@ -1,0 +1,90 @@
+/**
+ * The one rule for causes: an entry states which objects it needs, and stands under a listed entry that says that one of them is broken.
+ * The table here says which object each kind of entry is about.
+ */
+import type { ProblemKind } from './kinds.ts';
+
+/** The parts of a node or a service are objects of their own, because an entry may need one part and not another. */
+type ObjectType =
+  | ('node' | 'manager' | 'network' | 'disk' | 'pool')
+  | ('tasks' | 'runs' | 'connections' | 'domains' | 'responses' | 'update')
+  | ('link' | 'dns' | 'volume' | 'release' | 'repository' | 'backups' | 'certificate');
+
+export type Need = `${ObjectType}/${string}`;
+
+/** Names an object by its ID. A link has the IDs of both of its nodes, in any order. */
+export function need(type: ObjectType, ...ids: readonly string[]): Need {
+  return `${type}/${ids.toSorted().join('/')}`;
+}
+
+interface Breakage {
+  readonly breaks: ObjectType;
+  /** How long after its effects the entry may begin, because its check needs that long to find the fault. The default is a minute. */
+  readonly lagMs?: number;
+  /** Set if a service can work for long with such a warning, which then explains only what began soon after it. */
+  readonly isBearable?: true;
+}
+
+const minuteMs = 60_000;
+const soonMs = 10 * minuteMs;
+
+const breakages: Partial<Record<ProblemKind, Breakage>> = {
+  'node-down': { breaks: 'node' },
+  'host-sick': { breaks: 'node', lagMs: 2 * minuteMs },
+  'manager-unreachable': { breaks: 'manager' },
+  'network-fault': { breaks: 'network', lagMs: 5 * minuteMs },
+  'kernel-table-full': { breaks: 'network', lagMs: 5 * minuteMs },
+  'disk-low': { breaks: 'disk' },
+  'pool-low': { breaks: 'pool' },
+  'link-down': { breaks: 'link' },
+  'link-degraded': { breaks: 'link' },
+  'dns-server-down': { breaks: 'dns', lagMs: 2 * minuteMs },
+  'crash-loop': { breaks: 'tasks' },
+  restarting: { breaks: 'tasks', lagMs: soonMs },
+  'tasks-failing': { breaks: 'tasks', lagMs: 2 * minuteMs, isBearable: true },
+  'job-late': { breaks: 'runs', lagMs: Infinity },
+  'connections-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
+  'lookups-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
+  'domain-failing': { breaks: 'domains', isBearable: true },
+  'requests-failing': { breaks: 'responses', isBearable: true },
+  'requests-slow': { breaks: 'responses', isBearable: true },
+  // A release counts as failed only when it has ended. An entry needs it only while the service has the spec that it wrote.
+  'update-failed': { breaks: 'update', lagMs: Infinity },
+  'deploy-failed': { breaks: 'release', lagMs: Infinity },
+  'volume-unavailable': { breaks: 'volume' },
+  'data-missing': { breaks: 'volume', lagMs: 5 * minuteMs },
+  'backup-unreachable': { breaks: 'repository', lagMs: soonMs },
+  'backup-paused': { breaks: 'backups', lagMs: Infinity },
+  'backup-failed': { breaks: 'backups', lagMs: Infinity },
+  'certificate-failed': { breaks: 'certificate', lagMs: Infinity },
+};
+
+const partsOfService: readonly ObjectType[] = ['tasks', 'runs', 'connections', 'domains', 'responses'];
+
+function parse(id: string): { readonly type: ObjectType | undefined; readonly subject: string[] } {
+  const [kind, ...subject] = id.split('/');
+  return { type: breakages[kind as ProblemKind]?.breaks, subject };
+}
+
+/** The ID of the service whose symptom an entry is. One fault of a service shows as several kinds, at once or in turn. */
+export function sufferingServiceOf(id: string): string | undefined {
+  const { type, subject } = parse(id);
+  return type !== undefined && partsOfService.includes(type) ? subject[0] : undefined;
+}
+
+/** The object that the entry with this ID says is broken, if the entry can be a cause. */
+export function brokenBy(id: string): Need | undefined {
+  const { type, subject } = parse(id);
+  return type && `${type}/${sufferingServiceOf(id) ?? subject.join('/')}`;
+}
+
+/** Whether a cause began at a time at which it can explain an effect. */
+export function isInTime(
+  { kind, sinceMs, isCritical }: { readonly kind: ProblemKind; readonly sinceMs: number; readonly isCritical: boolean },
+  effect: { readonly sinceMs: number; readonly explainedUntilMs: number },
+): boolean {
+  const { lagMs = minuteMs, isBearable = false } = { ...breakages[kind] };
+  if (isBearable && !isCritical && sinceMs < effect.sinceMs - soonMs) return false;
+  // One cause may take over from another, as when a node returns with a broken disk.
+  return sinceMs <= Math.max(effect.sinceMs, effect.explainedUntilMs) + lagMs;
+}

@@ -1,0 +1,53 @@
+import { isActive } from '../../proto/model/services/task-status.ts';
+import type { View } from '../store/index.ts';
+import type { Description } from './check.ts';
+import { writesTo } from './disks.ts';
+import type { ProblemKind } from './kinds.ts';
+import { brokenBy, isInTime } from './needs.ts';
+
+export interface Failure {
+  readonly id: string;
+  readonly kind: ProblemKind;
+  readonly description: Description;
+  readonly sinceMs: number;
+  /** When the entry was last seen to have a cause. */
+  readonly explainedUntilMs: number;
+  readonly isListed: boolean;
+}
+
+/** Follows each entry's chain of causes to its end, and returns the IDs of those ends. Entries without a cause are left out. */
+export function rootsOf(view: View, failures: readonly Failure[]): Map<string, string> {
+  // A problem must not be hidden under a risk.
+  const causes = failures.filter(({ isListed, description }) => isListed && description.isRisk !== true);
+  const byObject = Map.groupBy(causes, ({ id }) => brokenBy(id));
+  const fullDisks = causes.filter(({ description }) => description.disk?.isFull === true);
+  const parents = new Map<string, string>();
+  const rootOf = (id: string): string => {
+    const parent = parents.get(id);
+    return parent === undefined ? id : rootOf(parent);
+  };
+  for (const effect of failures) {
+    const parent = [
+      ...(effect.description.needs ?? []).flatMap((object) => byObject.get(object) ?? []),
+      ...fullDisks.filter((disk) => isWrittenBy(view, disk.description, effect.description)),
+    ].find(
+      // Two entries that need each other must not form a cycle.
+      ({ id, kind, sinceMs, description: { isCritical = false } }) =>
+        rootOf(id) !== effect.id && isInTime({ kind, sinceMs, isCritical }, effect),
+    );
+    if (parent !== undefined) parents.set(effect.id, parent.id);
+  }
+  return new Map(parents.keys().map((id) => [id, rootOf(id)]));
+}
+
+/** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */
+function isWrittenBy(
+  view: View,
+  { disk, nodeIds = [] }: Description,
+  { writerIds = [], logSource }: Description,
+): boolean {
+  return writerIds
+    .flatMap((id) => view.tasksOfService(id))
+    .filter((task) => nodeIds.includes(task.nodeId) && (isActive(task) || task.id === logSource))
+    .some((task) => disk !== undefined && writesTo(view, task, disk));
+}
