@@ -209,7 +209,7 @@ export class Detector {
     const view = store.view();
     const judged = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
     const moved = this.#updateTrees(view, clock.now());
-    const problems = new Map(view.list('PROBLEM').map((stored) => [stored.id, stored]));
+    const problems = { get: (id: string) => view.get('PROBLEM', id), values: () => view.list('PROBLEM').values() };
     const due = judged.flatMap((one) => this.#findingOf(view, problems, one, clock.now()) ?? []);
     const listings = this.#listingsOf(view, clock.now());
     this.#dirty.clear();

@@ -27,7 +27,10 @@ export interface Tree {
 }
 
 /** The stored problems, by ID. */
-export type Problems = ReadonlyMap<string, Problem>;
+export interface Problems {
+  get(id: string): Problem | undefined;
+  values(): IteratorObject<Problem>;
+}
 
 export type News =
   /** The fault is over. */
@@ -87,6 +90,14 @@ function newsOfProblem(problems: Problems, finding: FailingFinding): News | unde
  * common, or the failure of a second node could go unannounced.
  */
 function incidentOf(problems: Problems, finding: FailingFinding): Problem | undefined {
+  return relativesOf(problems, finding)
+    .filter(({ occurrence, start }) => occurrence === '' && start.isRisk !== true)
+    .map((stored) => (stored.hasEnded ? membersOf(problems, stored).find(({ hasEnded }) => !hasEnded) : stored))
+    .find((carrier) => carrier !== undefined);
+}
+
+/** The stored problems whose incident an entry may belong to, closest first. Most entries need only the first, which costs no search. */
+function* relativesOf(problems: Problems, finding: FailingFinding): Generator<Problem> {
   const { root = finding, effects = [] } = { ...finding.tree };
   const serviceId = sufferingServiceOf(root.id);
   // An entry without a cause continues an earlier one, unless it is worse than a mere consequence was. That is a new fault. If the earlier
@@ -96,20 +107,14 @@ function incidentOf(problems: Problems, finding: FailingFinding): Problem | unde
     earlier.acknowledgedWeight === undefined &&
     (!earlier.hasEnded || levelOf(root.verdict.description) <= storedLevelOf(earlier));
   const own = problems.get(finding.id);
-  const candidates = [
-    ...(own !== undefined && (root.id !== finding.id || isContinuedBy(own)) ? [own] : []),
-    ...problems.values().filter(isContinuedBy),
-    // The cause was found only after its effect had been announced.
-    ...effects.flatMap((effect) => {
-      const stored = problems.get(effect.id);
-      return stored?.hasEnded === false && isNamedBy(stored, effect) ? stored : [];
-    }),
-  ];
-  return candidates
-    .values()
-    .filter(({ occurrence, start }) => occurrence === '' && start.isRisk !== true)
-    .map((stored) => (stored.hasEnded ? membersOf(problems, stored).find(({ hasEnded }) => !hasEnded) : stored))
-    .find((carrier) => carrier !== undefined);
+  if (own !== undefined && (root.id !== finding.id || isContinuedBy(own))) yield own;
+  const stages = serviceId === undefined ? [problems.get(root.id) ?? []].flat().values() : problems.values();
+  yield* stages.filter(isContinuedBy);
+  // The cause was found only after its effect had been announced.
+  for (const effect of effects) {
+    const stored = problems.get(effect.id);
+    if (stored?.hasEnded === false && isNamedBy(stored, effect)) yield stored;
+  }
 }
 
 function isNamedBy({ start }: Problem, { verdict }: FailingFinding): boolean {

@@ -231,6 +231,10 @@ export class ProblemList {
 
   /** The tree of each entry that has a cause or consequences, by ID. As in the list, an acknowledged entry is neither. */
   updateTrees(view: View, checks: readonly Check[], nowMs: number): Map<string, Tree> {
+    if (!this.#entries.values().some(({ verdict }) => verdict.description.needs !== undefined)) {
+      this.#explainedUntil.clear();
+      return new Map();
+    }
     const open = new Map(
       this.#inOrder(checks).filter(([id, { verdict }]) => !isAcknowledged(view.get('PROBLEM', id), verdict)),
     );
