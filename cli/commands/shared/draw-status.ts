@@ -52,11 +52,13 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
   });
 }
 
-/** A consequence is only named, unless it has a step of its own. The repair of its cause is all that the others need. */
+/** A consequence is drawn in full only if it has a step of its own. The others need only the repair of their cause, or time. */
 function drawConsequence(entry: OpenProblem, root: OpenProblem, style: Style): string[] {
   const { command, remedy, wait } = entry;
   const hasStep = command !== root.command && wait === undefined && !isOnlyShowing(remedy?.kind ?? '');
-  return hasStep || style.all ? drawEntry(entry, style, root) : drawTitle(entry, '', style);
+  if (hasStep || style.all) return drawEntry(entry, style, root);
+  const waiting = wait === undefined || wait === root.wait ? [] : indent(`wait: ${wait}`, style.width);
+  return [...drawTitle(entry, '', style), ...waiting];
 }
 
 function drawTitle({ severity, title }: OpenProblem, suffix: string, { paint, width }: Style): string[] {
