@@ -1,7 +1,7 @@
 /** Finds out which other services a failing service needs, and whether one of them is the reason for its failure. */
 import type { FlowPeer } from '../../../proto/gen/tallship/v1/FlowPeer.ts';
 import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import { isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk } from '../../../proto/model/health/conditions.ts';
 import { isJob, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
@@ -69,8 +69,8 @@ export function explain(view: View, { service, connections }: Dependency, nowMs:
   // A database may keep running on a broken or full disk, and fail every query.
   for (const task of serving.filter((one) => writableMountsOf(one).length > 0)) {
     const node = view.get('NODE', task.nodeId);
-    if (node !== undefined && isSick(node))
-      return { finding: `whose replica ${replicaOf(task, node)} is on a sick node`, needs: [need('node', node.id)] };
+    if (node !== undefined && hasBadDisk(node))
+      return { finding: `whose replica ${replicaOf(task, node)} has a broken disk`, needs: [need('node', node.id)] };
     if (node?.description.diskPressure)
       return { finding: `whose node ${nameOf(node)} is low on disk space`, needs: [need('disk', node.id)] };
   }
@@ -80,11 +80,20 @@ export function explain(view: View, { service, connections }: Dependency, nowMs:
 function explainOutage(view: View, service: Service): Explanation {
   const needs = [need('tasks', service.id)];
   const remedy = startRemedy(view, service);
-  if (remedy === undefined) return { finding: 'which has no task that is ready', needs };
+  if (remedy === undefined) return { finding: unreadyClause(view, service), needs };
   const successor = successorOf(service, view.lookup('SERVICE', 'stack', stackOf(service.spec) ?? ''));
   return successor === undefined
     ? { finding: 'which is stopped', needs, remedy }
     : { finding: `which is stopped, and which ${successor.spec.name} may have replaced`, needs };
+}
+
+/** Names the replica that was placed last, because a task that waits for its data or its node has no node of its own. */
+function unreadyClause(view: View, { id }: Service): string {
+  const tasks = view.tasksOfService(id).filter(({ nodeId }) => nodeId !== '');
+  const last = tasks.toSorted((a, b) => a.createdAtMs - b.createdAtMs).at(-1);
+  return last === undefined
+    ? 'which has no task that is ready'
+    : `whose replica ${replicaOf(last, view.get('NODE', last.nodeId))} is not ready`;
 }
 
 function replicaClause(view: View, { name }: FlowPeer): string {

@@ -119,6 +119,7 @@ function describeHang(job: Job, { startMs }: Run, usualMs: number | undefined, p
     title: `job ${name} hangs`,
     cause: facts.join('; '),
     remedy: mayRestart && isStarted ? restart : inspect,
+    ...(isStarted && { logSource: service.id, isWaiting: true }),
     grade: 1,
     serviceIds: [service.id],
   };

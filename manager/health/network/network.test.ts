@@ -488,5 +488,6 @@ test('a failing service names the replica that refuses it, and stands under no s
     await fail('db1');
     await report(15, { flows });
     assert.equal(entry().causedBy, isUsed ? 'tasks-failing/db' : undefined);
+    assert.equal(/it needs shop_db, whose replica .* is not ready$/.test(entry().cause), isUsed);
   }
 });
