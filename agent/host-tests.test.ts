@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -59,6 +59,38 @@ test('a full disk is no condition, but a full run directory is', async (t) => {
   assert.deepEqual(await found(), []);
   await sh('cat /dev/zero >run/filler || true');
   assert.deepEqual(await found(), ['the container runtime does not work: the file system of STATE/run is full']);
+});
+
+test('a run directory without inodes is a condition', async (t) => {
+  const { sh, found } = await start(t);
+  await sh('mount -o remount,nr_inodes=4 run; touch run/1 run/2 run/3 run/4 || true');
+  assert.deepEqual(await found(), [
+    'the container runtime does not work: the file system of STATE/run has no inodes left',
+  ]);
+});
+
+test('a lack of file descriptors fails the runtime, and gives no verdict on a disk', async (t) => {
+  const { tests } = await start(t);
+  tests();
+  const limit = (soft: string): Promise<unknown> =>
+    runOrThrow('prlimit', [`--pid=${process.pid}`, `--nofile=${soft}:`]);
+  const before = /open files +(\d+)/.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? assert.fail();
+  await limit('200');
+  t.after(() => limit(before));
+  const held: number[] = [];
+  assert.throws(() => {
+    for (;;) held.push(openSync('/dev/null', 'r'));
+  }, /EMFILE/);
+  const results = Promise.allSettled(
+    tests()
+      .slice(0, 2)
+      .map(({ run }) => run()),
+  );
+  held.forEach((descriptor) => closeSync(descriptor));
+  assert.deepEqual(
+    (await results).map((result) => (result.status === 'fulfilled' ? result.value : 'no verdict')),
+    ['no verdict', 'no program can start, for lack of file descriptors (EMFILE)'],
+  );
 });
 
 test('a runtime that fails or is missing, and a socket that was deleted, are found separately', async (t) => {

@@ -28,8 +28,13 @@ interface Directory {
 const stores = ['', 'containers', 'images', 'volumes'];
 /** The stores ignore this name. It is a directory, because older releases take every entry of `containers` for one, and remove it. */
 const testDirectory = '.write-test';
-/** The errors of starting a program that mean that the host is busy, and not that the program is broken. */
-const busyErrors = ['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE'];
+/** What the host has run out of, by the error of starting a program. Only the runtime's test reports it, because the disks may be sound. */
+const shortages: Readonly<Record<string, string>> = {
+  EAGAIN: 'process IDs',
+  ENOMEM: 'memory',
+  EMFILE: 'file descriptors',
+  ENFILE: 'file descriptors',
+};
 /** When a program that hangs is killed, so that the test can pass again after a repair. It is later than the test's deadline. */
 const killMs = 60_000;
 
@@ -41,8 +46,18 @@ export function hostTestsOf(options: HostTestOptions): () => HostTest[] {
     const conditionFor = (error: string): Fault => ({ kind: 'disk-unwritable', params: { path, error } });
     return { path, realPath: realpathSync(path), conditionFor };
   });
+  let mounts: readonly MountEntry[] = [];
+  const readMounts = (): readonly MountEntry[] => {
+    try {
+      mounts = mountInfo();
+    } catch (error) {
+      // Go on with the known mounts, so that the runtime's test can report the shortage.
+      if (shortages[errorCodeOf(error) ?? ''] === undefined) throw error;
+    }
+    return mounts;
+  };
   return () => [
-    ...diskTests([...directories, ...poolDirectory(options)]),
+    ...diskTests([...directories, ...poolDirectory(options)], readMounts()),
     {
       key: 'runtime',
       run: () => testRuntime(options),
@@ -50,7 +65,8 @@ export function hostTestsOf(options: HostTestOptions): () => HostTest[] {
     },
     ...options.sockets().map((path): HostTest => ({
       key: path,
-      run: () => testSocket(path),
+      // A manager that has exited has a condition of its own.
+      run: () => testSocket(path).then((error) => (options.sockets().includes(path) ? error : undefined)),
       conditionsFor: (error) => [{ kind: 'socket-dead', params: { path, error } }],
     })),
   ];
@@ -70,8 +86,7 @@ function poolDirectory({ pool }: HostTestOptions): Directory[] {
 }
 
 /** One test for each file system. A read-only mount of a file system counts as another one. */
-function diskTests(directories: readonly Directory[]): HostTest[] {
-  const mounts = mountInfo();
+function diskTests(directories: readonly Directory[], mounts: readonly MountEntry[]): HostTest[] {
   const fileSystemOf = ({ realPath }: Directory): string => {
     const mount = mountOf(realPath, mounts);
     return `${mount?.device} ${mount?.options.includes('ro')}`;
@@ -121,15 +136,17 @@ async function errorOf(program: string, args: readonly string[]): Promise<string
 }
 
 async function testRuntime({ programs, runDirectory }: HostTestOptions): Promise<string | undefined> {
-  const { bavail, blocks } = statfsSync(runDirectory);
-  if (blocks > 0 && bavail === 0) return `the file system of ${runDirectory} is full`;
+  const { bfree, blocks, ffree, files } = statfsSync(runDirectory);
+  if (blocks > 0 && bfree === 0) return `the file system of ${runDirectory} is full`;
+  if (files > 0 && ffree === 0) return `the file system of ${runDirectory} has no inodes left`;
   for (const program of programs) {
     try {
       const { code, signal, stderr } = await run(program, ['--version'], { timeoutMs: killMs });
       if (code !== 0) return `${program} fails: ${stderr.split('\n')[0] || (signal ?? `exit code ${code}`)}`;
     } catch (error) {
-      if (!(error instanceof KernelError) || busyErrors.includes(error.errno)) throw error;
-      return error.message;
+      if (!(error instanceof KernelError)) throw error;
+      const shortage = shortages[error.errno];
+      return shortage === undefined ? error.message : `no program can start, for lack of ${shortage} (${error.errno})`;
     }
   }
   return undefined;

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import { followRemedy } from '../remedies/follow-remedy.ts';
 import { allReady, eventually, listNodes, onHost, openOwnCluster, tolerateStalls, tryTsctl } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
+import { onCallAt } from './on-call.ts';
 
 const directory = '/var/lib/tallship/manager';
 let cluster: Cluster;
@@ -34,11 +36,11 @@ it('a manager that cannot start is a problem until it runs again', async () => {
     [`manager-unreachable ${follower}`],
   );
   assert.equal((await tryTsctl(cluster, ['status'])).code, 1);
-  const advised = await tryTsctl(cluster, listed[0]?.command.split(' ').slice(1) ?? []);
-  assert.match(
-    advised.stdout,
-    new RegExp(`^${follower} +node +error +the manager process does not run: .*read-only file system`, 'im'),
+  const shows = new RegExp(
+    `^${follower} +node +error +the manager process does not run: .*read-only file system`,
+    'im',
   );
+  await followRemedy(onCallAt(cluster), 'manager-unreachable', 'doctor', { code: 1, shows });
   await onHost(cluster, follower, ['mount', '-o', 'remount,bind,rw', directory]);
   await eventually('the problem has ended', async () => (await tryTsctl(cluster, ['status'])).code === 0);
 });
