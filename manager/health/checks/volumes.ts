@@ -1,4 +1,5 @@
 import type { Replication } from '../../../proto/gen/tallship/v1/Replication.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { volumeOptionsOf, type ReplicationOptions } from '../../../proto/model/data/replication-options.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
@@ -112,7 +113,7 @@ export const volumeUnavailable = (probes: Probes): Check => ({
       const cause =
         owner?.status.state === 'DOWN' && isAgentStopped(owner) && promotion === undefined
           ? `the agent on ${nameOf(owner)} was stopped, and no copy takes over, because that would lose the last writes`
-          : `its node is down or has lost the data, and no copy has taken over${reason && `: ${reason}`}`;
+          : `its node is ${owner?.status.state === 'READY' && isSick(owner) ? 'sick' : 'down or has lost the data'}, and no copy has taken over${reason && `: ${reason}`}`;
       const own = {
         object: name,
         title: `volume ${name} is unavailable`,

@@ -1,7 +1,7 @@
 /** The remedies for a task that waits for its data. The first is the step of an entry, and those with a `purpose` are the ways out. */
 import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { sharingAdvice } from '../../../proto/model/data/data-access.ts';
-import { backupTimesOf, hasReplicaCopies } from '../../../proto/model/data/recovery-advice.ts';
+import { backupTimesOf, hasReplicaCopies, promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { hasSuitableNode, releaseOf } from '../../../proto/model/data/restore-steps.ts';
 import { isSick } from '../../../proto/model/health/conditions.ts';
 import type { Place } from '../../../proto/model/health/faults/data.ts';
@@ -39,6 +39,13 @@ function unlessRecovering(place: Place, present: Present, ways: () => readonly A
 /** Decides by the node's present state, which may be newer than the fault's. */
 function whileUnavailable(place: Place, present: Present): readonly Advice[] {
   const node = present.view.get('NODE', place.nodeId);
+  const replication = present.view.get('REPLICATION', place.source);
+  if (
+    node?.status.state === 'READY' &&
+    replication?.ownerLostAtMs !== undefined &&
+    promotableStandbys(replication).length > 0
+  )
+    return waysOf(place, present, { manual: 'repair the node', giveUp: forget(place.source, place.hostname) });
   if (node?.status.state === 'READY') return whileClosed(place, node, present);
   const manual = node === undefined ? 'join it again' : 'bring it back';
   return unlessAlive(place.nodeId, present, listCopies, () => waysWithoutNode(place, present, manual));
@@ -51,7 +58,7 @@ function whileClosed({ source }: Place, node: Node, { view }: Present): Advice[]
   const users = usersOf(view, source);
   const target = view
     .list('NODE')
-    .filter((one) => acceptsTasks(one) && !isSick(one))
+    .filter((one) => acceptsTasks(one))
     .find((one) => users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined));
   const away = move(source, target && nameOf(target));
   if (isSick(node)) return [{ remedy: suggest('doctor', nameOf(node)), purpose: 'find out what it lacks' }, ...away];
