@@ -1,6 +1,6 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { Pace } from '../../proto/base/pace.ts';
-import { isSick } from '../../proto/model/health/conditions.ts';
+import { isSick, mayHang } from '../../proto/model/health/conditions.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
@@ -313,6 +313,7 @@ function nodeChanged(previous: Node | undefined, node: Node): boolean {
     one?.description.platform,
     one?.description.hostname,
     one && isSick(one),
+    mayHang(one),
   ];
   return !isEqual(relevant(previous), relevant(node));
 }

@@ -1,4 +1,7 @@
-import { compareTaskStates, isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, isFinal, isWanted, optionsOf, type Node, type Task } from '../../proto/model/index.ts';
+import { writableMountsOf } from '../../proto/model/data/data-mounts.ts';
+import { mayHang } from '../../proto/model/health/conditions.ts';
+import { hasSharedHooks, skipsHooks } from '../../proto/model/services/pre-start.ts';
 import { isFailingCheck } from '../../proto/model/services/task-status.ts';
 import { isShuttingDown } from '../../proto/model/cluster/shutdown.ts';
 
@@ -15,7 +18,7 @@ export interface Slot {
    * The tasks that have not ended and are meant to run. There can be more than one while a new task starts before its predecessor stops.
    */
   readonly runners: readonly Task[];
-  /** The tasks that were told to stop but have not stopped yet. */
+  /** The tasks that were told to stop but have not stopped yet, except the stranded ones, for which nothing waits. */
   readonly stopping: readonly Task[];
   /** The unfinished tasks on a node that is down or removed. Their actual state is unknown. */
   readonly lost: readonly Task[];
@@ -43,9 +46,28 @@ export function isAssigned(task: Task): boolean {
   return compareTaskStates(task.status.state, 'ASSIGNED') >= 0;
 }
 
-/** Whether a task must leave its node now, because the node is drained or is evacuating the task before a shutdown. */
+/** Whether a task must leave its node now, because the node is drained, is evacuating the task before a shutdown, or cannot start it. */
 export function isDrained(task: Task, findNode: FindNode): boolean {
-  return task.nodeId !== '' && (findNode(task.nodeId)?.spec.availability === 'DRAIN' || isEvacuated(task, findNode));
+  if (task.nodeId === '') return false;
+  return (
+    findNode(task.nodeId)?.spec.availability === 'DRAIN' || isEvacuated(task, findNode) || isStranded(task, findNode)
+  );
+}
+
+/**
+ * Whether a task's start may hang on a sick node, and another node can take over without waiting for the task's end. The start may still go
+ * on later, so that excludes a task that must run alone: one with data or a migration, a member of a group, or one whose outage policy says so.
+ */
+function isStranded(task: Task, findNode: FindNode): boolean {
+  return (
+    compareTaskStates(task.status.state, 'RUNNING') < 0 &&
+    task.slot !== 0 &&
+    mayHang(findNode(task.nodeId)) &&
+    writableMountsOf(task).length === 0 &&
+    optionsOf(task).outagePolicy === 'OUTAGE_REPLACE' &&
+    optionsOf(task).memberOf === undefined &&
+    (!hasSharedHooks(task) || skipsHooks(task))
+  );
 }
 
 /** The task's host is shutting down, and the task is marked to move before that. */
@@ -77,7 +99,7 @@ export function describeSlot(tasks: readonly Task[], findNode: FindNode): Slot {
     nodeId: number === 0 ? (sorted[0]?.nodeId ?? '') : '',
     tasks: sorted,
     runners: present.filter(isWanted),
-    stopping: present.filter((task) => !isWanted(task)),
+    stopping: present.filter((task) => !isWanted(task) && !isStranded(task, findNode)),
     lost: alive.filter((task) => isLost(task, findNode)),
     ended: sorted.filter((task) => isFinal(task.status.state)),
   };

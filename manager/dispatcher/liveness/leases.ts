@@ -1,6 +1,6 @@
 import type { Clock, Log } from '../../../proto/base/index.ts';
 import type { Lease } from '../../../proto/gen/tallship/v1/Lease.ts';
-import { hasBadDisk } from '../../../proto/model/health/conditions.ts';
+import { mayHang } from '../../../proto/model/health/conditions.ts';
 import { isFinal, isWanted, type Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import {
@@ -82,9 +82,8 @@ export class Leases {
     // Refuse to renew for a node that is marked down. Its agent could renew without a session, but would then never learn that its task has
     // to stop.
     if (view.get('NODE', nodeId)?.status.state === 'DOWN') return { durationMs: 0, refusal: 'the node is down' };
-    // A task that hangs on a disk never reports its end, so only the expiry of its lease can show that it no longer writes.
-    if (!isWanted(task) && hasBadDisk(view.get('NODE', nodeId)))
-      return { durationMs: 0, refusal: 'the node cannot write to its disk' };
+    // A task that hangs on a sick node never reports its end, so only the expiry of its lease can show that it no longer writes.
+    if (!isWanted(task) && mayHang(view.get('NODE', nodeId))) return { durationMs: 0, refusal: 'the node is sick' };
     const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;
     if (refusal !== undefined) return { durationMs: 0, refusal };
     const wantedMs = volumeLeaseMsOf?.(task, view) ?? outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;

@@ -12,7 +12,7 @@ import { describeAll, describeData } from '../inventory/node-inventory.ts';
 import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
-import { canSend, explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, type Group } from './group.ts';
+import { canSend, explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, tasksOf, type Group } from './group.ts';
 import { standbysOf } from './standbys.ts';
 import {
   activePromotion,
@@ -132,7 +132,13 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (!isBehindFence(group)) return refuse('a task without a fence may still be writing to it');
   const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
-  const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
+  const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
+  // A lease ends the writes of a silent owner, but a sick owner's tasks keep theirs, and a slow disk may still accept their writes.
+  const mayWrite = problem === 'sick' && tasksOf(group).some(({ status }) => status.state === 'RUNNING');
+  const lostMs = Math.max(
+    lostMsOf(group, target.takenAtMs, nowMs),
+    mayWrite ? nowMs - fenceLeaseMs - target.takenAtMs : 0,
+  );
   if (lostMs > maxAgeMs) {
     const age = `${Math.ceil(lostMs / 1000)}s old at the time of the failure`;
     return refuse(
@@ -146,7 +152,7 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (isExpectedBack(view.get('NODE', group.ownerId))) return { type: 'wait' };
   // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease. A fast
   // failover has no grace period, because its short lease ends sooner than a host can reboot, unless the owner can still send its last writes.
-  const graceMs = isFast && !canSend(group) ? 0 : outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
+  const graceMs = isFast && !canSend(group) ? 0 : fenceLeaseMs;
   const untilMs = Math.max(
     ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + graceMs),
     ...records.map(({ promotion }) => pastTime(promotion?.startedAtMs ?? 0, nowMs) + retryMs),

@@ -154,6 +154,8 @@ export function isBehindFence({ records }: Group): boolean {
  */
 export function hasNoWriter(group: Group, isConfirmed: boolean): boolean {
   const tasks = tasksOf(group);
+  // A fenced task that hangs on a sick owner before it has a lease never ends, and `denyLeases` keeps it from getting one.
+  if (group.problem === 'sick') return tasks.every((task) => needsLease(task) && !holdsLease(task));
   if (group.problem !== 'down' && group.problem !== 'removed') return tasks.length === 0;
   return !tasks.some(holdsLease) && (isConfirmed || isBehindFence(group));
 }

@@ -2,7 +2,7 @@
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
-import { conditionsOf, isSick } from '../../../proto/model/health/conditions.ts';
+import { conditionsOf, hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
 import { isEqual, type Node, type Replication } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { isMissing, isRolledBack } from '../inventory/node-inventory.ts';
@@ -29,17 +29,20 @@ export function ownerProblemOf(source: string, view: View): OwnerProblem | undef
   const node = view.get('NODE', volume.ownerNodeId);
   if (node === undefined) return 'removed';
   if (node.status.state !== 'READY') return 'down';
-  if (isTooSickFor(source, node, view)) return 'sick';
   const copy = volume.copies.find(({ nodeId }) => nodeId === node.id);
-  if (isMissing(view, node, source, copy) || isRolledBack(copy)) return 'missing';
+  const lacksData = isMissing(view, node, source, copy) || isRolledBack(copy);
+  // A sick owner with working disks still sends snapshots, which an owner that lacks the data must not do.
+  if (isTooSickFor(source, node, view) && (!lacksData || hasBadDisk(node))) return 'sick';
+  if (lacksData) return 'missing';
   return view.get('REPLICATION', source)?.isOwnerBehind === true ? 'behind' : undefined;
 }
 
-/** Whether a sick node cannot write to a volume, or has lost the volume's last task and cannot start another. */
+/** Whether a sick node cannot write to a volume, or runs no task that uses the volume and cannot start one. */
 function isTooSickFor(source: string, node: Node, view: View): boolean {
   if (!isSick(node)) return false;
   if (conditionsOf(node).some(({ kind }) => kind === 'pool-unwritable')) return true;
-  return !unfinishedTasks(node.id, view).some((task) => mountsOfTask(task, view).some((one) => one.source === source));
+  const running = unfinishedTasks(node.id, view).filter(({ status }) => status.state === 'RUNNING');
+  return !running.some((task) => mountsOfTask(task, view).some((one) => one.source === source));
 }
 
 export function activePromotion(record: Replication | undefined): Promotion | undefined {

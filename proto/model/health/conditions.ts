@@ -22,9 +22,14 @@ export function isOfDisk({ kind }: Fault): boolean {
   return kind === 'disk-unwritable' || kind === 'pool-unwritable';
 }
 
-/** Whether a node cannot write to one of its disks. Its processes may then hang, and what it reports about its data may be wrong. */
+/** Whether a node cannot write to one of its disks. What it reports about its data may then be wrong. */
 export function hasBadDisk(node: Described | undefined): boolean {
   return node !== undefined && conditionsOf(node).some(isOfDisk);
+}
+
+/** Whether starting or stopping a task on a node may never end, because both need its disks and its runtime. */
+export function mayHang(node: Described | undefined): boolean {
+  return node !== undefined && sicknessOf(node).some(({ kind }) => kind !== 'socket-dead');
 }
 
 export function describeConditions(conditions: readonly Fault[]): string {

@@ -57,6 +57,21 @@ test('an update goes around a host without a runtime, which is the only entry un
   assert.deepEqual(cluster.nodesOf('monitor'), [1, 2, 3]);
 });
 
+test('an update goes around a host whose runtime hangs, and the task that hung there never stays', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const notified = await watch(t, cluster);
+  await cluster.deploy('web', [], { replicas: 3 });
+  cluster.agent(1).faults.hang('runtime');
+  await cluster.deploy('web', [], { replicas: 3 });
+  await notified.expectListed(120_000, ['host-sick node1']);
+  assert.equal(cluster.sim.store.view().byName('SERVICE', 'web')?.update.state, 'UPDATE_COMPLETED');
+  const nodes = cluster.nodesOf('web');
+  assert.deepEqual([nodes.length, nodes.includes(1)], [3, false]);
+  cluster.agent(1).faults.repair();
+  await notified.expectListed(60_000, []);
+  assert.deepEqual(cluster.nodesOf('web'), nodes);
+});
+
 test('a condition outlasts a restart of the agent without a gap', async (t) => {
   const cluster = await DataCluster.start(t);
   const notified = await watch(t, cluster);
@@ -114,6 +129,33 @@ test('a database stays on a sick host while it runs, and then leaves with all it
   crashTasksOn(cluster, 1);
   await untilOn(cluster, 2, 40);
   assert.deepEqual([cluster.rows(2), cluster.record().lastFailover?.lostMs], [['a', 'late'], 0]);
+});
+
+for (const part of ['runtime', 'disk'] as const) {
+  test(`a database whose restart hangs on the ${part} leaves, and does not start there after the repair`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: auto });
+    await cluster.setAvailability(3, 'PAUSE');
+    cluster.agent(1).faults.hang(part);
+    crashTasksOn(cluster, 1);
+    await untilOn(cluster, 2, 130);
+    cluster.agent(1).faults.repair();
+    for (let step = 0; step < 200; step += 1) {
+      await cluster.wait(0.05);
+      assert.deepEqual(cluster.nodesOf('db'), [2]);
+    }
+  });
+}
+
+test('a database that still runs on a bad pool does not fail over to a copy that has become too old', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  for (const node of [2, 3]) await cluster.setAvailability(node, 'PAUSE');
+  cluster.agent(1).faults.hang('pool');
+  await cluster.wait(600);
+  cluster.write(1, 'late');
+  await cluster.setAvailability(2, 'ACTIVE');
+  await cluster.wait(90);
+  assert.deepEqual(cluster.nodesOf('db'), [1]);
+  assert.match(cluster.record().failoverError, /max-age/);
 });
 
 test('a volume stays if its disk recovers in time, or if all hosts are sick', async (t) => {
