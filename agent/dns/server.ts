@@ -101,7 +101,7 @@ export class NameServer {
       for (const server of servers) {
         const answer = await forwardQuery({ packet, transport, server, namespace, clock: this.#clock });
         if (answer !== undefined && !isFailure(answer)) {
-          this.#lookups?.upstreams.noteAnswer(servers);
+          this.#lookups?.upstreams.noteAnswer(servers, query.question.name);
           return answer;
         }
         failure ??= answer;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { RECURSION_DESIRED, decode, encode } from 'dns-packet';
 import { systemClock } from '../../proto/base/index.ts';
@@ -20,8 +20,8 @@ async function serve(t: TestContext, address: string, codeOf: (name: string) => 
   await once(socket.bind(53, address), 'listening');
 }
 
-/** A container's name server. Its timeouts are a tenth of the real ones. */
-async function start(t: TestContext, addresses: string[]) {
+/** A container's name server. Its timeouts are a tenth of the real ones. With a `namespace`, the servers are the container's own. */
+async function start(t: TestContext, addresses: string[], namespace?: string) {
   let nowMs = 0;
   const after = (delayMs: number, run: () => void): (() => void) => systemClock.after(delayMs / 10, run);
   const clock = { ...systemClock, now: () => nowMs, after };
@@ -29,27 +29,28 @@ async function start(t: TestContext, addresses: string[]) {
   const servers = createNameServers(lookups, clock);
   const { udp } = await servers.start({
     containerId: 'app',
-    namespace: '/proc/self/ns/net',
+    namespace: namespace ?? '/proc/self/ns/net',
     names: { lookup: () => undefined, reverse: () => undefined },
-    forwardTo: () => addresses.map((address) => ({ address, inside: false })),
+    forwardTo: () => addresses.map((address) => ({ address, inside: namespace !== undefined })),
   });
   const client = createSocket('udp4');
   t.after(() => (client.close(), servers.stop('app', undefined)));
-  /** Looks a name up twice, 20 seconds apart, and returns what the next reports say once the tests have had time to end. */
-  const ask = async (name: string): Promise<unknown> => {
+  /** Looks a name up twice, 20 seconds apart. */
+  const lookUp = async (name: string): Promise<void> => {
     for (const _ of [1, 2]) {
       nowMs += 20_000;
       client.send(encode({ id: 1, flags: RECURSION_DESIRED, questions: [{ name, type: 'A' }] }), udp, '127.0.0.11');
       await once(client, 'message');
     }
-    return report();
   };
+  /** What the next reports say once the tests have had time to end. */
   const report = async (): Promise<unknown> => {
     lookups.upstreams.next();
     await lookups.upstreams.settled();
     return lookups.upstreams.next();
   };
-  return { ask, report, wait: (ms: number): void => void (nowMs += ms) };
+  const ask = (name: string): Promise<unknown> => lookUp(name).then(report);
+  return { ask, lookUp, report, wait: (ms: number): void => void (nowMs += ms) };
 }
 
 const codes = { ok: 0, serverFailure: 2, noName: 3 };
@@ -79,6 +80,19 @@ if (inOwnMounts(import.meta.filename)) {
     for (const name of ['missing.test', 'broken.test', 'slow.test']) assert.deepEqual(await ask(name), []);
   });
 
+  test("a container's own server is tested only while the container exists", async (t) => {
+    await runOrThrow('mount', ['-t', 'tmpfs', 'tmpfs', '/run']);
+    symlinkSync('/proc/self/ns/net', '/run/app');
+    await serve(t, '127.0.1.7', (name) => (name === 'localhost' ? codes.ok : undefined));
+    const dead = await start(t, ['127.0.1.8'], '/run/app');
+    assert.deepEqual(await dead.ask('pay.test'), [{ addresses: ['127.0.1.8'], containerIds: ['app'] }]);
+    const working = await start(t, ['127.0.1.7'], '/run/app');
+    await working.lookUp('slow.test');
+    rmSync('/run/app');
+    assert.deepEqual(await working.report(), []);
+    assert.deepEqual(await dead.report(), [{ addresses: ['127.0.1.8'], containerIds: ['app'] }]);
+  });
+
   test("the servers behind systemd-resolved's stub are reported, until the host gets others", async (t) => {
     await runOrThrow('mount', ['-t', 'tmpfs', 'tmpfs', '/run']);
     mkdirSync('/run/systemd/resolve', { recursive: true });
@@ -86,7 +100,9 @@ if (inOwnMounts(import.meta.filename)) {
     await serve(t, '127.0.0.53', (name) => (name === 'localhost' ? codes.ok : codes.serverFailure));
     const addresses = ['127.0.0.53'];
     const { ask, report } = await start(t, addresses);
-    assert.deepEqual(await ask('pay.test'), [{ addresses: ['127.0.1.4', '127.0.1.5'], containerIds: ['app'] }]);
+    // The stub answers the second name itself, which says nothing about the servers.
+    for (const name of ['pay.test', 'localhost'])
+      assert.deepEqual(await ask(name), [{ addresses: ['127.0.1.4', '127.0.1.5'], containerIds: ['app'] }]);
     addresses[0] = '127.0.1.6';
     assert.deepEqual(await report(), []);
   });

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Clock } from '../../proto/base/index.ts';
+import { isNamespace } from '../host/index.ts';
 import type { ForwardServer, NameServerOptions } from '../network/index.ts';
 import { testUpstream } from './diagnostics.ts';
 
@@ -10,11 +11,13 @@ const failingMs = 15_000;
 /** How long a container counts as affected after its last failed lookup. */
 const affectedMs = 15 * 60_000;
 /**
- * How long servers are tested after the last failed lookup. The host's outlast a daily job's pause, so that an acknowledgement does too. A
- * container's own servers are reached through its namespace, which may be gone.
+ * How long an outage is kept after its last failed lookup. An outage of the host's servers outlasts the pause of a daily job, so that its
+ * acknowledgement does too. A container's own servers can be tested only while the container exists.
  */
 const keptMs = { ofHost: 25 * 3600_000, ofContainer: 90_000 } as const;
 const stub = { address: '127.0.0.53', serversFile: '/run/systemd/resolve/resolv.conf' };
+/** The names whose lookups say nothing about the servers: a service that has yet to start, and names that a stub may answer itself. */
+const localName = /^[^.]*$|^tasks\.[^.]*$|\.arpa$/i;
 
 type Client = Pick<NameServerOptions, 'containerId' | 'namespace' | 'forwardTo'>;
 
@@ -44,14 +47,13 @@ export class UpstreamMonitor {
     this.#clock = clock;
   }
 
-  noteAnswer(servers: readonly ForwardServer[]): void {
-    if (this.#outages.size > 0) this.#outages.delete(keyOf(servers));
+  noteAnswer(servers: readonly ForwardServer[], name: string): void {
+    if (this.#outages.size > 0 && !localName.test(name)) this.#outages.delete(keyOf(servers));
   }
 
   /** Records a lookup that no server has answered, or only with an error such as SERVFAIL. */
   noteFailure(client: Client, name: string): void {
-    // A service that has yet to start, or a reverse lookup, needs no server outside the cluster.
-    if (/^[^.]*$|^tasks\.[^.]*$|\.arpa$/i.test(name)) return;
+    if (localName.test(name)) return;
     const [key, atMs] = [keyOf(client.forwardTo()), this.#clock.now()];
     const last = { client, atMs };
     const outage = this.#outages.get(key) ?? { firstAtMs: atMs, last, failedAtMs: new Map<string, number>() };
@@ -82,11 +84,14 @@ export class UpstreamMonitor {
   }
 
   async #test(key: string, outage: Outage, servers: readonly ForwardServer[]): Promise<void> {
+    const { namespace } = outage.last.client;
     const test = (all: readonly ForwardServer[]): ReturnType<typeof testUpstream>[] =>
-      all.map((server) => testUpstream(outage.last.client.namespace, server, testName, this.#clock));
+      all.map((server) => testUpstream(namespace, server, testName, this.#clock));
     const tested = await Promise.all([servers, serversBehindStub(servers)].map((all) => Promise.all(test(all))));
     const silent = tested.find((all) => all.length > 0 && all.every(({ status }) => status === undefined));
     outage.test = undefined;
+    // No server answers through the namespace of a container that has stopped, so such a test proves nothing.
+    if (silent !== undefined && servers.some(({ inside }) => inside) && !isNamespace(namespace)) return;
     if (silent !== undefined) outage.silent = silent.map(({ address }) => address);
     else if (this.#outages.get(key) === outage) this.#outages.delete(key);
   }
