@@ -1,6 +1,6 @@
 import { describeCrashLoop } from '../../../proto/model/services/crash-loop.ts';
 import { isSick } from '../../../proto/model/health/conditions.ts';
-import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
+import { awaitsPredecessor, slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { layoutOf, observedLayout } from '../../../proto/model/network/layout.ts';
@@ -135,9 +135,8 @@ function taskStatus(
       message: [loop, previous?.status.error].filter(Boolean).join('; '),
     };
   if (previous && hasFailed(previous)) return { state: 'restarting', health: 'failed', message: factOf(previous) };
-  // A task with `stopFirst` only waits for its predecessor to stop.
   const isFaulty = slotFaults([task], { nodeOf: () => undefined, nowMs, isJob: isOfJob }).some(
-    ({ kind }) => kind !== 'unplaced' || !task.storage?.stopFirst,
+    (fault) => !awaitsPredecessor(fault),
   );
   return { state, health: isFaulty ? 'degraded' : 'unknown', message: factOf(task) };
 }

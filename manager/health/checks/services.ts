@@ -1,6 +1,6 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import { deploymentFaultOf, updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
-import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
+import { awaitsPredecessor, slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { tasksRemedy } from '../../../proto/model/health/task-advice.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
@@ -33,10 +33,7 @@ export function faultOf(view: View, service: Service, nowMs: number): SlotFault 
     nowMs,
     isJob: isJob(spec.mode),
   });
-  // An unplaced task with `stopFirst` is not a fault, because it only waits for its predecessor to stop.
-  return (
-    faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst) ?? exitedServerOf(view, service)
-  );
+  return faults.find((fault) => !awaitsPredecessor(fault)) ?? exitedServerOf(view, service);
 }
 
 export const allServices = (view: View): string[] => view.list('SERVICE').map(({ id }) => id);

@@ -41,6 +41,11 @@ export function slotFaults(tasks: readonly Task[], context: Context): SlotFault[
   return [...slots.values()].flatMap((own) => faultOf(own, context) ?? []);
 }
 
+/** Whether a task is unplaced only until its predecessor has stopped, which is part of a normal update. */
+export function awaitsPredecessor({ kind, task }: SlotFault): boolean {
+  return kind === 'unplaced' && task.storage?.stopFirst === true;
+}
+
 function faultOf([task, previous]: readonly Task[], context: Context): SlotFault | undefined {
   if (task === undefined) return undefined;
   const present = presentFault(task, context);
