@@ -21,7 +21,8 @@ export function isRejected({ update, specVersion }: Service): boolean {
 }
 
 /**
- * Pure. The entry of a paused update comes first, because it has the way back. Then come those of the tasks, of the domains, and the rest.
+ * Pure. The entry of a paused update comes first, because it has the way back. Then come those of the tasks, and, unless a slot has a
+ * fault, those of the domains and the rest.
  * A pending or acknowledged entry only explains a paused update or a slot's fault. It does not make a working service seem faulty.
  */
 export function entryOf(
@@ -35,11 +36,13 @@ export function entryOf(
   const ofDeploy = (entries: readonly OpenProblem[]): OpenProblem | undefined =>
     entries.find(({ kind }) => kind === 'deploy-failed');
   const ofUpdate = own.find(({ kind }) => kind === 'update-failed') ?? ofDeploy(all);
-  return (
+  const ofTasks =
     (hasPausedUpdate(service) ? ofUpdate : undefined) ??
     listed.find(isOfTasks) ??
-    listed.find(({ kind }) => kind === 'update-failed') ??
-    (hasFault ? own.find(isOfTasks) : undefined) ??
+    listed.find(({ kind }) => kind === 'update-failed');
+  if (hasFault) return ofTasks ?? own.find(isOfTasks);
+  return (
+    ofTasks ??
     listed.findLast(({ kind }) => kind === 'domain-failing' || kind === 'proxy-failed') ??
     listed[0] ??
     (isRejected(service) ? ofDeploy(problems) : undefined)

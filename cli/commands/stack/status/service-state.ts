@@ -1,5 +1,7 @@
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { RouteStatus } from '../../../../proto/gen/tallship/v1/RouteStatus.ts';
+import { commandOf, suggest } from '../../../../proto/model/health/remedy.ts';
+import type { SlotFault } from '../../../../proto/model/health/slot-fault.ts';
 import {
   isGlobal,
   isJob,
@@ -55,6 +57,12 @@ export interface StackView {
   readonly deployment?: DeploymentStatus | undefined;
 }
 
+interface Slots {
+  readonly tasks: readonly Task[];
+  readonly desired: number;
+  readonly fault: SlotFault | undefined;
+}
+
 /** For how long a failure is shown after its task has been replaced. */
 const recentMs = 3_600_000;
 
@@ -62,7 +70,7 @@ const recentMs = 3_600_000;
  * Pure. What a row says of a service for which the leader has no entry. It repeats what is stored, and suggests no repair: its commands
  * show more, or undo a stop.
  */
-export function stateOf(service: Service, tasks: readonly Task[], desired: number, view: StackView): Condition {
+export function stateOf(service: Service, { tasks, desired, fault }: Slots, view: StackView): Condition {
   const { spec, update } = service;
   const name = shortName(view.stack, spec.name);
   const command = (verb: string, rest = ` ${name}`): string => `tsctl stack ${verb}${view.flag}${rest}`;
@@ -80,6 +88,12 @@ export function stateOf(service: Service, tasks: readonly Task[], desired: numbe
   const listTasks = command('ps', ` --service ${name}`);
   if (hasPausedUpdate(service))
     return { health: serving.size > 0 ? 'degraded' : 'failed', cause: update.message, next: listTasks };
+  if (fault !== undefined)
+    return {
+      health: serving.size > 0 ? 'degraded' : healthOf(fault),
+      cause: fault.cause,
+      next: commandOf(suggest('service ps', '--no-trunc', spec.name)),
+    };
   const wait = tasks.find(({ waitsFor }) => waitsFor !== undefined)?.waitsFor;
   if (wait !== undefined) return { health: 'updating', cause: wait, next: command('ps', '') };
   const isRunning = tasks.some(isActive);
@@ -102,6 +116,11 @@ export function stateOf(service: Service, tasks: readonly Task[], desired: numbe
   if (last === undefined) return fine(health);
   const cause = `a task failed ${ago(last.atMs, view.nowMs)}: ${last.error || last.message}`;
   return { health, cause, next: listTasks };
+}
+
+function healthOf({ kind, task }: SlotFault): Condition['health'] {
+  if (kind === 'unready') return task.status.state === 'STARTING' ? 'starting' : 'unhealthy';
+  return kind === 'unplaced' ? 'pending' : 'failed';
 }
 
 /** The state of a stopped service. `stack start` is refused during a deploy, so it is suggested only when no deployment is running. */

@@ -5,7 +5,7 @@ import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.
 import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
 import { isGlobal, isJob, isUpToDate, type Service, type Task } from '../../../../proto/model/index.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
-import { slotFaults, type SlotFault } from '../../../../proto/model/health/slot-fault.ts';
+import { awaitsPredecessor, slotFaults } from '../../../../proto/model/health/slot-fault.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { expandPorts, formatPorts } from '../../../../proto/model/network/port-range.ts';
@@ -46,18 +46,19 @@ export function statusOf(
   const desired = isGlobal(spec.mode) ? new Set(active.map(slotOf)).size : spec.replicas;
   const specs = up.length === 0 ? [spec.task] : up.map((task) => task.spec);
   const isOwn = ({ serviceIds }: OpenProblem): boolean => serviceIds.includes(id);
-  const [fault] = slotFaults(tasks, {
+  const fault = slotFaults(tasks, {
     nodeOf: (one) => view.nodes.get(one),
     nowMs: view.nowMs,
     isJob: isJob(spec.mode),
-  });
+  }).find((one) => !awaitsPredecessor(one));
   const entry = service.stopped ? undefined : entryOf(service, view.list, { hasFault: fault !== undefined });
-  const state = stateOf(service, tasks, desired, view);
+  const state = stateOf(service, { tasks, desired, fault }, view);
+  const problems = view.list.problems.filter(isOwn);
   const { health, cause, ...advice }: Condition =
     entry === undefined
       ? state
       : {
-          health: healthWith(entry, state, { service, tasks, fault, problems: view.list.problems.filter(isOwn) }),
+          health: fault !== undefined || hasPausedUpdate(service) ? state.health : healthWith(entry, state, problems),
           // While a slot is down, the title of the entry about it would only repeat the row's columns.
           cause: fault !== undefined && isOfTasks(entry) ? entry.cause : `${entry.title}: ${entry.cause}`,
           next: entry.command,
@@ -78,31 +79,14 @@ export function statusOf(
     ),
     addresses: service.stopped ? [] : [...urlsOf(service, view), ...addressesOf(service, up, view)],
     nodes: distinct(up.flatMap(({ nodeId }) => view.nodes.get(nodeId)?.description.hostname ?? [])),
-    problems: view.list.problems.filter(isOwn),
+    problems,
     risks: view.list.risks.filter(isOwn),
   };
   return { row, entry };
 }
 
-interface Facts {
-  readonly service: Service;
-  readonly tasks: readonly Task[];
-  readonly fault: SlotFault | undefined;
-  readonly problems: readonly OpenProblem[];
-}
-
-/** The glossary's word for a service that has an entry. It says how much of the service still works. */
-function healthWith(
-  entry: OpenProblem,
-  { health }: Condition,
-  { service, tasks, fault, problems }: Facts,
-): Condition['health'] {
-  if (health === 'stopped' || hasPausedUpdate(service)) return health;
-  if (fault !== undefined) {
-    if (tasks.some(isServing)) return 'degraded';
-    if (fault.kind === 'unready') return fault.task.status.state === 'STARTING' ? 'starting' : 'unhealthy';
-    return fault.kind === 'unplaced' ? 'pending' : 'failed';
-  }
+/** The glossary's word for a service whose slots have no fault, but which has an entry. `problems` are all of its listed entries. */
+function healthWith(entry: OpenProblem, { health }: Condition, problems: readonly OpenProblem[]): Condition['health'] {
   // The list tells a server that has exited with code 0 from a job that has completed.
   if (health === 'completed' && isOfTasks(entry)) return 'failed';
   if (!['healthy', 'running', 'degraded'].includes(health)) return health;

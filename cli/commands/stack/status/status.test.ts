@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import type { TaskStatusInput } from '../../../../proto/gen/tallship/v1/TaskStatus.ts';
 import { stackLabel } from '../../../../proto/model/stacks/stack.ts';
+import { decode, encode } from '../../../../proto/rpc/index.ts';
 import { FakeManager } from '../../../testing/fake-manager.ts';
 import { runTsctl } from '../../../testing/run-tsctl.ts';
 import { serveTunnel } from '../../../testing/serve-tunnel.ts';
-import type { ServiceStatus } from './service-status.ts';
+import { statusOf, type ServiceStatus } from './service-status.ts';
 
 const healthy = { state: 'RUNNING', healthy: true } as const;
 
@@ -52,6 +53,16 @@ it("without the leader's list, shows the stored message of a task that does not 
     const { health, cause, next } = await statusAfter(t, [status]);
     assert.deepEqual([health, cause, next], [expected, 'the reason', 'tsctl service ps --no-trunc shop_web']);
   }
+});
+
+it("shows a slot's fault although the leader has no entry for it, as while a scheduled job retries", () => {
+  const task = (createdAtMs: number, desiredState: 'RUNNING' | 'SHUTDOWN', status: TaskStatusInput) =>
+    decode('Task', encode('Task', { serviceId: 's', slot: 1, createdAtMs, desiredState, status }));
+  const service = decode('Service', encode('Service', { id: 's', spec: { name: 'shop_report', replicas: 1 } }));
+  const tasks = [task(1, 'SHUTDOWN', { state: 'FAILED', error: 'the reason' }), task(2, 'RUNNING', { state: 'NEW' })];
+  const list = { problems: [], risks: [], pending: [], acknowledged: [] };
+  const { row } = statusOf(service, tasks, { stack: 'shop', flag: '', nodes: new Map(), nowMs: 3, list });
+  assert.deepEqual([row.health, row.cause], ['failed', 'the reason']);
 });
 
 it('says so when it could not check the published ports', async (t) => {

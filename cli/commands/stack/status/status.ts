@@ -15,7 +15,6 @@ import { findPortProblems } from '../../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
 import { domainRemarks, readRoutes } from './domain-remarks.ts';
 import { latestDeployment } from '../follow.ts';
-import { pendingOrStored } from '../legacy/pending.ts';
 import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
 import { listRevisions } from '../revisions.ts';
@@ -74,8 +73,7 @@ export function statusCommand(context: Context): Command {
         listPreviews(context),
         readRoutes(context, isForReading ? services : []),
       ]);
-      const { problems, risks, notes, acknowledged = [] } = known;
-      const pending = pendingOrStored(known.pending, { services, tasks, nodes }, io.clock.now());
+      const { problems, risks, notes, pending = [], acknowledged = [] } = known;
       const last = revisions?.at(-1);
       const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
       const latest =
