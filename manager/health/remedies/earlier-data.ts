@@ -26,24 +26,34 @@ export function toCheckpoint(view: View, target: Revision): Advice {
   };
 }
 
-/** Restores a stack's newest backup from before the release that followed revision `working`. A later one may have the changed data. */
-export function toBackup(view: View, stack: string, working: number): Advice | undefined {
+/**
+ * Restores a stack's newest backup from before the release that followed revision `working`. A later one may have the changed data. The
+ * dry run comes first, because the failure may have another cause than the data, and a restore drops the writes since the backup.
+ */
+export function toBackup(view: View, stack: string, working: number): Advice[] {
   const history = view.lookup('REVISION', 'stack', stack).map(({ summary }) => summary);
   // A rollback to the revision that has worked shows that the revision could still read the data then.
   const last = history.findLast((one) => one.revision === working || (one.restored === working && isVerified(one)));
   const next = last && history.find(({ revision }) => revision > last.revision);
-  if (next === undefined) return undefined;
+  if (next === undefined) return [];
   const verification = view.get('BACKUP_CONFIG', backupConfigId)?.verification;
+  const isBefore = (one: BackupRun): boolean => Math.max(one.startedAtMs, one.finishedAtMs) <= next.createdAtMs;
   const run = newestFirst(view.list('BACKUP_RUN')).find(
-    (one) => one.finishedAtMs <= next.createdAtMs && !isDamaged(one, verification) && hasAllData(one, stack),
+    (one) => isBefore(one) && !isDamaged(one, verification) && hasAllData(one, stack),
   );
-  if (run === undefined) return undefined;
+  if (run === undefined) return [];
   const backup = `the backup of ${timeText(run.startedAtMs)}`;
-  return {
-    remedy: suggest('backup restore', '--stack', stack, '--backup', run.id.slice(0, 12)),
-    purpose: `replace the data, which a later release may have changed, with ${backup}`,
-    hint: `a later release may have changed the data, so restore ${backup}, which sets the later writes aside`,
-  };
+  const args = ['--stack', stack, '--backup', run.id.slice(0, 12)];
+  return [
+    {
+      remedy: suggest('backup restore --dry-run', ...args),
+      hint: `if a later release has changed the data, restore ${backup}, which sets the later writes aside`,
+    },
+    {
+      remedy: suggest('backup restore', ...args),
+      purpose: `restore ${backup} if a later release has changed the data`,
+    },
+  ];
 }
 
 function hasAllData(run: BackupRun, stack: string): boolean {

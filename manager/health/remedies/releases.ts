@@ -97,8 +97,8 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
   if (saved !== undefined) return [toCheckpoint(view, saved), ...risky];
   const backup = backupForRollback(fault, cause, present);
-  const obstacle = backup && restoreObstacleOf(present)?.reason;
-  if (backup !== undefined && obstacle === undefined) return [backup];
+  const obstacle = backup.length > 0 ? restoreObstacleOf(present)?.reason : undefined;
+  if (backup.length > 0 && obstacle === undefined) return backup.toSpliced(1, 0, ...(retry ? [retry] : []));
   const deferred = obstacle !== undefined && { hint: `a later release may have changed the data, but ${obstacle}` };
   if (retry || deferred) return [{ remedy: inspect, ...deferred }, ...(retry ? [retry] : [])];
   if (target === undefined) return [];
@@ -132,20 +132,20 @@ function isOfProgram({ kind }: Fault, cause: string): boolean {
  * The restore for a deployment after which a version that has worked runs again, and fails by itself. What has changed since it worked is
  * the data, so a still older release would fail too. The stack or only a blamed service may have been rolled back.
  */
-function backupForRollback(fault: Fault, cause: string, { view, deployment }: Failed): Advice | undefined {
+function backupForRollback(fault: Fault, cause: string, { view, deployment }: Failed): Advice[] {
   const { status, blamedServices, hasReplacedData, updatedAtMs } = deployment;
   const { stack, rollback } = status;
   const blamed = blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
   // Earlier data has been tried already.
-  if (hasReplacedData === true || blamed.some(({ restoredAtMs = 0 }) => restoredAtMs > updatedAtMs)) return undefined;
+  if (hasReplacedData === true || blamed.some(({ restoredAtMs = 0 }) => restoredAtMs > updatedAtMs)) return [];
   if (rollback !== undefined)
-    return rollback.restored && isOfProgram(fault, cause) ? toBackup(view, stack, rollback.revision) : undefined;
+    return rollback.restored && isOfProgram(fault, cause) ? toBackup(view, stack, rollback.revision) : [];
   const failsAgain = ({ update }: Service): boolean => {
     const own = update.state === 'ROLLBACK_PAUSED' ? updateFaultOf(update) : undefined;
     return own !== undefined && isOfProgram(own, causeOf(own));
   };
   const working = lastWorking(view.lookup('REVISION', 'stack', stack).map(({ summary }) => summary));
-  return working && blamed.some(failsAgain) ? toBackup(view, stack, working.revision) : undefined;
+  return working && blamed.some(failsAgain) ? toBackup(view, stack, working.revision) : [];
 }
 
 /** The revision whose checkpoint undoes a service's paused update, if that update belongs to a deployment that did not wait for it. */

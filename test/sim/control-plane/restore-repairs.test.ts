@@ -74,13 +74,17 @@ describe('if the previous release fails on the data', { concurrency: 4 }, () => 
     await shop.clock.advance(10_000);
     await shop.deploy(app('bad'), 1);
     await shop.cluster.backUp();
-    const [, command = assert.fail()] = restore.exec(await shop.run('stack rollback', 7)) ?? [];
+    const failure = await shop.run('stack rollback', 7);
+    assert.match(failure, /to retry the rollback, run: .*\n.*run: tsctl backup restore/);
+    const [, command = assert.fail()] = restore.exec(failure) ?? [];
+    const dryRun = command.replace('restore', 'restore --dry-run');
     await shop.clock.advance(200_000);
     const entry = shop.notified.problems().find(({ kind }) => kind === 'deploy-failed');
-    assert.deepEqual([entry?.command, entry?.remedy?.losesData], [`tsctl ${command}`, true]);
+    assert.deepEqual([entry?.command, entry?.remedy?.losesData], [`tsctl ${dryRun}`, false]);
     const status = await shop.run('stack status shop');
-    assert.equal(restore.exec(status)?.[1], command, status);
+    assert.equal(restore.exec(status)?.[1], dryRun, status);
     assert.doesNotMatch(status, /tsctl (stack|service) rollback/);
+    await shop.run(dryRun);
     await shop.run(command);
     assert.equal(shop.read(), 'newer');
     await shop.expectQuiet();
@@ -92,7 +96,9 @@ describe('if the previous release fails on the data', { concurrency: 4 }, () => 
     await shop.deploy(app('bad', undefined, policy), 1);
     await shop.clock.advance(100_000);
     const status = await shop.run('stack status shop');
-    await shop.run(restore.exec(status)?.[1] ?? assert.fail(status));
+    const dryRun = restore.exec(status)?.[1] ?? assert.fail(status);
+    await shop.run(dryRun);
+    await shop.run(dryRun.replace(' --dry-run', ''));
     assert.equal(shop.read(), 'old');
     await shop.expectQuiet();
   });
@@ -100,7 +106,7 @@ describe('if the previous release fails on the data', { concurrency: 4 }, () => 
   it('no restore is suggested if the rollback has failed before its program ran', async (t) => {
     const shop = await start(t, app('app'));
     await shop.deploy(app('bad'), 1);
-    shop.cluster.data.sim.fate = () => 'REJECTED';
+    shop.cluster.data.sim.fate = () => 'FAILED';
     assert.doesNotMatch(await shop.run('stack rollback', 7), /restore/);
     assert.doesNotMatch(await shop.run('stack status shop'), /restore/);
   });
