@@ -4,7 +4,8 @@ import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { RouteFaultKind } from '../../proto/gen/tallship/v1/RouteFaultKind.ts';
 import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
 import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
-import { obstacleOf, routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
+import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
+import { routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
 import { servedCertificate } from '../../proto/model/routes/certificates.ts';
 import { formatRoute, matchRoute, wildcardOf } from '../../proto/model/routes/domain-name.ts';
 import { isOlderThan } from '../../proto/model/cluster/format-version.ts';
@@ -105,9 +106,9 @@ export function judgeTasks(view: View, service: Service, nowMs: number): RouteFa
   const [fault] = slotFaults(tasks, { nodeOf: (id) => view.get('NODE', id), nowMs });
   const task = fault?.task ?? tasks.find((one) => isActive(one) && !isServing(one));
   const cause = fault?.cause ?? task?.status.message;
-  // Prefer the slot's fault to the obstacle in the task's status, because a task keeps its last obstacle when its node goes down or it is
+  // Prefer the slot's fault to the one in the task's status, because a task may keep its last fault when its node goes down or it is
   // fenced.
-  const isPortWrong = fault ? fault.isPortWrong : task && obstacleOf(task.status) === 'OBSTACLE_WRONG_PORT';
+  const isPortWrong = fault ? fault.isPortWrong : task && taskFaultOf(task.status)?.kind === 'port-wrong';
   const error = `${readyTasks} of ${desiredTasks} tasks are ready${cause ? `: ${cause}` : ''}`;
   return { health, error, ...(isPortWrong && { kind: 'ROUTE_FAULT_LABELS' }) };
 }

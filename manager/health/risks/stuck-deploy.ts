@@ -1,7 +1,8 @@
 /** Detects a service for which a deploy or an update waits without any progress. The deploy itself fails only at its timeout. */
+import type { FaultKind } from '../../../proto/model/health/faults/fault.ts';
+import { taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
-import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { judge, progressProblem } from '../../../proto/model/services/convergence.ts';
 import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -12,6 +13,8 @@ import { need, suggest, unknown, type Check, type Description, type Verdict } fr
 import { allServices, serviceRemoved } from '../checks/services.ts';
 import { minuteMs, risk, riskDelays } from './risk.ts';
 
+/** The faults of a started task that its status shows, and its log does not. */
+const unlogged: ReadonlySet<FaultKind | undefined> = new Set(['port-wrong', 'paused', 'held', 'check-cannot-run']);
 /** How long a service may make no progress, in addition to the waits that its spec asks for. */
 const stalledMs = minuteMs;
 /** The additional time for a pull, which reports no progress. */
@@ -151,9 +154,7 @@ function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<De
   const isAwaited = (task: Task): boolean =>
     stateOf(task) === 'STARTING' || (stateOf(task) === 'RUNNING' && isJobTask(view, service, task));
   const started = tasks.find((task) => isActive(task) && task.status.containerId !== '' && isAwaited(task));
-  const isInStatus = ({ status }: Task): boolean =>
-    obstacleOf(status) !== 'OBSTACLE_OTHER' || status.checkFailure === 'CHECK_CANNOT_RUN';
-  return started === undefined || isInStatus(started)
+  return started === undefined || unlogged.has(taskFaultOf(started.status)?.kind)
     ? { remedy: suggest('service ps', '--no-trunc', name) }
     : { remedy: logsRemedy(name), logSource: started.id };
 }

@@ -1,15 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TaskStatus } from '../../gen/tallship/v1/TaskStatus.ts';
-import { hadRouteDown, obstacleOf, routeFaultKindOf, wasCancelled } from './error-kinds.ts';
-
-const obstacleIn = (status: Partial<TaskStatus>): string =>
-  obstacleOf({ error: '', message: '', ...status } as TaskStatus);
+import { hadRouteDown, routeFaultKindOf, wasCancelled } from './error-kinds.ts';
 
 test('a field decides, whatever the text says', () => {
   assert.equal(wasCancelled({ isCancelled: true, error: 'stopped by a user' }), true);
   assert.equal(hadRouteDown({ hasRouteDown: true, error: 'no response' }), true);
-  assert.equal(obstacleIn({ obstacle: 'OBSTACLE_DATA_HELD', message: 'busy' }), 'OBSTACLE_DATA_HELD');
   assert.equal(routeFaultKindOf('ROUTE_FAULT_OTHER', 'see tallship.domain'), 'ROUTE_FAULT_OTHER');
 });
 
@@ -21,12 +16,7 @@ test('without a field, the wording of the releases is recognized', () => {
   );
   assert.equal(hadRouteDown({ error: 'a domain was down or unchecked after the deploy' }), true);
   assert.equal(hadRouteDown({ error: 'web failed repeatedly after the deploy' }), false);
-  assert.equal(obstacleIn({ message: 'volume db is being promoted on h2' }), 'OBSTACLE_DATA_HELD');
-  const missing = '/dev/dri was not found on h1; add it to a node, and the task starts by itself';
-  assert.equal(obstacleIn({ message: missing }), 'OBSTACLE_MISSING_ON_HOST');
   const wrongPort = 'nothing listens on port 80; it listens on 3000, so check tallship.domain.port';
-  assert.equal(obstacleIn({ error: wrongPort }), 'OBSTACLE_WRONG_PORT');
-  assert.equal(obstacleIn({ error: 'nothing listens on port 80' }), 'OBSTACLE_OTHER');
   assert.equal(routeFaultKindOf(undefined, wrongPort), 'ROUTE_FAULT_LABELS');
   assert.equal(
     routeFaultKindOf(undefined, 'the proxy cannot connect to port 80: connection refused'),

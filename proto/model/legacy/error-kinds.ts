@@ -4,8 +4,6 @@
  */
 import type { RouteFaultKind } from '../../gen/tallship/v1/RouteFaultKind.ts';
 import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
-import type { TaskObstacle } from '../../gen/tallship/v1/TaskObstacle.ts';
-import type { TaskStatus } from '../../gen/tallship/v1/TaskStatus.ts';
 import { label } from '../labels/table.ts';
 
 /** Whether a user cancelled a move, a restore, a promotion or a backup run. */
@@ -15,14 +13,6 @@ export function wasCancelled({ isCancelled, error }: { isCancelled?: boolean; er
 
 export function hadRouteDown({ hasRouteDown, error }: Pick<StackRevision, 'hasRouteDown' | 'error'>): boolean {
   return hasRouteDown ?? error === 'a domain was down or unchecked after the deploy';
-}
-
-export function obstacleOf({ obstacle, error, message }: TaskStatus): TaskObstacle {
-  if (obstacle !== undefined) return obstacle;
-  const text = error || message;
-  if (/ is being (?:restored|moved|promoted|prepared for replication)\b/.test(text)) return 'OBSTACLE_DATA_HELD';
-  if (text.includes('add it to a node, and the task starts by itself')) return 'OBSTACLE_MISSING_ON_HOST';
-  return text.includes(', so check tallship.domain.port') ? 'OBSTACLE_WRONG_PORT' : 'OBSTACLE_OTHER';
 }
 
 /** The kind of a fault that a proxy reports for a task, or of a route's error. If `kind` is absent, it is derived from the text. */
