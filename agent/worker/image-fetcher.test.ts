@@ -75,8 +75,7 @@ test("an expired service login falls back to the node's own", async () => {
   const { fetcher, pulls } = setUp(undefined, [denied]);
   await fetcher.fetch('web:1', login, signal);
   assert.deepEqual(pulls, [{ auth: login }, { auth: undefined }]);
-  await assert.rejects(
-    setUp(undefined, [denied, denied]).fetcher.fetch('web:1', login, signal),
-    /denied.*--with-registry-auth/,
-  );
+  await assert.rejects(setUp(undefined, [denied, denied]).fetcher.fetch('web:1', login, signal), {
+    fault: { kind: 'pull-failed', params: { image: 'web:1', error: 'denied', login: 'rejected' } },
+  });
 });

@@ -22,12 +22,17 @@ export interface Step {
   readonly insteadOfLog?: Remedy;
 }
 
-/** The lines with which a failed command ends. A remedy that only shows the cause gets none, because the command has just done that. */
+/**
+ * The lines with which a failed command ends: the steps to take by hand, and then the commands. A remedy that only shows the cause gets no
+ * line, because the failed command has just shown it.
+ */
 export function describeNextSteps(steps: readonly Step[]): string[] {
-  return steps.flatMap(({ manual, purpose, remedy }) => [
-    ...(manual === undefined ? [] : [manual]),
-    ...(purpose === undefined ? [] : [`to ${purpose}, run: ${commandOf(remedy)}`]),
-  ]);
+  return [
+    ...steps.flatMap(({ manual }) => manual ?? []),
+    ...steps.flatMap(({ purpose, remedy }) =>
+      purpose === undefined ? [] : `to ${purpose}, run: ${commandOf(remedy)}`,
+    ),
+  ];
 }
 
 export function logsRemedy(service: string): Remedy {
@@ -56,7 +61,10 @@ export function stepForTask(fault: Fault | undefined, service: Service, task: Ta
   if (fault?.kind === 'out-of-memory') return moreMemory(Number(fault.params.limitMib), service, task);
   if (fault?.kind === 'pull-failed' && fault.params.login === 'rejected')
     return byHand(tasksRemedy(name), 'run `tsctl login`, then deploy or update with --with-registry-auth');
-  if (fault?.kind === 'pull-failed' || fault?.kind === 'start-failed') return { remedy: tasksRemedy(name) };
+  // A container that was created may have logged why it could not start.
+  const hasNoLog = task.status.containerId === '' || task.status.state === 'REJECTED';
+  if (fault?.kind === 'pull-failed' || (fault?.kind === 'start-failed' && hasNoLog))
+    return { remedy: tasksRemedy(name) };
   if (fault?.kind === 'check-cannot-run') {
     const how = isOfStack(service) ? 'in the project, and deploy' : 'with `tsctl service update`';
     return byHand(tasksRemedy(name), `fix the image or its health check ${how}`);

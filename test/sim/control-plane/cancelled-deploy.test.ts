@@ -42,7 +42,7 @@ for (const [change, repair] of [
     assert.equal(code, 1);
     assert.match(
       err,
-      /cancelled and not rolled back, so the stack may be partly updated; see `tsctl stack status shop`/,
+      /cancelled and not rolled back, so the stack may be partly updated\n.*run: tsctl stack status shop/,
     );
     cluster.agents[0]?.containers.exit(migration()?.status.containerId ?? '', 0);
     await cluster.clock.advance(5000);

@@ -241,7 +241,8 @@ describe('domains', { concurrency: 4 }, () => {
     await report({ error: reason });
     assert.ok((await deploy('--timeout 20s shop', { web: site('a.test') })).includes(`warning: shop_web: ${reason}`));
     await report({ state: 'RUNNING', error: reason, checkFailure: 'CHECK_FAILS' });
-    assert.match(await run('stack status shop'), /run: tsctl network trace https?:\/\/a.test$/m);
+    // This leader has no list of problems, so the row repeats the task's message. `on-call.test.ts` tests the leader's remedy.
+    assert.match(await run('stack status shop'), /it listens on 80, .*run: tsctl service ps --no-trunc shop_web$/ms);
     const late = await deploy('--timeout 20s shop', { web: site('a.test') });
     assert.match(late, /shop_web does not listen on port 8000 or fails its health check/);
     assert.doesNotMatch(late, /left running/);

@@ -29,7 +29,7 @@ test('a job that completes after the timeout is reported as completed, with the 
   const job = host.running().find(({ spec }) => spec.container.image === 'slow') ?? assert.fail();
   host.containers.exit(job.status.containerId, 0);
   await cluster.clock.advance(10_000);
-  assert.match(failure()?.cause ?? '', /job shop_migrate, which has completed since; deploy again to finish/);
+  assert.match(failure()?.cause ?? '', /job shop_migrate has completed since; deploy again to finish/);
   assert.equal(failure()?.command, 'tsctl service logs --tail 50 shop_migrate');
   await deploy('slow', 0);
   assert.equal(failure(), undefined);

@@ -1,6 +1,7 @@
 /** Plants a fault, and types the command that `tsctl status` suggests. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { faultStatus } from '../../../agent/worker/run-status.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { Outcome } from '../../../cli/testing/run-tsctl.ts';
@@ -118,8 +119,9 @@ test('restarts that escape the crash loop are one problem, and the advice raises
   await notified.expect(0, ['started restarting web']);
   assert.match((await type('service run web', 1)).err, /has no schedule/);
   await cluster.store.update((tx) => {
+    const killed = faultStatus({ kind: 'out-of-memory', params: { limitMib: '64', effect: 'it was killed' } });
     for (const { id, status } of tasksOf('web').filter((one) => !isActive(one)))
-      tx.patch('TASK', id, { status: { ...status, error: 'out of memory (limit 64 MiB)' } });
+      tx.patch('TASK', id, { status: { ...status, ...killed } });
   });
   await cluster.clock.advance(1000);
   assert.match(entry('restarting').cause, /ended 3 times in .*: out of memory/);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
-import { attachCli } from './cli-cluster.ts';
+import { attachCli, runOn } from './cli-cluster.ts';
 import { RestoreCluster } from './restore-cluster.ts';
 
 for (const policy of ['replace', 'wait'])
@@ -20,9 +20,10 @@ for (const policy of ['replace', 'wait'])
         return notified.problems().find(({ kind }) => kind === 'tasks-failing') ?? assert.fail();
       };
       await data.power(2, 'off');
-      const { cause, command } = await advice();
+      const { command } = await advice();
+      const { out: ways } = await runOn(data.sim, 'volume ls --cluster -o json');
       const [, update = '', restore = ''] =
-        /`tsctl ([^`]+)` and then `tsctl backup restore ([^`]+)`/.exec(cause) ?? assert.fail(cause);
+        /`tsctl ([^`]+)` and then `tsctl backup restore ([^`]+)`/.exec(ways) ?? assert.fail(ways);
       const succeeds = ({ code, err }: { code: number; err: string }): void => assert.equal(code, 0, err);
       succeeds(await cluster.tsctl(command.replace('tsctl backup restore ', '')));
       if (isRestoredFirst) {
