@@ -38,7 +38,7 @@ import { redactedVariables, stackVariables, updateVariables } from './stacks/sta
 import { serveSync } from './objects/sync.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { listVolumeCopies } from './data/leftovers.ts';
-import { withNextSteps, withWaysOfCopies, withWaysOfDeployment, withWaysOfTask } from './data/ways-out.ts';
+import { withWaysOfCopies, withWaysOfDeployment, withWaysOfTask } from './data/ways-out.ts';
 import { finishImport } from './stacks/imports.ts';
 import { adoptVolume, forgetVolume, mergeVolume, moveVolume, planVolumes, updateVolume } from './data/volumes.ts';
 import { watchDeployment } from './stacks/watch-deployment.ts';
@@ -203,11 +203,11 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restore
           await checkDeploy({ store, raft, openTunnel, restoreSteps }, stack, desired);
         const submit = (): Promise<DeploymentStatus> =>
           submitDeployment(store, raft, request, actorOf(context), { checksLocks: true });
-        return desired?.preview ? previewCount.run('', submit) : submit();
+        return withWaysOfDeployment(await (desired?.preview ? previewCount.run('', submit) : submit()), now());
       }),
     async *WatchDeployment(request, { signal }) {
       for await (const status of watchDeployment({ store, raft, clock: systemClock }, request, signal))
-        yield withNextSteps(withWaysOfDeployment(status, now()), now());
+        yield withWaysOfDeployment(status, now());
     },
     async PlanRemoval({ stack, externalVolumes }) {
       const plan = planRemoval(store.view(), stack, externalVolumes);

@@ -4,7 +4,7 @@ import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data/
 import { dataMountsOf, describeSource, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/cluster/outage.ts';
 import type { Data } from '../../proto/model/health/faults/data.ts';
-import { storageOf, type View } from '../store/index.ts';
+import { clusterVersion, storageOf, type View } from '../store/index.ts';
 
 /** Looks up the cluster state, beyond a task's own service, that determines what happens to a task whose node is down. */
 export class OutageFacts {
@@ -12,6 +12,10 @@ export class OutageFacts {
 
   constructor(view: View) {
     this.#view = view;
+  }
+
+  get clusterVersion(): number {
+    return clusterVersion(this.#view);
   }
 
   evictionDelayOf({ status: { evictionPosition } }: Node): number {

@@ -66,7 +66,7 @@ function planLost(task: Task, slot: Slot, context: Context): boolean {
   if (node !== undefined && (wasRunning || isAdoptable(task)) && mayReturn(task, slot, context)) {
     const wait = slot.runners.length === 0 ? explainWait(task, node, context) : undefined;
     const { reason = `node ${node.description.hostname} is down`, fault } = { ...wait };
-    if (wasRunning || task.status.error !== reason || hasOtherFault(task.status, fault))
+    if (wasRunning || task.status.error !== reason || hasOtherFault(task.status, fault, context.outage.clusterVersion))
       plan.add({ type: 'evict', taskId: task.id, reason, ...wait });
     return wait !== undefined;
   }

@@ -16,7 +16,7 @@ import type { View } from '../store/index.ts';
 import { keptDataOf, type DataEntry } from '../volumes/inventory/data-inventory.ts';
 import { holdOn } from '../volumes/hold.ts';
 import { currentNodes, hasUnrecordedData, stateOn, successorOf } from '../volumes/inventory/node-inventory.ts';
-import { lossOf } from '../volumes/placement/data-faults.ts';
+import { lagOf, lossOf } from '../volumes/placement/data-faults.ts';
 import { protectionOf, shortfallsByVolume } from '../volumes/settings/index.ts';
 import { Volumes } from '../volumes/volumes.ts';
 import { explainNoBackups, explainUnreachable, hasBackups } from './shortfalls.ts';
@@ -57,7 +57,10 @@ export function listData(
         .toSorted((a, b) => Number(b.takenAtMs) - Number(a.takenAtMs));
       const ofStandbys = standbys.map((one) => one.error && `copy on ${one.hostname}: ${one.error}`);
       // Show the replication errors only if there is no shortfall, because they would repeat it in other words.
-      const ofCopies = shortfalls.get(source)?.length ? shortfalls.get(source) : [error, ...ofStandbys];
+      const lag = copy && lagOf(source, copy.nodeId, new Volumes(view));
+      const ofCopies = shortfalls.get(source)?.length
+        ? shortfalls.get(source)
+        : [lag ? explain(lag) : error, ...ofStandbys];
       const ofBackups = exclusion === '' && (noBackups ?? (copy && (copy.error || explainUnreachable(copy, view))));
       const unsaved = exclusion === '' && copy && explainUnsaved(service, copy, runs);
       const loss = copy && awaitedLossOf(copy, view);

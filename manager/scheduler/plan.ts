@@ -1,7 +1,7 @@
 import { runAtOnce, type Steps } from '../../proto/base/sliced-work.ts';
 import { faultFields, hasOtherFault } from '../../proto/model/health/recorded-faults.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
-import { sinceVersion5, type DataPass, type View } from '../store/index.ts';
+import { clusterVersion, sinceVersion5, type DataPass, type View } from '../store/index.ts';
 import { findCandidates, requirementsOf, takeFor } from './candidates.ts';
 import type { Assignment, Decision, Explanation } from './decision.ts';
 import type { Requirements } from './filters.ts';
@@ -45,7 +45,7 @@ function reserve(assignment: Assignment, model: SchedulerModel): Assignment {
 
 function isChange({ task, message, fault, stopFirst = false }: Explanation, view: View): boolean {
   const { obstacle } = { ...(fault && sinceVersion5(view, faultFields(fault))) };
-  if (obstacle !== task.status.obstacle || hasOtherFault(task.status, fault)) return true;
+  if (obstacle !== task.status.obstacle || hasOtherFault(task.status, fault, clusterVersion(view))) return true;
   return message !== task.status.message || (stopFirst && task.storage?.stopFirst !== true);
 }
 

@@ -6,7 +6,7 @@ import type { StoredObject, Task } from '../../../proto/model/index.ts';
 import { describeWaysOf, describeWithWays, nextStepsOf, type Present } from '../../health/index.ts';
 import { awaitedLossOf } from '../../protection/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
-import { lossOf } from '../../volumes/placement/data-faults.ts';
+import { lagOf, lossOf } from '../../volumes/placement/data-faults.ts';
 import { Volumes } from '../../volumes/volumes.ts';
 
 /** Gives a task that waits the released form of its status, in which the ways follow the sentence. */
@@ -34,36 +34,36 @@ export function withWaysOfCopies(copies: readonly VolumeCopy[], present: Present
     const fault = waitFaultOf(view, task);
     return fault !== undefined && 'source' in fault.params ? { source: fault.params.source, fault, task } : [];
   });
+  const volumes = new Volumes(view);
   const bySource = Map.groupBy(waits, ({ source }) => source);
   const isAbout = ({ params }: Fault, nodeId: string): boolean => !('nodeId' in params) || params.nodeId === nodeId;
   return copies.map((copy) => {
-    const { source, nodeId, status } = copy;
+    const { source, nodeId, status, protection } = copy;
+    const lag = protection && lagOf(source, nodeId, volumes);
+    // The stored error of the replication is this fault's sentence.
+    if (protection && lag) return { ...copy, protection: { ...protection, error: describeWithWays(lag, present) } };
     const wait = bySource.get(source)?.find(({ fault }) => isAbout(fault, nodeId));
     // The copy of a removed node makes every backup fail, even if no service needs it.
     const isOrphaned = status === 'unavailable' && view.get('NODE', nodeId) === undefined;
-    const fault = wait?.fault ?? (isOrphaned ? lossOf(source, nodeId, new Volumes(view)) : awaitedLossOf(copy, view));
+    const fault = wait?.fault ?? (isOrphaned ? lossOf(source, nodeId, volumes) : awaitedLossOf(copy, view));
     if (fault === undefined) return copy;
     const service = view.get('SERVICE', wait?.task.serviceId ?? '');
     return { ...copy, problem: describeWithWays(fault, { ...present, task: wait?.task, service }) };
   });
 }
 
-/** Gives a deployment that has ended its next steps. */
-export function withNextSteps(status: DeploymentStatus, present: Present): DeploymentStatus {
-  const deployment = present.view.get('DEPLOYMENT', `${status.stack}/${status.number}`);
-  if (deployment === undefined || status.state === 'DEPLOYMENT_RUNNING') return status;
-  return { ...status, nextSteps: { lines: nextStepsOf(deployment, present) } };
-}
-
-/** Adds to the error of a deployment the ways out for the tasks that it has waited for in vain, as long as they still wait. */
+/** Gives a deployment that has ended its next steps, and adds to its error the ways out for the blamed tasks that still wait. */
 export function withWaysOfDeployment(status: DeploymentStatus, present: Present): DeploymentStatus {
   const { view } = present;
-  if (status.error === undefined) return status;
-  const { blamedServices = [] } = { ...view.get('DEPLOYMENT', `${status.stack}/${status.number}`) };
+  const deployment = view.get('DEPLOYMENT', `${status.stack}/${status.number}`);
+  if (deployment === undefined) return status;
+  const { error, state } = status;
+  const steps = state !== 'DEPLOYMENT_RUNNING' && { nextSteps: { lines: nextStepsOf(deployment, present) } };
+  if (error === undefined) return { ...status, ...steps };
   const tasksOf = (name: string): readonly Task[] => view.tasksOfService(view.byName('SERVICE', name)?.id ?? '');
-  const lines = blamedServices.flatMap(tasksOf).flatMap((task) => {
+  const lines = deployment.blamedServices.flatMap(tasksOf).flatMap((task) => {
     const [fault, ways] = [waitFaultOf(view, task), describeWaysOf(task, present)];
     return fault === undefined || ways === '' ? [] : `${describeFault(fault)}; ${ways}`;
   });
-  return { ...status, error: { ...status.error, message: [status.error.message, ...new Set(lines)].join('\n') } };
+  return { ...status, ...steps, error: { ...error, message: [error.message, ...new Set(lines)].join('\n') } };
 }

@@ -83,6 +83,11 @@ function whileMissing(place: Place, present: Present): Advice[] {
   return [{ remedy: listCopies, hint, manual }, giveUp];
 }
 
+function whileOlder(place: Place, present: Present, purpose: string): readonly Advice[] {
+  const giveUp = adopt(place.source, place.hostname, purpose);
+  return unlessRecovering(place, present, () => waysOf(place, present, { giveUp }));
+}
+
 /** Removes the constraints that allow a service only nodes that are down, while its data is on `nodeId`, as after `restore --to`. */
 function release(nodeId: string, { view, service }: Present): Advice | undefined {
   const [holder, nodes] = [view.get('NODE', nodeId), view.list('NODE')];
@@ -96,10 +101,8 @@ export const dataRemedies: Remedies = {
   'data-unavailable': ({ params }, present) =>
     unlessRecovering(params, present, () => whileUnavailable(params, present)),
   'data-missing': ({ params }, present) => unlessRecovering(params, present, () => whileMissing(params, present)),
-  'data-outdated': ({ params }, present) =>
-    unlessRecovering(params, present, () =>
-      waysOf(params, present, { giveUp: adopt(params.source, params.hostname, 'give up the later writes') }),
-    ),
+  'data-outdated': ({ params }, present) => whileOlder(params, present, 'give up the later writes'),
+  'data-behind': ({ params }, present) => whileOlder(params, present, 'use this data'),
   'data-held': () => [awaitOperation],
   'data-stale'({ params: { source, nodeId, hostname } }, { view }) {
     const node = view.get('NODE', nodeId);
@@ -127,11 +130,13 @@ export const dataRemedies: Remedies = {
   ],
   'data-unreported'({ params: { source, hostnames, holder } }, present) {
     const [silent = ''] = hostnames.split(', ');
-    return [
+    const [node] = present.view.nodesWithHostname(silent).filter(({ status }) => status.state === 'DOWN');
+    const ways = (): Advice[] => [
       { remedy: listWaiting(present), manual: 'bring the node back' },
       { remedy: suggest('node rm', silent), purpose: 'if it is lost, remove it' },
       holder === '' ? forget(source, silent, 'give up its copy') : adopt(source, holder, 'use the known copy'),
     ];
+    return node === undefined ? ways() : unlessAlive(node.id, present, listWaiting(present), ways);
   },
   'data-superseded': ({ params: { source, hostname } }) => [
     { remedy: listCopies, manual: 'bring back or join the node with the newer copy' },
@@ -144,6 +149,7 @@ export const dataRemedies: Remedies = {
       ? { remedy: suggest('service scale', `${params.service}=1`), purpose: 'keep one replica' }
       : { remedy: suggest('service rm', params.service), purpose: 'remove that service' },
   ],
+  'database-unshared': ({ params }, present) => [{ remedy: listWaiting(present), caveats: [sharingAdvice(params)] }],
   'database-server-lost': ({ params: { nodeId, hostname } }, present) =>
     unlessAlive(nodeId, present, listWaiting(present), () => [
       { remedy: listWaiting(present) },

@@ -1,20 +1,20 @@
 import { isAdoptable, holdsLease } from '../../../proto/model/cluster/outage.ts';
 import { describeFault, knownFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import { isWanted, optionsOf, type Task } from '../../../proto/model/index.ts';
-import type { View } from '../../store/index.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 import { unavailabilityOf } from '../placement/data-faults.ts';
 import { placementOf, usersIn } from '../placement/placement.ts';
 import { Volumes } from '../volumes.ts';
 
 /**
- * Why a task waits for its data or its node. A task from before format version 6, or from during an upgrade, has only the sentence. Its
- * fault is found again, and counts if it has that sentence.
+ * Why a task waits for its data or its node. Until a cluster is upgraded to format version 6, a task has only the sentence. Its fault
+ * is then found again, and counts if it has that sentence.
  */
 export function waitFaultOf(view: View, task: Task): Fault | undefined {
   const { state, blocked, fault, error, message } = task.status;
   const isPending = state === 'PENDING' && blocked === true && isWanted(task);
   if (!isPending && !isAdoptable(task)) return undefined;
-  if (fault !== undefined) return knownFault(fault);
+  if (fault !== undefined || clusterVersion(view) >= 6) return knownFault(fault);
   const found = isPending ? ofPending(view, task) : ofEvicted(view, task);
   return found.find((one) => (error || message).includes(describeFault(one)));
 }

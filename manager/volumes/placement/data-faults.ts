@@ -96,6 +96,13 @@ export function rollbackOf(source: string, nodeId: string, volumes: Volumes): Fa
   return { kind: 'data-outdated', params: placeOf(source, nodeId, volumes) };
 }
 
+/** The fault of an owner that is up, and whose data is older than a standby copy. */
+export function lagOf(source: string, nodeId: string, volumes: Volumes): Fault | undefined {
+  const { isOwnerBehind, sourceNodeId } = { ...volumes.view.get('REPLICATION', source) };
+  if (!isOwnerBehind || sourceNodeId !== nodeId || lossOf(source, nodeId, volumes) !== undefined) return undefined;
+  return { kind: 'data-behind', params: placeOf(source, nodeId, volumes) };
+}
+
 export function silenceOf(source: string, silent: readonly Node[], volumes: Volumes): Fault {
   const hostnames = silent.map(({ description }) => description.hostname).toSorted();
   const holderId = volumes.get(source).ownerNodeId || volumes.holdersOf(source)[0]?.id;

@@ -1,4 +1,4 @@
-import { accessLabel, overlaps, sharingAdvice } from '../../../proto/model/data/data-access.ts';
+import { accessLabel, overlaps } from '../../../proto/model/data/data-access.ts';
 import {
   describeSource,
   disposableLabel,
@@ -104,13 +104,9 @@ export class ServerRule {
     const holders = task.slot === 0 ? copies.filter(({ state }) => state !== 'COPY_STALE') : own;
     if (database.isPerTask || holders.length === 0 || own.some(({ slot }) => slot === task.slot)) return constraint;
     const nodes = constraint.nodes.filter(({ id }) => holders.some(({ nodeId }) => nodeId === id));
-    const reason = `${describeDatabase(database)}, and another node would get an empty copy`;
-    return {
-      ...constraint,
-      nodes,
-      fault: undefined,
-      reason: nodes.length > 0 ? reason : `${reason}; ${sharingAdvice(database)}`,
-    };
+    const params = { source: database.source, target: database.target, database: describeDatabase(database) };
+    const fault: Fault = { kind: 'database-unshared', params };
+    return { ...constraint, nodes, reason: describeFault(fault), fault: nodes.length > 0 ? undefined : fault };
   }
 
   #withoutRivals(task: Task, database: Database, constraint: DataConstraint): DataConstraint {

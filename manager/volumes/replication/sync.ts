@@ -1,10 +1,12 @@
 /** Brings one node's copies of a group's volumes up to date. */
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
-import { command } from '../../../proto/base/text/command-line.ts';
+import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { placeOf } from '../placement/data-faults.ts';
+import { Volumes } from '../volumes.ts';
 import { withDeadline } from '../../store/jobs.ts';
 import { replicationHoldOn } from '../hold.ts';
 import { describeAll, describeData } from '../inventory/node-inventory.ts';
@@ -222,11 +224,8 @@ class Round {
       new OwnerError(new AppError('failedPrecondition', message), plain);
     const [source] = behind;
     if (source !== undefined) {
-      const [promote, adopt] = [command('volume', 'promote', source), command('volume', 'adopt', source, hostname)];
-      const choices = `start on the standby copy with ${promote}, or use this data with ${adopt}`;
-      throw fail(
-        `${describeData(source, this.#start)} on ${hostname} is older than its standby copy, which is not updated; ${choices}`,
-      );
+      const params = placeOf(source, this.#ownerId, new Volumes(this.#start));
+      throw fail(describeFault({ kind: 'data-behind', params }));
     }
     if (owner.obstacle !== undefined) throw fail(`${hostname}: ${owner.obstacle}`);
     const plain = this.#request.sources.filter((one) => owner.of(one).volume === 'plain');

@@ -76,7 +76,7 @@ export function withoutFault(status: TaskStatus): TaskStatus {
   return rest;
 }
 
-/** Whether a task's stored fault is outdated. One that is absent is not, because the store leaves it out during an upgrade. */
-export function hasOtherFault({ fault: stored }: TaskStatus, fault: Fault | undefined): boolean {
-  return stored !== undefined && !isEqual(stored, fault);
+/** Whether a task's stored fault differs from `fault`. A cluster of an earlier format version stores none. */
+export function hasOtherFault(status: TaskStatus, fault: Fault | undefined, clusterVersion: number): boolean {
+  return clusterVersion >= 6 && !isEqual(status.fault, fault);
 }

@@ -199,7 +199,9 @@ test('an owner that was rolled back overwrites no copy, which can be promoted or
     assert.match(cluster.record().error, /volume data on node1 is older than its standby copy/);
     assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'b']]);
     await cluster.wait(60);
-    await runOn(cluster.sim, suggestion(cluster.record().error, `volume ${choice}`));
+    assert.doesNotMatch(cluster.record().error, /tsctl/);
+    const { out } = await runOn(cluster.sim, 'volume ls --cluster -o json');
+    await runOn(cluster.sim, suggestion(out, `volume ${choice}`));
     await cluster.wait(10);
     // The database went on writing during that minute.
     if (choice === 'promote') assert.ok((cluster.record().lastFailover?.lostMs ?? 0) > 60_000);

@@ -20,16 +20,23 @@ for (const version of [5, formatVersion])
     await cluster.power(2, 'off');
     const tasks = sim.store.view().list('TASK');
     assert.doesNotMatch(JSON.stringify(tasks.map(({ status }) => status)), /tsctl|bring it back/);
-    assert.deepEqual(
-      tasks.flatMap(({ status }) => status.fault?.kind ?? []).toSorted(),
-      version === 5 ? [] : ['data-unavailable', 'data-unavailable', 'node-awaited'],
-    );
+    const kinds = ['data-unavailable', 'data-unavailable', 'node-awaited'];
+    const storedKinds = (): string[] =>
+      sim.store
+        .view()
+        .list('TASK')
+        .flatMap(({ status }) => status.fault?.kind ?? [])
+        .toSorted();
+    assert.deepEqual(storedKinds(), version === 5 ? [] : kinds);
     const ways = { db: 'volume forget data', kept: 'volume forget files', web: 'node update --availability drain' };
     for (const [name, way] of Object.entries(ways)) {
       const { out } = await runOn(sim, `service ps ${name} -o json`);
       assert.match(out, new RegExp(`is down; bring it back, or .*tsctl ${way} node2`));
       assert.match(out, /"fact": ?"[^;"]* is down"/);
     }
+    await sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion }));
+    await sim.clock.advance(1000);
+    assert.deepEqual(storedKinds(), kinds, 'the end of an upgrade stores the faults');
   });
 
 test('a scale and a deploy that wait for lost data fail with the present ways out', async (t) => {

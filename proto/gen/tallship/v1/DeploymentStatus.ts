@@ -53,7 +53,7 @@ export interface DeploymentStatusInput {
   'isRemoval'?: (boolean);
   /**
    * True if the deploy, or the deploy before this stop, start or restart, was submitted with `rollback_on_failure`.
-   * Only `WatchDeployment` sets this field, and it is never stored.
+   * The API sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
   /**
@@ -119,7 +119,7 @@ export interface DeploymentStatus {
   'isRemoval'?: (boolean);
   /**
    * True if the deploy, or the deploy before this stop, start or restart, was submitted with `rollback_on_failure`.
-   * Only `WatchDeployment` sets this field, and it is never stored.
+   * The API sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
   /**

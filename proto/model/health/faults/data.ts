@@ -21,6 +21,8 @@ export const dataFaults = {
   'data-missing': ({ data, hostname }: Place): string => `${data} is missing on ${hostname}`,
   'data-outdated': ({ data, hostname }: Place): string =>
     `${data} is an older copy, because ${hostname} was restored from a disk snapshot`,
+  'data-behind': ({ data, hostname }: Place): string =>
+    `${data} on ${hostname} is older than its standby copy, which is not updated`,
   'data-stale': ({ data, hostname }: Place): string => `${hostname} has a stale copy of ${data}`,
   /** A move, a restore, a promotion or a conversion is working on the data. */
   'data-held': detailOf,
@@ -44,6 +46,9 @@ export const dataFaults = {
 
   'database-in-use': ({ database, service, hostname }: Server): string =>
     `${database}, and service ${service} already writes to it on ${hostname}`,
+  /** The nodes that have the database do not suit the task. */
+  'database-unshared': ({ database }: Record<'source' | 'target' | 'database', string>): string =>
+    `${database}, and another node would get an empty copy`,
   'database-server-lost': ({ database, service, hostname }: Server): string =>
     `${database}, and service ${service} may still run on ${hostname}, which is down`,
   /** No eligible node has a directory or a device that the task needs. */
