@@ -1,5 +1,5 @@
 import type { Clock } from '../../proto/base/clock.ts';
-import { hang } from './wrap.ts';
+import { hang, screenRows } from './wrap.ts';
 
 /** A command's streams and environment: the process's own, or a test's. */
 export interface Io {
@@ -29,7 +29,7 @@ export function print(io: Io, line: string): void {
  * intended, such as colours or a template's own text.
  */
 export function printVerbatim(io: Io, line: string): void {
-  io.stdout.write(`${line}\n`);
+  writeAboveFooter(io, io.stdout, `${line}\n`);
 }
 
 /** Prints a plan or a sentence to stdout, wrapped like a note. Use `print` for data, which must stay as it is on a terminal too. */
@@ -39,12 +39,39 @@ export function printMessage(io: Io, text: string): void {
 
 /** Prints progress, a hint or an error to stderr, so that it is never mixed into output that a script reads. A terminal gets it wrapped. */
 export function note(io: Io, text: string): void {
-  io.stderr.write(`${wrapFor(io.stderr, printable(text))}\n`);
+  writeAboveFooter(io, io.stderr, `${wrapFor(io.stderr, printable(text))}\n`);
 }
 
 /** Like `note`, for text that must keep its lines, such as a container's log. */
 export function noteUnwrapped(io: Io, text: string): void {
-  io.stderr.write(`${printable(text)}\n`);
+  writeAboveFooter(io, io.stderr, `${printable(text)}\n`);
+}
+
+/** The lines that are at the bottom of each terminal, by its standard error. */
+const footers = new WeakMap<NodeJS.WritableStream, readonly string[]>();
+
+/**
+ * Replaces the terminal's footer: the lines that stay below everything that the functions above print. The footer must be shorter than the
+ * screen, because rows that have scrolled away cannot be erased.
+ */
+export function setFooter({ stderr }: Io, lines: readonly string[]): void {
+  // Count the rows now, because a terminal folds its lines again when it is resized.
+  const rows = countRows(footers.get(stderr) ?? [], columnsOf(stderr));
+  const text = (rows === 0 ? '' : `\u001B[${rows}A\r\u001B[J`) + lines.map((line) => `${line}\n`).join('');
+  if (text !== '') stderr.write(text);
+  footers.set(stderr, lines);
+}
+
+function writeAboveFooter(io: Io, stream: NodeJS.WritableStream, text: string): void {
+  const footer = isTerminal(stream) ? footers.get(io.stderr) : undefined;
+  if (footer !== undefined) setFooter(io, []);
+  stream.write(text);
+  if (footer !== undefined) setFooter(io, footer);
+}
+
+/** The number of rows that lines take on a terminal of `width` columns. */
+export function countRows(lines: readonly string[], width: number): number {
+  return lines.flatMap((line) => line.split('\n')).reduce((sum, line) => sum + screenRows(line, width), 0);
 }
 
 /** Wraps each line of a message to the width of the terminal behind a stream. Text for files and pipes is returned unchanged. */

@@ -11,7 +11,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/watch-live.ts';
 import { note, type Io } from '../base/io.ts';
-import { LiveLines } from '../output/live-lines.ts';
+import { ServiceLines, type ServiceLine } from '../output/service-lines.ts';
 import {
   hasStoppedByFailure,
   judge,
@@ -45,6 +45,8 @@ export interface WaitOptions {
   readonly jobs?: readonly string[];
   /** Whether to hide the progress lines. */
   readonly quiet?: boolean;
+  /** The progress lines of a command that waits several times. */
+  readonly lines?: ServiceLines;
 }
 
 export const defaultWait: WaitOptions = { settleMs: 2000, timeoutMs: 600_000 };
@@ -60,7 +62,8 @@ export async function waitForServices(
   const canaryMs = Math.max(...services.map(({ spec }) => parseCanary(spec.labels)?.durationMs ?? 0));
   const isDefault = options.timeoutMs === defaultWait.timeoutMs;
   const outcome = new Outcome(io, options.timeoutMs + (isDefault ? canaryMs : 0));
-  let lines = new LiveLines(io);
+  using ownLines = new ServiceLines(io);
+  const lines = options.lines ?? ownLines;
   const serviceIds = services.map(({ id }) => id);
   const goalOf = ({ spec }: Service): Goal | undefined =>
     options.jobs?.includes(spec.name) ? 'completed' : options.until;
@@ -77,10 +80,9 @@ export async function waitForServices(
       const progress = progressOf(live, tasks);
       for (const service of services) {
         const recent = (tasks.get(service.id) ?? []).filter(({ id }) => !options.endedTaskIds?.includes(id));
-        // After printing a warning, start a new block of progress lines below it.
-        if (warnOfRestart(io, service, recent)) lines = new LiveLines(io);
+        warnOfRestart(io, service, recent);
       }
-      if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
+      if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index])));
       const watched = services.filter((service) => goalOf(service) !== 'completed');
       outcome.watchCrashes(
         watched.flatMap((service) => crashWatchOf(live, service, tasks.get(service.id) ?? []) ?? []),
@@ -115,14 +117,13 @@ function repairsOf(task: Task | undefined, live: Live | undefined): string[] {
 /** The services that each command has warned about. One deploy can wait for a service several times. */
 const warnedServices = new WeakMap<Io, Set<string>>();
 
-/** Prints a service's restart warning, at most once per command. Returns whether it printed the warning. */
-function warnOfRestart(io: Io, service: Service, tasks: readonly Task[]): boolean {
+/** Prints a service's restart warning, at most once per command. */
+function warnOfRestart(io: Io, service: Service, tasks: readonly Task[]): void {
   const warned = warnedServices.get(io) ?? new Set<string>();
   const warning = warned.has(service.id) ? undefined : restartWarning(service, tasks);
-  if (warning === undefined) return false;
+  if (warning === undefined) return;
   warnedServices.set(io, warned.add(service.id));
   note(io, `warning: ${warning}`);
-  return true;
 }
 
 function judgeRestart(service: Service, before: Service, tasks: readonly Task[]): Progress {
@@ -199,11 +200,9 @@ function monitorWindowOf(
   return { fromMs, untilMs };
 }
 
-/** A service's progress line. The detail is shown only on a terminal, so that a log gets a new line only when the task count changes. */
-function lineOf({ spec }: Service, progress: Progress | undefined, withDetail: boolean): string {
-  if (progress === undefined) return spec.name;
-  const { state, detail } = progress;
-  return `${progressLine(spec, progress)}${withDetail && state === 'working' && detail !== '' ? ` (${detail})` : ''}`;
+function lineOf({ spec }: Service, progress: Progress | undefined): ServiceLine {
+  const summary = progress === undefined ? spec.name : progressLine(spec, progress);
+  return { name: spec.name, summary, detail: progress?.state === 'working' ? progress.detail : '' };
 }
 
 /** The services that have not converged, each with the text that says why. */

@@ -60,7 +60,7 @@ export async function withProgress<Item extends { readonly name: string }>(
   items: readonly Item[],
   work: (item: Item, report: Report) => Promise<void>,
 ): Promise<void> {
-  const display = new LiveLines(io);
+  using display = new LiveLines(io);
   const lines = new Map(items.map((item) => [item, `${item.name}: waiting`]));
   const failures = await attemptAll(items, async (item) => {
     const report: Report = (status) => {

@@ -1,56 +1,69 @@
-import { columnsOf, isTerminal, printable, rowsOf, wrapFor, type Io } from '../base/io.ts';
-import { screenRows, screenWidth, wrap } from '../base/wrap.ts';
+import { columnsOf, countRows, isTerminal, printable, rowsOf, setFooter, wrapFor, type Io } from '../base/io.ts';
+import { screenWidth, wrap } from '../base/wrap.ts';
 
-/** Progress lines that are redrawn in place on a terminal. Elsewhere, each changed line is printed once. */
-export class LiveLines {
+/**
+ * Progress lines. A terminal shows them below all other output and redraws them in place, until they are disposed of and stay as ordinary
+ * lines. Elsewhere, each changed line is printed once.
+ */
+export class LiveLines implements Disposable {
   readonly #io: Io;
   readonly isLive: boolean;
-  #before: readonly string[] = [];
-  /** The number of rows that the lines take on the terminal. */
-  #rows = 0;
+  #lines: readonly string[] = [];
 
   constructor(io: Io) {
     this.#io = io;
     this.isLive = isTerminal(io.stderr);
   }
 
-  show(given: readonly string[]): void {
-    const lines = given.map(printable);
-    if (lines.join('\n') === this.#before.join('\n')) return;
+  /** A screen that is too short for all lines shows those first for which `isUrgent` is true. */
+  show(given: readonly string[], isUrgent: (index: number) => boolean = () => true): void {
+    const [before, lines] = [this.#lines, given.map(printable)];
+    if (lines.join('\n') === before.join('\n')) return;
+    this.#lines = lines;
     const { stderr } = this.#io;
-    if (this.isLive) {
-      const width = columnsOf(stderr);
-      const wrapped = lines.map((line) => wrapFor(stderr, line));
-      // Shorten the lines if wrapping makes them taller than the screen, because rows that have scrolled away cannot be redrawn.
-      const shown = countRows(wrapped, width) < rowsOf(stderr) ? wrapped : lines.map((line) => firstRow(line, width));
-      stderr.write(eraseRows(this.#rows) + shown.map((line) => `${line}\n`).join(''));
-      this.#rows = countRows(shown, width);
-    } else {
-      for (const [index, line] of lines.entries()) {
-        if (line !== this.#before[index]) stderr.write(`${line}\n`);
-      }
-    }
-    this.#before = lines;
+    if (this.isLive) return setFooter(this.#io, fitScreen(stderr, lines, isUrgent));
+    for (const [index, line] of lines.entries()) if (line !== before[index]) stderr.write(`${line}\n`);
   }
 
   /** Removes the lines from a terminal. */
   erase(): void {
-    if (this.#rows > 0) this.#io.stderr.write(eraseRows(this.#rows));
-    this.#before = [];
-    this.#rows = 0;
+    if (this.isLive && this.#lines.length > 0) setFooter(this.#io, []);
+    this.#lines = [];
+  }
+
+  /** Leaves the lines on a terminal in full. Later output, including that of `show`, appears below them. */
+  keep(): void {
+    const { stderr } = this.#io;
+    const text = this.#lines.map((line) => `${wrapFor(stderr, line)}\n`).join('');
+    this.erase();
+    if (this.isLive && text !== '') stderr.write(text);
+  }
+
+  [Symbol.dispose](): void {
+    this.keep();
   }
 }
 
-/** The control sequence that erases the rows above the cursor, and leaves the cursor on the first of them. */
-function eraseRows(count: number): string {
-  return count === 0 ? '' : `\u001B[${count}A\r\u001B[J`;
+/** Wraps the lines, or else shortens them, or else leaves some out, so that the screen has a row left for the cursor. */
+function fitScreen(
+  terminal: NodeJS.WritableStream,
+  lines: readonly string[],
+  isUrgent: (index: number) => boolean,
+): string[] {
+  const [width, height] = [columnsOf(terminal), rowsOf(terminal) - 1];
+  const wrapped = lines.map((line) => wrapFor(terminal, line));
+  if (countRows(wrapped, width) <= height) return wrapped;
+  if (lines.length <= height) return lines.map((line) => firstRow(line, width));
+  const ordered = [...lines.filter((_, at) => isUrgent(at)), ...lines.filter((_, at) => !isUrgent(at))];
+  const shown = ordered.slice(0, Math.max(0, height - 1));
+  return [...shown, `and ${lines.length - shown.length} more`].slice(0, height).map((line) => firstRow(line, width));
 }
 
-function countRows(lines: readonly string[], width: number): number {
-  return lines.flatMap((line) => line.split('\n')).reduce((sum, line) => sum + screenRows(line, width), 0);
-}
-
-/** The words of a line that fit into one row, followed by an ellipsis if there are more. */
-function firstRow(line: string, width: number): string {
-  return screenWidth(line) <= width ? line : `${wrap(line, width - 2)[0]} …`;
+/** The words of a line that fit into one row, followed by an ellipsis if there are more. A first word that is too long is cut. */
+function firstRow(text: string, width: number): string {
+  const line = text.replaceAll('\n', ' ');
+  if (screenWidth(line) <= width) return line;
+  const start = Array.from(wrap(line, width - 2)[0] ?? '').slice(0, width);
+  while (start.length > 0 && screenWidth(start.join('')) > width - 2) start.pop();
+  return `${start.join('')} …`;
 }

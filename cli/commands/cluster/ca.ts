@@ -72,12 +72,13 @@ async function requestRotation(control: Control, { certExpiry }: CaFlags): Promi
 
 async function waitForRotation(io: Io, control: Control, timeoutMs: number, { quiet }: CaFlags): Promise<void> {
   const signal = AbortSignal.any([io.signal, timeoutSignal(io.clock, Math.min(timeoutMs, delayMsMax))]);
-  const lines = new LiveLines(io);
+  using lines = new LiveLines(io);
   let waiting = '';
   for await (const live of watchLive(control, { kinds: ['CLUSTER', 'NODE'] }, signal)) {
     if (![...live.CLUSTER.values()].some(isRootRotating)) {
       if (quiet) return;
       lines.show(['The root CA and the join tokens have been replaced.']);
+      lines.keep();
       note(io, 'Run `tsctl cluster snapshot`: the nodes no longer trust the CA in earlier backups.');
       return;
     }

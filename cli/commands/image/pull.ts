@@ -43,11 +43,16 @@ export async function showProgress(
   quiet: boolean,
   write: typeof print = print,
 ): Promise<void> {
-  const live = new LiveLines(io);
+  using live = new LiveLines(io);
   const parts = new Map<string, string>();
   for await (const { id, status = '', progress, stream, error } of lines) {
     if (error !== undefined) throw new AppError('failedPrecondition', error);
     if (quiet) continue;
+    if (stream !== undefined || id === undefined || id === '') {
+      // A message ends the list of layers above it.
+      live.keep();
+      parts.clear();
+    }
     if (stream !== undefined) {
       io.stdout.write(stream);
     } else if (id === undefined || id === '') {

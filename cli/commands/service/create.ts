@@ -14,6 +14,7 @@ import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { callIfSupported } from '../../legacy/managers.ts';
 import { defaultWait, waitForServices, type WaitOptions } from '../../converge/wait.ts';
+import { ServiceLines } from '../../output/service-lines.ts';
 import { print } from '../../base/io.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { registryAuthOf } from '../image/credentials.ts';
@@ -69,11 +70,13 @@ export async function follow(
   const control = await context.control();
   const jobs = await awaitedJobs(control, services);
   try {
+    using lines = new ServiceLines(context.io);
     const wait = (): Promise<void> =>
       waitForServices(context.io, control, services, {
         ...defaultWait,
         ...watch,
         jobs,
+        lines,
         timeoutMs,
         quiet: flags.quiet ?? false,
       });

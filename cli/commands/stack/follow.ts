@@ -11,7 +11,7 @@ import { note, printMessage, type Io } from '../../base/io.ts';
 import { reopening } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
 import { fetchTaskLog, RolloutError, type Ending, type TaskLog } from '../../converge/rollout-error.ts';
-import { LiveLines } from '../../output/live-lines.ts';
+import { ServiceLines } from '../../output/service-lines.ts';
 import { legacyNextSteps } from './legacy/next-steps.ts';
 import type { Report } from './report.ts';
 
@@ -55,7 +55,7 @@ export async function followDeployment(
 ): Promise<void> {
   const control = await context.control();
   const { stack, number } = first;
-  const display = new Display(context, flags);
+  using display = new Display(context, flags);
   let status = first;
   const isOver = (): boolean => status.state !== 'DEPLOYMENT_RUNNING' || (flags.detach === true && status.waiting);
   const see = async (next: DeploymentStatus): Promise<void> => {
@@ -165,15 +165,12 @@ function addsService({ changes }: DeploymentStatus, service: string): boolean {
 }
 
 /** Prints what is new in each status, and keeps the logs of failed tasks for the end. */
-class Display {
+class Display implements Disposable {
   readonly #context: Context;
   readonly #io: Io;
   readonly #isQuiet: boolean;
   readonly #shown = new Set<string>();
-  /** The last progress line printed for each service when the output is not a terminal. */
-  readonly #logged = new Map<string, string>();
-  #lines: LiveLines;
-  #names = '';
+  readonly #lines: ServiceLines;
   /** The failure of the deploy, once it has failed. */
   deploy: Ending['deploy'];
   rollbackLog: TaskLog | undefined;
@@ -183,7 +180,7 @@ class Display {
     this.#context = context;
     this.#io = context.io;
     this.#isQuiet = quiet || detach;
-    this.#lines = new LiveLines(context.io);
+    this.#lines = new ServiceLines(context.io);
   }
 
   async show(status: DeploymentStatus): Promise<void> {
@@ -197,7 +194,7 @@ class Display {
     if (rollback?.restored && this.#isNew('restored')) {
       if (this.deploy?.log !== undefined && addsService(status, this.deploy.log.serviceName))
         this.deploy = { ...this.deploy, log: { ...this.deploy.log, isRemoved: true } };
-      this.#logged.clear();
+      this.#lines.restartLog();
       printMessage(this.#io, `stack ${stack}: rolling back to revision ${rollback.revision}`);
       for (const line of rollback.plan) printMessage(this.#io, hideValues(line));
     }
@@ -208,24 +205,13 @@ class Display {
     if (rollback?.error !== undefined) this.rollbackLog = await this.#fetchLog(rollback.error);
   }
 
-  #showProgress({ progress }: DeploymentStatus): void {
-    if (this.#isQuiet || progress.length === 0) return;
-    if (!this.#lines.isLive) return this.#logProgress(progress);
-    const names = progress.map(({ name }) => name).join(' ');
-    if (names !== this.#names) this.#lines = new LiveLines(this.#io);
-    this.#names = names;
-    this.#lines.show(progress.map(({ summary, detail }) => (detail === '' ? summary : `${summary} (${detail})`)));
+  #showProgress({ stack, progress }: DeploymentStatus): void {
+    if (!this.#isQuiet)
+      this.#lines.show(progress.map((one) => ({ ...one, isStep: !one.name.startsWith(`${stack}_`) })));
   }
 
-  /**
-   * Prints progress when the output is not a terminal. A service gets a line when its task count changes, but not again for each wait that
-   * includes it.
-   */
-  #logProgress(progress: DeploymentStatus['progress']): void {
-    for (const { name, summary } of progress) {
-      if (this.#logged.get(name) !== summary) note(this.#io, summary);
-      this.#logged.set(name, summary);
-    }
+  [Symbol.dispose](): void {
+    this.#lines[Symbol.dispose]();
   }
 
   async #fetchLog({ taskId, serviceName }: DeploymentError): Promise<TaskLog | undefined> {
@@ -236,8 +222,6 @@ class Display {
   #isNew(key: string): boolean {
     if (this.#shown.has(key)) return false;
     this.#shown.add(key);
-    // Clear the service names, so that a terminal gets a new block of progress lines below the message that is about to be printed.
-    this.#names = '';
     return true;
   }
 }

@@ -46,7 +46,7 @@ export class Transfer {
     note(io, `copying ${total} while the project runs`);
     for (const [node, items] of Map.groupBy(this.#copied, (item) => item.node))
       await runStep(this.#run, node, { type: 'prepare', sizes: sizesOf(items) });
-    const lines = new LiveLines(io);
+    using lines = new LiveLines(io);
     let drawnMs = 0;
     this.#onProgress = (): void => {
       if (!lines.isLive || io.clock.now() - drawnMs < redrawMs) return;

@@ -6,6 +6,7 @@ import type { Project, ProjectService } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
 import { endingOf, printEnding } from '../../../converge/rollout-error.ts';
 import { waitForServices, type WaitOptions } from '../../../converge/wait.ts';
+import { ServiceLines } from '../../../output/service-lines.ts';
 import { note } from '../../../base/io.ts';
 import { waitOptionsOf } from '../revision-flags.ts';
 import type { WaitFlags } from '../../service/create.ts';
@@ -47,7 +48,8 @@ export class StackApplier {
       if (groups.length > 1) note(this.#context.io, 'warning: --detach ignores depends_on: all services start at once');
       return this.#submit(services);
     }
-    const options = waitOptionsOf(flags);
+    using lines = new ServiceLines(this.#context.io);
+    const options = { ...waitOptionsOf(flags), lines };
     let settleMs = wasHealthy ? 0 : options.settleMs;
     for (const group of groups) {
       if ((await this.#plan(group)).services.some(({ action }) => action === 'create' || action === 'update')) {
