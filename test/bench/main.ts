@@ -16,6 +16,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
   'scale-up': () => import('./scale-up.ts'),
+  commands: () => import('./commands.ts'),
   busy: () => import('./busy.ts'),
   overload: () => import('./overload.ts'),
   'control-api': () => import('./control-api.ts'),
