@@ -3,7 +3,7 @@ import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { describeNextSteps, stepForTask } from '../../proto/model/health/task-advice.ts';
 import { parseCanary } from '../../proto/model/services/canary.ts';
 import { isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
-import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
+import { monitoredUntil, monitorMsDefault, unchangedSince } from '../../proto/model/services/monitor-period.ts';
 import { crashHold, type CrashHold } from '../../proto/model/services/release-crashes.ts';
 import { hasFailed, isActive, isServing } from '../../proto/model/services/task-status.ts';
 import { isPaused, isRecovering } from '../../proto/model/services/update-state.ts';
@@ -27,7 +27,7 @@ import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { fetchTaskLog, withEnding, type Ending } from './rollout-error.ts';
 
 export interface WaitOptions {
-  /** How long services must stay converged. Even a program that exits immediately is briefly running. */
+  /** How long the tasks must stay as they are. Even a program that exits immediately is briefly running. */
   readonly settleMs: number;
   /**
    * The services that this command has just created, scaled up or started again. The wait watches their tasks for the monitor period,
@@ -87,7 +87,8 @@ export async function waitForServices(
       outcome.watchCrashes(
         watched.flatMap((service) => crashWatchOf(live, service, tasks.get(service.id) ?? []) ?? []),
       );
-      outcome.consider(services, progress, options.settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));
+      const settleMs = options.settleMs - settledMsOf(live, services);
+      outcome.consider(services, progress, settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));
     }
     if (last !== undefined && outcome.hasStalled) {
       const watched = [...last.TASK.values()];
@@ -200,6 +201,13 @@ function monitorWindowOf(
   return { fromMs, untilMs };
 }
 
+/** For how long the leader has already seen the tasks unchanged since the command wrote the services, as in an update's monitor period. */
+function settledMsOf(live: Live, written: readonly Service[]): number {
+  const writtenMs = Math.max(...written.map(({ updatedAtMs }) => updatedAtMs));
+  const leaderMs = Math.max(...[...live.SERVICE.values()].map(({ update }) => update.completedAtMs));
+  return Math.max(0, leaderMs - unchangedSince([...live.TASK.values()], writtenMs));
+}
+
 function lineOf({ spec }: Service, progress: Progress | undefined): ServiceLine {
   const summary = progress === undefined ? spec.name : progressLine(spec, progress);
   return { name: spec.name, summary, detail: progress?.state === 'working' ? progress.detail : '' };
@@ -290,7 +298,7 @@ class Outcome {
     this.#monitoredUntilMs = monitor.untilMs;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    const watchMs = Math.max(settleMs, monitor.untilMs - monitor.fromMs);
+    const watchMs = Math.max(0, settleMs, monitor.untilMs - monitor.fromMs);
     if (this.#isConverged) this.#cancelTimer = this.#clock.after(watchMs, () => this.#succeed());
     else if (open.every(({ isUnplaced }) => isUnplaced))
       this.#cancelTimer = this.#clock.after(stuckMs, () => this.#stall('failedPrecondition', ''));

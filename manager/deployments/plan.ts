@@ -5,7 +5,7 @@ import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import { compareTaskStates, isEqual, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { startWaitPrefix, stuckMs, updateWarning } from '../../proto/model/services/convergence.ts';
-import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
+import { monitoredUntil, monitorMsDefault, unchangedSince } from '../../proto/model/services/monitor-period.ts';
 import { hasCrashed } from '../../proto/model/services/release-crashes.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
@@ -212,14 +212,26 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     // All conditions are met, so the step cannot time out. Keep watching the tasks until their monitor period ends, which the deadline
     // shortens only if the period is long.
     const monitoredMs = Math.min(monitorEndOf(view, deployment, step, all), deadlineMs + monitorMsDefault);
-    const untilMs = Math.max(stable.sinceMs + step.settleMs, monitoredMs);
+    const watchedSinceMs = Math.max(deployment.stepStartedAtMs, moment.leaderSinceMs);
+    const settlingSinceMs = Math.min(stable.sinceMs, unchangedSince(tasksOf(view, step.conditions), watchedSinceMs));
+    const untilMs = Math.max(stable.sinceMs, settlingSinceMs + step.settleMs, monitoredMs);
     if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
     const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
     const poll = { type: 'wait', untilMs: nowMs + proxyPollMs, stable } as const;
     const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
     const isReported = down === undefined || moment.proxies().every(hasReported);
     if (!isReported && nowMs < reportedMs) return poll;
-    if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, all), moment.proxies()))
+    if (
+      down !== undefined &&
+      nowMs < untilMs + recoveryMs &&
+      awaitsVerdict(
+        tasksOf(
+          view,
+          all.map(({ condition }) => condition),
+        ),
+        moment.proxies(),
+      )
+    )
       return poll;
     const isRollback = deployment.status.rollback !== undefined;
     // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
@@ -298,8 +310,8 @@ function updateWarnings(view: View, { services, createdAtMs, status }: Deploymen
     .filter((warning) => !status.warnings.includes(warning));
 }
 
-function tasksOf(view: View, all: readonly Assessment[]): Task[] {
-  return all.flatMap(({ condition }) => view.tasksOfService(view.byName('SERVICE', condition.name)?.id ?? ''));
+function tasksOf(view: View, conditions: DeploymentStep['conditions']): Task[] {
+  return conditions.flatMap(({ name }) => view.tasksOfService(view.byName('SERVICE', name)?.id ?? ''));
 }
 
 function verifiesSpecs({ recorded }: Deployment, step: DeploymentStep): boolean {

@@ -1,5 +1,5 @@
 import type { UpdatePolicy } from '../../gen/tallship/v1/UpdatePolicy.ts';
-import { isJob, isUpToDate, type Service, type Task } from '../index.ts';
+import { isJob, isUpToDate, isWanted, type Service, type Task } from '../index.ts';
 import { isServing, slotOf } from './task-status.ts';
 
 export const monitorMsDefault = 5000;
@@ -30,4 +30,14 @@ export function monitoredUntil(service: Service, tasks: readonly Task[], sinceMs
   // If the spec is known to work, watch only the tasks that replace a crashed one. Otherwise, watch all running tasks.
   const watched = isProven ? serving.filter(({ crashes }) => crashes !== undefined) : serving;
   return watched.reduce((latest, task) => Math.max(latest, endOf(task)), 0);
+}
+
+/**
+ * Since when none of the wanted tasks has started, become ready or ended, or `sinceMs` if that is later. A wait for tasks to settle counts
+ * from then, so that it overlaps the monitor period of their update.
+ */
+export function unchangedSince(tasks: readonly Task[], sinceMs: number): number {
+  return tasks
+    .filter(isWanted)
+    .reduce((latest, { status }) => Math.max(latest, status.atMs, status.goodSinceMs), sinceMs);
 }
