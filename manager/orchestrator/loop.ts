@@ -65,7 +65,7 @@ export function startOrchestrator({
   const watcher = store.watch();
   const services = new DirtyServices();
   services.addAll(watcher.view);
-  return follow({
+  const following = follow({
     source: watcher,
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot store a service plan; retrying'),
@@ -87,6 +87,15 @@ export function startOrchestrator({
       },
     },
   });
+  const unsubscribe = proxies?.changes?.subscribe(() => {
+    if (services.observeProxies(clock.now())) following.wake();
+  });
+  return {
+    stop() {
+      unsubscribe?.();
+      return following.stop();
+    },
+  };
 }
 
 /** Adds the other services of each service's member group, because any change to one member can end another member's wait for its turn. */
@@ -115,7 +124,6 @@ function planAll(
   const deploying = new Set(view.lookup('DEPLOYMENT', 'running').map(({ status }) => status.stack));
   const allTurns = new Turns(view);
   let live: ReturnType<typeof liveProxies> | undefined;
-  const proxies = (): NonNullable<typeof live> => (live ??= liveProxies(view, allProxies));
   const storesBaseline = clusterVersion(view) >= 5;
   let planned = 0;
   return ids.flatMap((id) => {
@@ -134,6 +142,10 @@ function planAll(
       blocking: (isOld: IsDirty) => jobBlockingUpdate(view, service, isOld),
       blockingStop: (own: readonly Task[]) => jobBlockingStop(view, own),
       isExplained: clusterVersion(view) >= 4,
+    };
+    const proxies = (): NonNullable<typeof live> => {
+      services.followProxies(id);
+      return (live ??= liveProxies(view, allProxies));
     };
     const plan = planService(
       {
@@ -170,6 +182,9 @@ class DirtyServices {
   readonly #throttled = new Map<string, number>();
   readonly #removed = new Set<string>();
   readonly #removals = new Pace();
+  /** The services whose last plan has read the proxies' reports. */
+  readonly #proxyReaders = new Set<string>();
+  readonly #proxyReports = new Pace();
   #lastMs = 0;
 
   add(id: string): void {
@@ -182,6 +197,19 @@ class DirtyServices {
 
   wakeAt(id: string, atMs: number): void {
     this.#later.set(id, atMs);
+  }
+
+  followProxies(id: string): void {
+    this.#proxyReaders.add(id);
+  }
+
+  /** Schedules the services that a proxy's new report may concern, and returns whether there are any. */
+  observeProxies(nowMs: number): boolean {
+    if (this.#proxyReaders.size === 0) return false;
+    const atMs = this.#proxyReports.next(nowMs);
+    for (const id of this.#proxyReaders) this.wakeAt(id, atMs);
+    this.#proxyReaders.clear();
+    return true;
   }
 
   /** Prevents a service from being planned before `untilMs`, even if it changes. */

@@ -2,6 +2,7 @@
  * Pure functions that find the route faults which fail a deploy or rollback. Those are the faults that every proxy reports, because a fault
  * that only some proxies see may be caused by their hosts.
  */
+import type { Input } from '../../proto/base/index.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
 import { formatRoute } from '../../proto/model/routes/domain-name.ts';
@@ -16,6 +17,8 @@ import { countTasks, judgeReports, needsTasks } from './health.ts';
 import { isStandby } from './served.ts';
 
 export interface Proxies {
+  /** Announces the proxies' reports. */
+  readonly changes?: Input;
   nodes(): readonly IngressNodeState[];
 }
 

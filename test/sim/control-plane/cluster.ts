@@ -71,6 +71,7 @@ export class SimulatedCluster {
   readonly replicas: FakeReplicas;
   readonly store: Store;
   /** Delivers a node's statistics to the leader. */
+  readonly proxyChanges = new Notifier();
   readonly stats = new Notifier<NodeReport>();
   /** Decides what becomes of containers; they run on unless a test says otherwise. */
   fate: (task: Task) => TaskState = () => 'RUNNING';
@@ -178,7 +179,7 @@ export class SimulatedCluster {
       openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address),
       findNode: (nodeId) => this.store.view().get('NODE', nodeId),
     });
-    const proxies = { nodes: () => this.proxies?.() ?? [] };
+    const proxies = { nodes: () => this.proxies?.() ?? [], changes: this.proxyChanges };
     const requests = new RequestTally(clock, this.stats, store);
     this.#components = [
       requests,
