@@ -195,7 +195,7 @@ export class WorkerNode {
 
   /** Tests the host before it reports a failure, so that the leader knows whether the host is to blame. */
   #report(task: Task): void {
-    const report = (): void => this.session.report(task.id, task.status);
+    const report = (): void => this.session.report(task.id, task.status, task.desiredState);
     if (hasFailed(task)) void this.monitor.check().then(report);
     else report();
   }

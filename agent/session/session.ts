@@ -90,10 +90,13 @@ export class Session {
     await this.#flusher.stop();
   }
 
-  /** Sends a task's status with the next batch. While there is no leader, the newest status of each task is kept. */
-  report(taskId: string, status: TaskStatusInput): void {
+  /**
+   * Sends a task's status with the next batch. While there is no leader, the newest status of each task is kept. The `desiredState` is never
+   * transient, because the leader waits for it.
+   */
+  report(taskId: string, status: TaskStatusInput, desiredState?: TaskStatusInput['state']): void {
     this.#reports.set(taskId, status);
-    if (!transientStates.has(status.state)) this.#flusher.markDirty();
+    if (status.state === desiredState || !transientStates.has(status.state)) this.#flusher.markDirty();
     else this.#cancelDelayedFlush ??= this.#ports.clock.after(transientDelayMs, () => this.#flusher.markDirty());
   }
 

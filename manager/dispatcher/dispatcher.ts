@@ -1,4 +1,5 @@
 import { follow, newId, Reconciler, untilAborted, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { Pace } from '../../proto/base/pace.ts';
 import { runInSlices } from '../../proto/base/sliced-work.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { ExitRequest } from '../../proto/gen/tallship/v1/ExitRequest.ts';
@@ -55,6 +56,7 @@ export interface DispatcherOptions
   readonly isHostAlive?: (address: string) => Promise<boolean>;
 }
 
+/** How often delayed stops and starts are reviewed without an acknowledgement, because they may time out or a node may go down. */
 const holdReviewMs = 100;
 
 /** Sends agents their assignments, records their reports and detects missed heartbeats. Runs on the leader, for one term. */
@@ -129,6 +131,8 @@ export class Dispatcher implements Running {
   readonly #starts: StartHolds;
   readonly #heartbeatMonitor: HeartbeatMonitor;
   readonly #holdReconciler: Reconciler;
+  /** Limits the reviews that acknowledgements cause, because a review reads the sessions of all nodes. */
+  readonly #holdPace = new Pace(10);
   #isStopped = false;
 
   constructor(options: DispatcherOptions) {
@@ -434,6 +438,8 @@ export class Dispatcher implements Running {
     if (message.heartbeat !== undefined) {
       session.acknowledge(message.heartbeat.networks);
       session.answerHeartbeat();
+      const nowMs = this.#options.clock.now();
+      if (this.#hasHolds && this.#holdPace.next(nowMs) <= nowMs) this.#holdReconciler.markDirty();
     }
     const { description, generation = 0 } = message;
     if (description === undefined && generation === 0) return;
@@ -475,7 +481,11 @@ export class Dispatcher implements Running {
       .union(this.#starts.review(view));
     const sessions = [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []);
     if (sessions.length > 0) this.#broadcaster.add([], sessions);
-    return this.#drains.isEmpty && this.#starts.isEmpty ? undefined : holdReviewMs;
+    return this.#hasHolds ? holdReviewMs : undefined;
+  }
+
+  get #hasHolds(): boolean {
+    return !this.#drains.isEmpty || !this.#starts.isEmpty;
   }
 }
 
