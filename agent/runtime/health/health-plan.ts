@@ -13,6 +13,8 @@ export interface ProbePlan {
 
 const logEntriesMax = 5;
 const earlyProbeMsMin = 1000;
+/** When a container gets its first extra probe. A server without much to load is ready by then. */
+export const firstEarlyProbeMs = 250;
 
 /** Fills in Docker's defaults for the health check fields that are 0 or absent. Returns undefined if the container has no check. */
 export function probePlan(
@@ -55,6 +57,7 @@ export function afterProbe(
  * then noticed at most 25% late, and a broken check costs little.
  */
 export function nextEarlyProbeMs(ranMs: number): number {
+  if (ranMs < earlyProbeMsMin) return earlyProbeMsMin - Math.max(0, ranMs);
   return Math.max(earlyProbeMsMin, Math.round(ranMs / 4));
 }
 

@@ -65,7 +65,7 @@ async function probeEarly(passesAtMs: number): Promise<{ probesAtMs: number[]; s
 test('early probes find a start long before the interval, and end with the first success', async () => {
   const { probesAtMs, seen } = await probeEarly(2500);
   assert.deepEqual(seen, ['3000 health_status: healthy']);
-  assert.deepEqual(probesAtMs, [1000, 2000, 3000, 903_000, 1_803_000, 2_703_000]);
+  assert.deepEqual(probesAtMs, [250, 1000, 2000, 3000, 903_000, 1_803_000, 2_703_000]);
 });
 
 test('early failures neither count toward the retries nor postpone the regular probes', async () => {

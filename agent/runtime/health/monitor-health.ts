@@ -1,7 +1,14 @@
 import { sleep } from '../../../proto/base/index.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { timestamp, type Context } from '../context.ts';
-import { afterProbe, nextEarlyProbeMs, nextProbeMs, probePlan, startingHealth } from './health-plan.ts';
+import {
+  afterProbe,
+  firstEarlyProbeMs,
+  nextEarlyProbeMs,
+  nextProbeMs,
+  probePlan,
+  startingHealth,
+} from './health-plan.ts';
 import type { Execs } from '../processes/execs.ts';
 import type { ContainerEntry } from '../container-entry.ts';
 
@@ -42,7 +49,7 @@ export async function monitorHealth(
     onStatusChange?.();
   };
   let probesEarly = entry.container.config.probesEarly === true;
-  let earlyMs = nextEarlyProbeMs(0);
+  let earlyMs = firstEarlyProbeMs;
   let regularMs = nextProbeMs(current(), plan, ranMs());
   while (!signal.aborted) {
     probesEarly &&= current().status !== 'healthy';
