@@ -19,10 +19,8 @@ function withAllowedRotation(view: View, scope: CredentialScope, entry: OpenProb
   const [kind, name] = [remedyKind === 'secret rotate' ? 'SECRET' : 'CONFIG', args.at(-1) ?? ''] as const;
   const stored = view.byName(kind, name);
   if (stored === undefined || replacementRefusals(view, scope, kind, stored).length === 0) return entry;
-  const service = view.get('SERVICE', entry.serviceIds?.[0] ?? '');
-  const remedy = service
-    ? suggest('service ps', '--no-trunc', service.spec.name)
-    : suggest('stack ps', entry.stack ?? '');
+  // Only the entry of a service's failed update suggests a rotation.
+  const remedy = suggest('service ps', '--no-trunc', entry.object ?? '');
   const cause = `${entry.cause}; only an admin can undo the rotation of ${kind.toLowerCase()} ${name}`;
   return { ...entry, cause, command: commandOf(remedy), remedy };
 }

@@ -55,7 +55,6 @@ export const remedyKinds = {
   'service update': keepsData,
   'stack history': onlyShows,
   'stack import --undo': losesData,
-  'stack ps': onlyShows,
   'stack rollback': keepsData,
   'stack rollback --with-data': losesData,
   'stack start': keepsData,
