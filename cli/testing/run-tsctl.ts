@@ -12,7 +12,8 @@ export interface Outcome {
 
 export interface TsctlOptions {
   readonly env?: Readonly<Record<string, string>>;
-  readonly stdin?: string;
+  /** A stream lets a test answer several prompts in turn. */
+  readonly stdin?: string | Readable;
   readonly cwd?: string;
   readonly clock?: Clock;
   /** Makes standard output a terminal. */
@@ -43,7 +44,9 @@ export async function runTsctl(line: string, options: TsctlOptions = {}): Promis
     });
   const io: Io = {
     stdin: Object.assign(
-      Readable.from(options.stdin === undefined ? [] : [Buffer.from(options.stdin)]),
+      options.stdin instanceof Readable
+        ? options.stdin
+        : Readable.from(options.stdin === undefined ? [] : [Buffer.from(options.stdin)]),
       options.interactive ? { isTTY: true } : {},
     ),
     stdout: Object.assign(

@@ -8,6 +8,9 @@ import type { RemedyKind } from '../../proto/model/health/remedy.ts';
 /** `NODE_DEBUG=remedies` prints each entry and the output of its command. */
 const debug = debuglog('remedies');
 
+/** The commands that list the ways out. They change nothing, so they may be typed until they show the way. */
+const listsWays = new Set<string>(['service ps', 'volume ls'] satisfies RemedyKind[]);
+
 export interface Typed {
   readonly code: number | null;
   readonly stdout: string;
@@ -43,29 +46,57 @@ export type Expectation = { [Name in keyof Effects]: Pick<Effects, Name> }[keyof
   };
 
 /** Waits for an entry of this kind with this remedy, types its command, and checks the effect. */
-export async function followRemedy(
+export function followRemedy(
   onCall: OnCall,
   kind: ProblemKind,
   remedy: RemedyKind,
   expectation: Expectation,
 ): Promise<void> {
+  return follow(onCall, kind, remedy, expectation, async (entry) =>
+    entry.remedy?.kind === remedy ? entry.command : undefined,
+  );
+}
+
+/** `followRemedy` for a choice that only the user can make. The entry's command lists the ways out, and the first with this remedy is typed. */
+export function followWay(
+  onCall: OnCall,
+  kind: ProblemKind,
+  remedy: RemedyKind,
+  expectation: Expectation,
+): Promise<void> {
+  const way = new RegExp(`\`(tsctl (--node \\S+ )?${remedy} .*?)\``);
+  return follow(onCall, kind, remedy, expectation, async ({ command, remedy: own }) => {
+    if (!listsWays.has(own?.kind ?? '')) return undefined;
+    const { stdout } = await onCall.type(command);
+    debug('$ %s\n%s', command, stdout);
+    return way.exec(stdout)?.[1];
+  });
+}
+
+async function follow(
+  onCall: OnCall,
+  kind: ProblemKind,
+  remedy: RemedyKind,
+  expectation: Expectation,
+  commandOf: (entry: OpenProblem) => Promise<string | undefined>,
+): Promise<void> {
   const isMeant = (one: OpenProblem): boolean => one.kind === kind && one.object === (expectation.object ?? one.object);
-  let found: OpenProblem | undefined;
+  let found: { entry: OpenProblem; command: string } | undefined;
   await onCall.eventually(async () => {
     const entries = await listEntries(onCall);
-    found = entries.find((one) => isMeant(one) && one.remedy?.kind === remedy);
+    for (const entry of entries.filter(isMeant)) {
+      const command = await commandOf(entry);
+      if (command !== undefined) found ??= { entry, command };
+    }
     assert.ok(found, `no ${kind} suggests ${remedy}; ${describeList(entries)}`);
   });
-  const entry = found ?? assert.fail();
+  const { entry, command } = found ?? assert.fail();
   debug('%s', describeList([entry]));
-  await typeCommand(onCall, entry.command, expectation);
+  await typeCommand(onCall, command, expectation);
   if (expectation.ends)
     await onCall.eventually(async () => {
       const entries = await listEntries(onCall);
-      assert.ok(
-        !entries.some(({ id }) => id === entry.id),
-        `${entry.command} has not ended it; ${describeList(entries)}`,
-      );
+      assert.ok(!entries.some(({ id }) => id === entry.id), `${command} has not ended it; ${describeList(entries)}`);
     });
 }
 

@@ -28,7 +28,7 @@ const beyondGate = [
   /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
   /^manager\/bus\/server-versions\./,
   /^test\/clouds\/(?!guards\.)/,
-  /^test\/sim\/(truth\/|(cluster\/(overload|replicated\/chaos)|agent\/commands)\.)/,
+  /^test\/sim\/(truth\/|incidents\/|(cluster\/(overload|replicated\/chaos)|agent\/commands)\.)/,
   /^test\/sim\/control-plane\/(autoscale|members|mixed-architectures|plan-agreement|shutdowns|updates|late-update)\./,
   /^test\/sim\/control-plane\/(domains|failing-routes|route-options|floating-ip|request-problems|label-mistakes)\./,
   /^test\/sim\/control-plane\/(health|on-call|status-advice|views-agree|stack-commands|stack-selection)\./,

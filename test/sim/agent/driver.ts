@@ -14,6 +14,8 @@ export { directoryMark };
 export class FakeDriver implements StorageDriver {
   /** File system types by mount point. */
   readonly mountTable = new Map([['/', 'ext4']]);
+  /** The factor on the time that receiving a copy takes. */
+  slowness = 1;
   readonly #disk: Disk;
 
   constructor(disk: Disk) {
@@ -140,7 +142,7 @@ export class FakeDriver implements StorageDriver {
     const received = await readAll(streams);
     if (pass === 'verify') return requireSame(received, this.#serialize(root), 'the copy differs from the original');
     const files: [string, string][] = JSON.parse(received);
-    await work(`receive ${root}`);
+    await work(`receive ${root}`, this.slowness);
     const mark = this.#disk.find(`${root}/${directoryMark}`);
     this.#disk.moveTree(root);
     for (const [name, content] of files) this.#disk.put(`${root}/${name}`, content);
@@ -159,9 +161,9 @@ export class FakeDriver implements StorageDriver {
   }
 }
 
-function work(effect?: string): Promise<void> {
+function work(effect?: string, slowness = 1): Promise<void> {
   const process = requireProcess();
-  return process.perform(effect, () => process.machine.world.between(1, 40));
+  return process.perform(effect, () => slowness * process.machine.world.between(1, 40));
 }
 
 async function readAll({ input, signal }: ByteStreams): Promise<string> {

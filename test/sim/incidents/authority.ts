@@ -7,7 +7,8 @@ import type { Site, SiteResponse } from '../machine/network.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const dayMs = 24 * 3_600_000;
-const newKeys = (): Promise<webcrypto.CryptoKeyPair> => webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+const newKeys = (): Promise<webcrypto.CryptoKeyPair> =>
+  webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 
 async function issue(domain: string, publicKey: x509.PublicKeyType, nowMs: number): Promise<string> {
   const certificate = await x509.X509CertificateGenerator.create({
@@ -48,13 +49,21 @@ export function acmeAuthority(domain: string, clock: Clock): Site {
         return reply(201, { ...order, status: 'ready' });
       case '/finalize': {
         const { csr } = JSON.parse(Buffer.from(JSON.parse(body).payload, 'base64url').toString()) as { csr: string };
-        chain = await issue(domain, new x509.Pkcs10CertificateRequest(Buffer.from(csr, 'base64url')).publicKey, clock.now());
+        chain = await issue(
+          domain,
+          new x509.Pkcs10CertificateRequest(Buffer.from(csr, 'base64url')).publicKey,
+          clock.now(),
+        );
         return reply(200, { ...order, status: 'valid' });
       }
       case '/certificate':
         return { status: 200, body: chain };
       default:
-        return reply(200, { newNonce: `${origin}/nonce`, newAccount: `${origin}/account`, newOrder: `${origin}/order` });
+        return reply(200, {
+          newNonce: `${origin}/nonce`,
+          newAccount: `${origin}/account`,
+          newOrder: `${origin}/order`,
+        });
     }
   };
 }

@@ -21,7 +21,8 @@ const hasRows = (cluster: Installation, rows: readonly string[]) => (): void =>
   assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), rows);
 
 function deleteSnapshots(cluster: Installation): void {
-  for (const [id, { tags }] of cluster.bucket.snapshots) if (tags.includes('item=shop_data')) cluster.bucket.snapshots.delete(id);
+  for (const [id, { tags }] of cluster.bucket.snapshots)
+    if (tags.includes('item=shop_data')) cluster.bucket.snapshots.delete(id);
 }
 
 test('data that has no backup, and backups that were turned off', async (t) => {
@@ -56,6 +57,7 @@ test('a bucket that has lost a part of a backup', async (t) => {
   const counts = (count: number) => async (): Promise<void> =>
     assert.equal(JSON.parse(await cluster.tsctl('backup ls -o json')).length, count);
   await followRemedy(cluster, 'backup-failed', 'backup run', { check: counts(2) });
+  await followRemedy(cluster, 'backup-failed', 'backup verify', { code: 1, check: counts(2) });
   await followRemedy(cluster, 'backup-failed', 'backup rm', { check: counts(1) });
   await followRemedy(cluster, 'backup-failed', 'backup verify', { ends: true });
 });
@@ -73,7 +75,13 @@ test('a rehearsal whose copy does not start', async (t) => {
   const cluster = await start(t);
   cluster.programs.set('db', { step: (run) => run.task.serviceName !== 'shop_db' && run.exit(1, 'no licence') });
   await cluster.tsctl('backup rehearse', { code: 1 });
-  await followRemedy(cluster, 'rehearsal-failed', 'backup rehearse', { first: () => cluster.programs.clear(), ends: true });
+  await followRemedy(cluster, 'rehearsal-failed', 'backup rehearse', {
+    async first() {
+      assert.match(await cluster.tsctl('status', { code: 1 }), /non-zero\s+exit/);
+      cluster.programs.clear();
+    },
+    ends: true,
+  });
 });
 
 test('a volume that is deleted under its task', async (t) => {

@@ -45,7 +45,8 @@ test('a credential that nears its end', async (t) => {
   const cluster = await Installation.start(t, 1);
   await cluster.tsctl('credential create --role deployer --stack shop --expires 30d ci');
   await cluster.skipDays(25);
-  const check = async (): Promise<void> => assert.match(await cluster.tsctl('credential ls'), /^ci-2 +deployer .*shop/m);
+  const check = async (): Promise<void> =>
+    assert.match(await cluster.tsctl('credential ls'), /^ci-2 +deployer .*shop/m);
   await followRemedy(cluster, 'credential-expiring', 'credential create', { check });
   await followRemedy(cluster, 'credential-expiring', 'credential revoke', { ends: true });
 });
@@ -60,8 +61,11 @@ test('a credential with more stacks than a suggested command can name', async (t
 test('a node that cannot save its renewed certificate', async (t) => {
   const cluster = await Installation.start(t);
   cluster.host(2).machine.disk.isFull = true;
-  await cluster.skipDays(70);
-  await followRemedy(cluster, 'node-certificate-expiring', 'machine ssh', { object: 'node2', shows: /renewal failed.*ENOSPC/ });
+  await cluster.skipDays(86);
+  await followRemedy(cluster, 'node-certificate-expiring', 'machine ssh', {
+    object: 'node2',
+    shows: /renewal failed.*ENOSPC/,
+  });
 });
 
 test('a root certificate that nears its end', async (t) => {

@@ -83,7 +83,7 @@ test('a host that stays down', async (t) => {
   const cluster = await Installation.start(t, 3);
   writeFileSync(join(cluster.directory, 'ssh'), ssh, { mode: 0o755 });
   cluster.env['PATH'] = `${cluster.directory}:/usr/bin:/bin`;
-  cluster.answers = 'node3\ny\n';
+  cluster.answers.push('node3');
   cluster.host(2).powerOff();
   await cluster.wait(30_000);
   await cluster.skipDays(1);

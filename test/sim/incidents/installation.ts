@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import type { TestContext } from 'node:test';
 import { serveTunnel } from '../../../cli/testing/serve-tunnel.ts';
 import { certificateLifetimeMs } from '../../../manager/ca/authority.ts';
@@ -41,8 +42,8 @@ export class Installation implements OnCall {
   readonly visited = new Set<string>();
   /** The variables of the terminal. */
   readonly env: Record<string, string> = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
-  /** What is typed when a command asks. */
-  answers = 'y\n';
+  /** What is typed at the next prompts. Any later one is confirmed. */
+  readonly answers: string[] = [];
   readonly #world = new World(1);
   readonly #network = new Network(this.#world);
   readonly #machine = new Machine(this.#network, {
@@ -121,11 +122,16 @@ export class Installation implements OnCall {
     const [, hostname, remote = ''] = /^tsctl machine ssh (\S+) (.*)/.exec(command) ?? [];
     const server = this.#servers.find(({ host }) => host.nodeId === hostname);
     if (server !== undefined) return server.ssh(remote);
+    const { answers } = this;
     const interrupt = new AbortController();
     const cancel = this.clock.after(patienceMs, () => interrupt.abort());
+    const keyboard = new PassThrough();
     const options = {
       env: this.env,
-      stdin: stdin ?? this.answers,
+      stdin: stdin ?? keyboard,
+      onOutput(text: string): void {
+        if (/[:\]] $/.test(text)) keyboard.write(`${answers.shift() ?? 'y'}\n`);
+      },
       interactive: stdin === undefined,
       signal: interrupt.signal,
     };

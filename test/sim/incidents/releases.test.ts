@@ -15,7 +15,15 @@ async function start(t: TestContext, file?: object): Promise<Installation> {
 }
 
 const runs = (cluster: Installation, image: string) => (): void =>
-  assert.deepEqual([1, 2].flatMap((number) => cluster.host(number).running().map(({ spec }) => spec.container.image)), [image]);
+  assert.deepEqual(
+    [1, 2].flatMap((number) =>
+      cluster
+        .host(number)
+        .running()
+        .map(({ spec }) => spec.container.image),
+    ),
+    [image],
+  );
 
 test('a release that crashes', async (t) => {
   const cluster = await start(t, web('v1'));
@@ -25,7 +33,7 @@ test('a release that crashes', async (t) => {
 
 test('a release that cannot be pulled, and is rolled back', async (t) => {
   const cluster = await start(t, web('v1'));
-  await cluster.deploy(web('unpullable'), { flags: '--rollback-on-failure', code: 1 });
+  await cluster.deploy(web('unpullable'), { flags: '--rollback-on-failure', code: 6 });
   await followRemedy(cluster, 'deploy-failed', 'stack history', { shows: /unpullable/ });
 });
 
@@ -39,13 +47,17 @@ test('a release that follows a failed one', async (t) => {
 });
 
 test('a release that damages its data, and then crashes', async (t) => {
-  const file = (image: string): object => database({ image, deploy: on('node2'), labels: { 'tallship.checkpoint': 'always' } });
+  const file = (image: string): object =>
+    database({ image, deploy: on('node2'), labels: { 'tallship.checkpoint': 'always' } });
   const cluster = await start(t, file('v1'));
   const { rows } = cluster.host(2).disk;
   rows.set('shop_data', ['intact']);
   cluster.programs.set('broken', { step: (run) => (rows.set('shop_data', ['half migrated']), run.exit(1)) });
   await cluster.deploy(file('broken'), { code: 1 });
-  await followRemedy(cluster, 'deploy-failed', 'stack rollback --with-data', { ends: true, check: runs(cluster, 'v1') });
+  await followRemedy(cluster, 'deploy-failed', 'stack rollback --with-data', {
+    ends: true,
+    check: runs(cluster, 'v1'),
+  });
   assert.deepEqual(rows.get('shop_data'), ['intact']);
 });
 
@@ -68,8 +80,10 @@ test('an update of one service that crashes', async (t) => {
 /** Rotates a secret or config to content with which the program crashes. */
 async function rotateBadly(t: TestContext, noun: 'secret' | 'config'): Promise<Installation> {
   const cluster = await start(t);
-  const good = (await cluster.tsctl(`${noun} create key -`, { stdin: 'good' })).trim();
-  cluster.programs.set('v1', { step: (run) => run.task.spec.container[`${noun}s`][0]?.source !== good && run.exit(1) });
+  await cluster.tsctl(`${noun} create key -`, { stdin: 'good' });
+  cluster.programs.set('v1', {
+    step: (run) => String(run.container.config.files?.[0]?.content) !== 'good' && run.exit(1),
+  });
   await cluster.deploy({ ...web('v1', { [`${noun}s`]: ['key'] }), [`${noun}s`]: { key: { external: true } } });
   await cluster.tsctl(`${noun} rotate key`, { stdin: 'bad', code: 1 });
   return cluster;

@@ -163,10 +163,17 @@ export class Server {
       findRunner: async (taskId: string) => node.worker.runnerOf(taskId),
     } as unknown as ApiContext;
     const routes = [...containerRoutes(context), ...volumeRoutes(context), ...backupRoutes(parts)];
+    const { commands } = this.host.containers;
     const inAgent = routes.map((route): typeof route => ({
       ...route,
-      handler: (exchange) =>
-        new Promise((resolve) => this.host.inAgent(() => resolve(Promise.try(route.handler, exchange)))),
+      handler: (exchange) => {
+        // The simulated containers check that none starts again without a request.
+        if (route.pattern === '/containers/{id}/start') {
+          const id = exchange.parameter('id');
+          commands.set(id, [...(commands.get(id) ?? []), 'start']);
+        }
+        return new Promise((resolve) => this.host.inAgent(() => resolve(Promise.try(route.handler, exchange))));
+      },
     }));
     this.#engine = makeServer(new Router(inAgent), log, '0');
   }

@@ -10,7 +10,9 @@ async function start(t: TestContext, services: object): Promise<Installation> {
 }
 
 const web = { web: { image: 'web' } };
-const report = (image: string): object => ({ report: { image, restart: 'no', labels: { 'tallship.schedule': '* * * * *' } } });
+const report = (image: string): object => ({
+  report: { image, deploy: { mode: 'replicated-job' }, labels: { 'tallship.schedule': '* * * * *' } },
+});
 
 test('a program that crashes at its start', async (t) => {
   const cluster = await start(t, web);
@@ -37,7 +39,9 @@ test('a constraint that no node meets', async (t) => {
 });
 
 test('a container that is paused or stopped by hand', async (t) => {
-  const cluster = await start(t, { web: { image: 'web', deploy: on('node2') } });
+  const cluster = await start(t, {
+    web: { image: 'web', labels: { 'tallship.on-stop': 'hold' }, deploy: on('node2') },
+  });
   const id = cluster.host(2).containers.list()[0]?.id;
   await cluster.tsctl(`--node node2 pause ${id}`);
   await followRemedy(cluster, 'tasks-failing', 'unpause', { ends: true });
@@ -56,14 +60,18 @@ test('a service that is left stopped, or scaled to 0', async (t) => {
 test('a run of a scheduled job that hangs', async (t) => {
   const cluster = await start(t, report('report'));
   const runs = new Set<string>();
-  cluster.programs.set('report', { step: (run) => [...runs.add(run.task.id)].indexOf(run.task.id) !== 1 && run.exit(0) });
+  cluster.programs.set('report', {
+    step: (run) => [...runs.add(run.task.id)].indexOf(run.task.id) !== 1 && run.exit(0),
+  });
   await followRemedy(cluster, 'job-late', 'service run', { ends: true });
 });
 
 test('a site whose program answers with errors', async (t) => {
   const cluster = await start(t, { web: site('web') });
   cluster.visited.add('shop.test');
-  cluster.programs.set('web', { respond: (run) => (run.log('the template is missing'), { status: 500, durationMs: 5 }) });
+  cluster.programs.set('web', {
+    respond: (run) => (run.log('the template is missing'), { status: 500, durationMs: 5 }),
+  });
   await followRemedy(cluster, 'domain-failing', 'service logs', { shows: /the template is missing/ });
 });
 
@@ -73,7 +81,8 @@ test('a site that fails a share of its requests', async (t) => {
   await cluster.wait(60_000);
   let count = 0;
   cluster.programs.set('web', {
-    respond: (run) => ((count += 1) % 4 > 0 ? { status: 200, durationMs: 5 } : (run.log('deadlock'), { status: 500, durationMs: 5 })),
+    respond: (run) =>
+      (count += 1) % 4 > 0 ? { status: 200, durationMs: 5 } : (run.log('deadlock'), { status: 500, durationMs: 5 }),
   });
   await followRemedy(cluster, 'requests-failing', 'service logs', { shows: /deadlock/ });
 });
@@ -83,15 +92,14 @@ test('a site that becomes slow', async (t) => {
   cluster.visited.add('shop.test');
   await cluster.wait(90_000);
   cluster.programs.set('web', { respond: () => ({ status: 200, durationMs: 3000 }) });
-  await followRemedy(cluster, 'requests-slow', 'service stats', { shows: /shop_web.*\d(\.\d+)?\s?s\b/ });
+  await followRemedy(cluster, 'requests-slow', 'service stats', { shows: /shop_web.* \/ \d{4}ms/ });
 });
 
-test("a site whose password's secret is removed from the stack", async (t) => {
-  const cluster = await start(t, { web: site('web') });
-  await cluster.tsctl('secret create users -', { stdin: 'ann:$2y$05$abcdefghijklmnopqrstuuabcdefghijklmnopqrstuvwxyz01234' });
-  await cluster.tsctl('service update --label-add tallship.domain.password=users shop_web');
-  await cluster.tsctl('secret rm users');
-  await followRemedy(cluster, 'domain-failing', 'ingress inspect', { shows: /users/ });
+test('a domain that stays with a renamed service, because its deploy has failed', async (t) => {
+  const cluster = await start(t, { old: site('web') });
+  cluster.programs.set('broken', { step: (run) => run.exit(1) });
+  await cluster.deploy({ services: { web: site('web'), worker: { image: 'broken' } } }, { flags: '--prune', code: 1 });
+  await followRemedy(cluster, 'domain-failing', 'ingress inspect', { shows: /shop_old/ });
 });
 
 test('a label that the ingress constraint needs, and that is taken from its node', async (t) => {

@@ -4,13 +4,17 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { followRemedy } from '../../remedies/follow-remedy.ts';
-import { database, on } from './compose.ts';
+import { database } from './compose.ts';
 import { Installation } from './installation.ts';
 
 const replicated = { 'tallship.copies': '2', 'tallship.copies.interval': '30s' };
 
 /** `db` runs on node2, and may run on node3. Its volume has the row `first`. */
-async function start(t: TestContext, labels: Readonly<Record<string, string>> = {}, db: object = {}): Promise<Installation> {
+async function start(
+  t: TestContext,
+  labels: Readonly<Record<string, string>> = {},
+  db: object = {},
+): Promise<Installation> {
   const cluster = await Installation.start(t, 3);
   await cluster.tsctl('node update --availability pause node3');
   await cluster.deploy(database({ deploy: { placement: { constraints: ['node.hostname!=node1'] } }, ...db }, labels));
@@ -41,7 +45,9 @@ test("a standby's pool that is full", async (t) => {
   const cluster = await start(t, replicated);
   cluster.host(3).pool?.fill(3_600_000);
   cluster.host(2).disk.rows.set('shop_data', ['first', 'second']);
-  await followRemedy(cluster, 'copy-late', 'volume ls', { check: ({ stdout, stderr }) => assert.match(stdout + stderr, /full|space/) });
+  await followRemedy(cluster, 'copy-late', 'volume ls', {
+    check: ({ stdout, stderr }) => assert.match(stdout + stderr, /full|space/),
+  });
 });
 
 test('an automatic failover in a cluster with one manager', async (t) => {
@@ -70,9 +76,7 @@ test('a move whose target loses its power', async (t) => {
 
 test('a move that holds the data for which a task waits', async (t) => {
   const cluster = await start(t);
-  cluster.host(2).onEffect = (_, effect) => {
-    if (effect.endsWith('signal') || effect.startsWith('stop ')) cluster.host(3).machine.processes.forEach((one) => (one.pausedUntilMs = Infinity));
-  };
+  cluster.host(3).disk.driver.slowness = 5000;
   await cluster.tsctl('volume move --detach shop_data node3');
   await followRemedy(cluster, 'tasks-failing', 'operation ls', { shows: /move .*shop_data/ });
 });
@@ -88,13 +92,19 @@ test('a task that leaves its anonymous volume on a drained node', async (t) => {
   await followRemedy(cluster, 'data-left-behind', 'volume backup', { check: hasSaved(cluster, 'order 17') });
 });
 
-test('members of a group that were placed before they became one', async (t) => {
+test('a member of a group that is restored beside another', async (t) => {
   const cluster = await Installation.start(t);
-  const file = (labels: object): object => {
-    const member = (name: string): object => ({ image: 'etcd', volumes: [`${name}:/data`], labels, deploy: on('node2') });
-    return { services: { one: member('one'), two: member('two') }, volumes: { one: {}, two: {} } };
-  };
-  await cluster.deploy(file({}));
-  await cluster.deploy(file({ 'tallship.member-of': 'etcd' }));
-  await followRemedy(cluster, 'members-share-host', 'stack status', { shows: /node2/ });
+  const member = (name: string): object => ({
+    image: 'etcd',
+    volumes: [`${name}:/data`],
+    labels: { 'tallship.member-of': 'etcd' },
+  });
+  await cluster.deploy({ services: { one: member('one'), two: member('two') }, volumes: { one: {}, two: {} } });
+  const lost = cluster.host(2).running()[0]?.serviceName ?? assert.fail();
+  await cluster.tsctl('backup configure s3:http://bucket.test/backups');
+  await cluster.tsctl('backup run');
+  cluster.host(2).powerOff();
+  await cluster.wait(60_000);
+  await cluster.tsctl(`backup restore --force --to node1 ${lost}`);
+  await followRemedy(cluster, 'members-share-host', 'stack status', { shows: /share node1/ });
 });

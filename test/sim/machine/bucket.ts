@@ -1,4 +1,4 @@
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import type { ByteStreams } from '../../../agent/host/index.ts';
 import { untilAborted } from '../../../proto/base/index.ts';
 import type { Files } from './disk.ts';
@@ -10,7 +10,7 @@ export interface BucketSnapshot {
   readonly hostname: string;
   readonly time: string;
   readonly tags: readonly string[];
-  /** A stream is one file without a name. */
+  /** A stream is one file without a name, with a character for each byte. */
   readonly files: Files;
 }
 
@@ -40,7 +40,7 @@ export async function runRestic(
   const command = new ResticCommand(args, streams);
   try {
     const output = await command.run(tree);
-    if (output !== '') await streams.write?.(Buffer.from(output));
+    if (output !== '') await streams.write?.(Buffer.from(output, args[0] === 'dump' ? 'latin1' : 'utf8'));
     return { code: 0, stderr: '' };
   } catch (error) {
     streams.signal.throwIfAborted();
@@ -82,7 +82,8 @@ class ResticCommand {
   async #backUp(tree: string): Promise<string> {
     const { disk, world } = this.#process.machine;
     const { input, signal } = this.#streams;
-    const files: [string, string][] = input === undefined ? [] : [['', await untilAborted(text(input), signal)]];
+    const files: [string, string][] =
+      input === undefined ? [] : [['', (await untilAborted(buffer(input), signal)).toString('latin1')]];
     for (const name of input === undefined ? disk.list(tree) : []) {
       await this.#work();
       files.push([name, disk.read(`${tree}/${name}`) ?? '']);

@@ -125,6 +125,7 @@ export async function open(path: string, flags: string | number = 'r', _mode?: n
 
 export async function writeFile(path: string, data: string | Uint8Array, options?: { flush?: boolean }): Promise<void> {
   const { disk } = await operate((one) => (options?.flush === true ? one.syncMs : one.quickMs));
+  if (disk.isFull) throw failure('ENOSPC', path);
   const inode = disk.create(path);
   inode.write(0, Buffer.from(data));
   if (options?.flush === true) inode.sync();
