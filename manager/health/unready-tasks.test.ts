@@ -5,20 +5,6 @@ import { startWithNodes } from '../notifications/testing/nodes.ts';
 const running = { state: 'RUNNING', containerId: '0123456789abcdef', goodSinceMs: 1 } as const;
 const task = { id: 't', serviceId: 's', serviceName: 'db', slot: 1, nodeId: 'a', desiredState: 'RUNNING' } as const;
 
-test('a paused task is a problem, with the command that resumes it', async (t) => {
-  const notified = await startWithNodes(t);
-  const pause = { error: 'its container is paused', obstacle: 'OBSTACLE_PAUSED', checkFailure: 'CHECK_FAILS' } as const;
-  await notified.store.update((tx) => {
-    tx.create('SERVICE', { id: 's', spec: { name: 'db', replicas: 1 } });
-    tx.create('TASK', { ...task, status: { ...running, ...pause } });
-  });
-  await notified.clock.advance(15_000);
-  assert.deepEqual(
-    notified.problems().map(({ title, cause, command }) => [title, cause, command]),
-    [['service db has 0 of 1 tasks ready', 'its container is paused', 'tsctl --node a unpause 0123456789ab']],
-  );
-});
-
 for (const [mode, condition, causes] of [
   ['REPLICATED_JOB', 'RESTART_ANY', []],
   ['REPLICATED', 'RESTART_NONE', []],

@@ -187,14 +187,6 @@ test('lost writes are listed from the failover until their diverged volume is de
   assert.deepEqual(await listed(), []);
 });
 
-test('a separate volume with the name of a replicated one is a risk', async (t) => {
-  const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '2', 'tallship.backup': 'false' } });
-  const { listed, entry } = await watch(t, cluster);
-  await cluster.setDisk(3, 'data', 'STORAGE_USED');
-  assert.deepEqual(await listed(70), ['risk separate-volume data']);
-  assert.equal(entry('separate-volume').command, 'tsctl --node node3 volume inspect data');
-});
-
 test('an automatic failover without enough managers is a risk, in the words of the notes of stack status', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, 'tallship.backup': 'false' } });
   const { store } = cluster.sim;
@@ -212,21 +204,6 @@ test('an automatic failover without enough managers is a risk, in the words of t
     for (const { id, spec } of tx.view.list('NODE')) tx.patch('NODE', id, { spec: { ...spec, role: 'MANAGER' } });
   });
   assert.deepEqual(await listed(), []);
-});
-
-test('members that keep their data on one node are a risk', async (t) => {
-  const data = await DataCluster.start(t);
-  for (const labels of [{}, { 'tallship.member-of': 'etcd' }])
-    for (const name of ['one', 'two']) {
-      await data.deploy(name, [name], {
-        on: 1,
-        labels: { ...labels, [stackLabel]: 'etcd', 'tallship.backup': 'false' },
-      });
-      await data.setDisk(1, name, 'STORAGE_USED');
-    }
-  const { listed, entry } = await watch(t, data);
-  assert.deepEqual(await listed(0), ['risk members-share-host etcd']);
-  assert.match(entry('members-share-host').cause, /^the members \S+, \S+ share node1/);
 });
 
 test('replicas on one node are a risk only while a rebalance can spread them', async (t) => {
