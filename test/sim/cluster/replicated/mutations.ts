@@ -81,8 +81,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a former owner is never cleaned up',
     seed: 3,
     file: 'manager/volumes/replication/jobs.ts',
-    find: '.filter(({ nodeId }) => isReady(nodeId, view))',
-    replace: ".filter(({ nodeId, action }) => isReady(nodeId, view) && action !== 'CLEANUP_KEEP_VOLUME')",
+    find: '.filter(({ nodeId }) => hasUsableDisks(nodeId, view))',
+    replace: ".filter(({ nodeId, action }) => hasUsableDisks(nodeId, view) && action !== 'CLEANUP_KEEP_VOLUME')",
   },
   {
     name: 'a backup of two volumes has no freeze',
