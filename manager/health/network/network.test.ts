@@ -308,7 +308,12 @@ test('a dead DNS server is one entry for all nodes, and the failed lookups stand
   assert.deepEqual(await report(100, failing), ['dns-server-down', 'lookups-failing']);
   await report(100, {});
   assert.deepEqual(lines(), []);
-  assert.equal(notified.payloads().filter(({ kind }) => kind === 'dns-server-down').length, 2);
+  // The incident ends only once the end of the failed lookups has held for its delay.
+  await report(30, {});
+  assert.deepEqual(
+    notified.payloads().map(({ event, kind }) => `${event} ${kind}`),
+    ['started dns-server-down', 'ended dns-server-down'],
+  );
 });
 
 test('a dead DNS server is a risk while no service needs it, and stays acknowledged', async (t) => {
