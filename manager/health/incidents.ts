@@ -123,5 +123,5 @@ function isNamedBy({ start }: Problem, { verdict }: FailingFinding): boolean {
 
 /** The other problems of a stored problem's incident. */
 export function membersOf(problems: Problems, { id, start }: Problem): Problem[] {
-  return [...problems.values().filter((other) => other.id !== id && other.start.problemId === start.problemId)];
+  return [...problems.values()].filter((other) => other.id !== id && other.start.problemId === start.problemId);
 }

@@ -57,7 +57,7 @@ export function acknowledge(tx: Transaction, finding: FailingFinding, { undo }: 
   if (!undo) {
     const known = stored ?? { ...problemOf(finding, startOf(tx, finding)), hasEnded: true };
     const occurrence = verdict.occurrence?.id ?? '';
-    return void tx.put('PROBLEM', { ...known, occurrence, acknowledgedWeight: weightOf(verdict.description) });
+    return tx.put('PROBLEM', { ...known, occurrence, acknowledgedWeight: weightOf(verdict.description) });
   }
   if (stored?.acknowledgedWeight === undefined) return;
   const { acknowledgedWeight: _acknowledgedWeight, ...rest } = stored;
