@@ -53,7 +53,7 @@ export interface DeploymentStatusInput {
   'isRemoval'?: (boolean);
   /**
    * True if the deploy, or the deploy before this stop, start or restart, was submitted with `rollback_on_failure`.
-   * The API sets this field, and it is never stored.
+   * Only `WatchDeployment` sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
   /**
@@ -66,7 +66,7 @@ export interface DeploymentStatusInput {
    */
   'checkpointRevision'?: (number);
   /**
-   * What to do after a failure, as the cluster is now. Only `WatchDeployment` sets this field, and it is never stored.
+   * What to do after a failure, as the cluster is now. The API sets this field, and it is never stored.
    */
   'nextSteps'?: (_tallship_v1_NextStepsInput);
   /**
@@ -119,7 +119,7 @@ export interface DeploymentStatus {
   'isRemoval'?: (boolean);
   /**
    * True if the deploy, or the deploy before this stop, start or restart, was submitted with `rollback_on_failure`.
-   * The API sets this field, and it is never stored.
+   * Only `WatchDeployment` sets this field, and it is never stored.
    */
   'needsWorkingRoutes'?: (boolean);
   /**
@@ -132,7 +132,7 @@ export interface DeploymentStatus {
    */
   'checkpointRevision'?: (number);
   /**
-   * What to do after a failure, as the cluster is now. Only `WatchDeployment` sets this field, and it is never stored.
+   * What to do after a failure, as the cluster is now. The API sets this field, and it is never stored.
    */
   'nextSteps'?: (_tallship_v1_NextSteps);
   /**
