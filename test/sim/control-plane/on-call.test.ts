@@ -478,7 +478,7 @@ for (const [name, error, command] of [
     const [deployment = assert.fail()] = cluster.store.view().list('DEPLOYMENT');
     const failure = decode(
       'DeploymentStatus',
-      encode('DeploymentStatus', { error: { message: 'late', serviceName: 'web' } }),
+      encode('DeploymentStatus', { error: { code: 'timeout', message: 'late', serviceName: 'web' } }),
     );
     const failed = { ...deployment.status, state: 'DEPLOYMENT_FAILED', error: failure.error ?? assert.fail() } as const;
     await cluster.store.update((tx) => tx.patch('DEPLOYMENT', deployment.id, { status: failed }));
