@@ -43,8 +43,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'the advice for a hung task stops the database',
     seed: 12,
     file: `${checks}/hang-advice.ts`,
-    find: "tsctl('service', 'update', '--force', name)",
-    replace: "tsctl('service', 'scale', `${stack}_db=0`)",
+    find: "suggest('service update', '--force', name)",
+    replace: "suggest('service scale', `${stack}_db=0`)",
   },
 ];
 
