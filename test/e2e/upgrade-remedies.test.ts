@@ -13,6 +13,8 @@ const [first, latest] = [releases[0], releases.at(-1) ?? assert.fail()];
 const skipLatest = await skipUpgrade(latest, ['sshd']);
 const skipFirst = await skipUpgrade(first, ['sshd', 'wg', 'wireguard-go']);
 
+const useContext = '$new context create lab ssh://root@h1; $new context use lab';
+
 interface Started {
   readonly cluster: Cluster;
   readonly onCall: OnCall;
@@ -23,13 +25,13 @@ async function start(t: TestContext, release: Release): Promise<Started> {
   const hosts = await openInstalledHosts('leftover', release, { hostCount: 2, managerCount: 1 });
   t.after(() => hosts.down());
   const client = async (script: string): Promise<string> => outputOf(script, await hosts.client(script));
-  await client('$new context create lab ssh://root@h1; $new context use lab');
   const onCall = onCallWith((command) => hosts.client(command.replace(/^tsctl/, '$new')));
   return { cluster: hosts.cluster, onCall, client };
 }
 
 test('a trial that has reached only one host', { skip: skipLatest }, async (t) => {
   const { onCall, client } = await start(t, latest);
+  await client(useContext);
   await client('$new machine upgrade --monitor 1s --trial root@h1');
   await followRemedy(onCall, 'upgrade-unfinished', 'machine upgrade', {
     check: ({ stderr }) => assert.match(stderr, /Finish it with/),
@@ -37,12 +39,18 @@ test('a trial that has reached only one host', { skip: skipLatest }, async (t) =
   await followRemedy(onCall, 'upgrade-unfinished', 'machine upgrade', { ends: true });
 });
 
-test('a host that still runs the first release, and a network that this release left unencrypted', { skip: skipFirst }, async (t) => {
-  const { cluster, onCall, client } = await start(t, first);
-  await onHost(cluster, 'h1', ['tsctl', 'network', 'create', '--driver', 'overlay', '--opt', 'encrypted', 'secret']);
-  await client('$new machine upgrade --monitor 1s root@h1');
-  // A new leader lists mixed versions at once, instead of after half an hour.
-  await killAgent(cluster, 'h1');
-  await followRemedy(onCall, 'versions-mixed', 'machine upgrade', { ends: true });
-  await followRemedy(onCall, 'network-unencrypted', 'cluster update', { ends: true });
-});
+test(
+  'a host that still runs the first release, and a network that this release left unencrypted',
+  { skip: skipFirst },
+  async (t) => {
+    const { cluster, onCall, client } = await start(t, first);
+    await onHost(cluster, 'h1', ['tsctl', 'network', 'create', '--driver', 'overlay', '--opt', 'encrypted', 'secret']);
+    await client('$new machine upgrade --monitor 1s root@h1');
+    // The first release cannot serve a context over SSH.
+    await client(useContext);
+    // A new leader lists mixed versions at once, instead of after half an hour.
+    await killAgent(cluster, 'h1');
+    await followRemedy(onCall, 'versions-mixed', 'machine upgrade', { ends: true });
+    await followRemedy(onCall, 'network-unencrypted', 'cluster update', { ends: true });
+  },
+);
