@@ -82,6 +82,7 @@ export class WorkerNode {
   readonly #managers: ManagerClients<'Dispatcher'>;
   #client: DispatcherClient | undefined;
   #handOver: Promise<void> | undefined;
+  #lastDescription: HelloInput['description'];
   #isExiting = false;
 
   constructor(options: WorkerNodeOptions) {
@@ -99,6 +100,7 @@ export class WorkerNode {
     this.session = new Session({
       ...options,
       hello: () => this.#hello(),
+      description: () => this.#description(),
       acknowledged: () => [...this.#networks.acknowledged(), ...(options.acknowledged?.() ?? [])],
       onMessage: (message, client) => this.#receive(message, client),
       onConnected: (client) => {
@@ -204,6 +206,17 @@ export class WorkerNode {
     return this.session.connected ? this.#client : undefined;
   }
 
+  /** Reports the conditions even if the host is too sick to read the rest of its description, such as without file descriptors. */
+  #description(): HelloInput['description'] {
+    try {
+      return this.#hello().description;
+    } catch (err) {
+      this.#options.log.warn({ err }, 'cannot describe the node; sending its last description with its conditions');
+      const ofManager = this.#lastDescription?.conditions?.filter(({ kind }) => kind === 'manager-down') ?? [];
+      return { ...this.#lastDescription, conditions: [...this.monitor.conditions, ...ofManager] };
+    }
+  }
+
   #hello(): HelloInput {
     const hello = {
       ...this.#options.hello(),
@@ -215,6 +228,7 @@ export class WorkerNode {
       storage: this.foundPaths.markIn(this.storage.inventory()),
       conditions: [...this.monitor.conditions, ...(hello.description?.conditions ?? [])],
     };
+    this.#lastDescription = description;
     return { ...hello, description, feeds: { digests: { ...hello.feeds?.digests, ...this.#networks.digests() } } };
   }
 

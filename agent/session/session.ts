@@ -25,6 +25,8 @@ export interface SessionPorts {
   /** Adds direct node-to-node transfers to the client. Without it, all data goes through the leader's tunnels. */
   readonly transferPort?: { wrap(client: DispatcherClient): DispatcherClient };
   readonly hello: () => HelloInput;
+  /** The description to send during a session. The default is that of `hello`. */
+  readonly description?: () => HelloInput['description'];
   /** Network versions that are programmed in this host's kernel. */
   readonly acknowledged: () => readonly NetworkVersionInput[];
   /** Called for every message in order, after the check for lost assignments. An exception ends the session, and a new one starts. */
@@ -215,7 +217,7 @@ export class Session {
     if (stream === undefined) return;
     while (this.#isDescriptionStale) {
       this.#isDescriptionStale = false;
-      await stream.write({ description: this.#ports.hello().description ?? {} });
+      await stream.write({ description: this.#ports.description?.() ?? this.#ports.hello().description ?? {} });
     }
     if (this.#stream !== stream) return;
     const reports = [...this.#reports].map(([taskId, status]) => ({ taskId, status }));

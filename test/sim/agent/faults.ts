@@ -9,6 +9,11 @@ export class HostFaults {
   readonly #errors = new Map<HostPart, string>();
   readonly #hangs = new Map<HostPart, PromiseWithResolvers<void>>();
 
+  /** Throws while the runtime's error says that no file can be opened. */
+  openFile(): void {
+    if (this.#errors.get('runtime') === 'EMFILE') throw new AppError('internal', 'too many open files');
+  }
+
   break(part: HostPart, error: string): void {
     this.#errors.set(part, error);
   }

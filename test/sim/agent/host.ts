@@ -308,11 +308,14 @@ export class SimulatedHost {
       credentials: () => ({ certificate: '', key: '', root: '' }),
       publish: () => false,
       hostTests: () => this.faults.tests(),
-      hello: () => ({
-        address,
-        vtepAddress: address,
-        description: { ...description, ...extension?.describe(), capabilities: this.capabilities },
-      }),
+      hello: () => (
+        this.faults.openFile(),
+        {
+          address,
+          vtepAddress: address,
+          description: { ...description, ...extension?.describe(), capabilities: this.capabilities },
+        }
+      ),
       acknowledged: () => extension?.acknowledged?.() ?? [],
       // The leader no longer waits for a node that it has told to remove a network.
       onMessage: (message, client) => {

@@ -72,6 +72,15 @@ test('an update goes around a host whose runtime hangs, and the task that hung t
   assert.deepEqual(cluster.nodesOf('web'), nodes);
 });
 
+test('a host that can open no file still reports its condition', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const notified = await watch(t, cluster);
+  cluster.agent(1).faults.break('runtime', 'EMFILE');
+  await notified.expectListed(16_000, ['host-sick node1']);
+  cluster.agent(1).faults.repair();
+  await notified.expectListed(15_000, []);
+});
+
 test('a condition outlasts a restart of the agent without a gap', async (t) => {
   const cluster = await DataCluster.start(t);
   const notified = await watch(t, cluster);
