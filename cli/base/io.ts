@@ -57,9 +57,17 @@ const footers = new WeakMap<NodeJS.WritableStream, readonly string[]>();
 export function setFooter({ stderr }: Io, lines: readonly string[]): void {
   // Count the rows now, because a terminal folds its lines again when it is resized.
   const rows = countRows(footers.get(stderr) ?? [], columnsOf(stderr));
-  const text = (rows === 0 ? '' : `\u001B[${rows}A\r\u001B[J`) + lines.map((line) => `${line}\n`).join('');
+  const text = eraseRows(rows) + lines.map((line) => `${line}\n`).join('');
   if (text !== '') stderr.write(text);
   footers.set(stderr, lines);
+}
+
+/**
+ * The control sequence that erases the rows above the cursor, and leaves the cursor on the first of them. It erases them one by one, because
+ * tmux copies the screen to its history when everything from the first row on is erased at once.
+ */
+function eraseRows(count: number): string {
+  return count === 0 ? '' : `\r\u001B[K${'\u001B[1A\u001B[K'.repeat(count)}`;
 }
 
 function writeAboveFooter(io: Io, stream: NodeJS.WritableStream, text: string): void {

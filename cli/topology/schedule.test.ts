@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Io } from '../base/io.ts';
+import { replayScreen } from '../testing/screen.ts';
 import { concurrentTests, Schedule } from './schedule.ts';
 
 const items = Array.from({ length: 30 }, (_, index) => index);
@@ -44,6 +45,6 @@ test('a terminal shows the progress of each step until the end, and a pipe gets 
   const output = await progressOn({ isTTY: true, columns: 80 });
   assert.match(output, /reading nodes: 0 of 2\n.*reading nodes: 1 of 2\n.*2 of 2\n.*testing node paths: 1 of 1\n/s);
   assert.doesNotMatch(output, /policies/);
-  assert.ok(output.endsWith('\u001B[2A\r\u001B[J'));
+  assert.deepEqual(replayScreen(output, 80, 24), []);
   assert.equal(await progressOn({}), '');
 });
