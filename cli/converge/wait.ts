@@ -231,6 +231,7 @@ class Outcome {
   #summary = '';
   #monitoredUntilMs = 0;
   #isConverged = false;
+  #isSettling = false;
   #isUnplaced = false;
   #stalled: { readonly code: 'timeout' | 'failedPrecondition'; readonly prefix: string } | undefined;
   /** The crash whose watch ends last, and when that is on this machine's clock. */
@@ -291,8 +292,10 @@ class Outcome {
     }
     const summary = open.map(({ text }) => text).join('; ');
     const isExtended = open.length === 0 && monitor.untilMs > this.#monitoredUntilMs;
+    const hasJustSettled = open.length === 0 && settleMs <= 0 && this.#isSettling;
+    this.#isSettling = settleMs > 0;
     // Keep the running timer if the state has not changed since it was set.
-    if (summary === this.#summary && !isExtended && this.#cancelTimer !== undefined) return;
+    if (summary === this.#summary && !isExtended && !hasJustSettled && this.#cancelTimer !== undefined) return;
     this.#summary = summary;
     this.#isConverged = open.length === 0;
     this.#monitoredUntilMs = monitor.untilMs;

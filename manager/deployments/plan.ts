@@ -221,17 +221,8 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
     const isReported = down === undefined || moment.proxies().every(hasReported);
     if (!isReported && nowMs < reportedMs) return poll;
-    if (
-      down !== undefined &&
-      nowMs < untilMs + recoveryMs &&
-      awaitsVerdict(
-        tasksOf(
-          view,
-          all.map(({ condition }) => condition),
-        ),
-        moment.proxies(),
-      )
-    )
+    const assessed = all.map(({ condition }) => condition);
+    if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, assessed), moment.proxies()))
       return poll;
     const isRollback = deployment.status.rollback !== undefined;
     // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script

@@ -100,7 +100,8 @@ export async function timeReleases(
 /** Counts the requests that fail on each way to a service, while it is updated, rolled back and scaled in both orders of an update. */
 export async function countFailedRequests(system: System, { rounds, monitorSeconds }: Settings): Promise<void> {
   const stack = 'busy';
-  const loop = 'while sleep 0.05; do timeout 5 wget -qO /dev/null http://web/ 2>/dev/null && echo 200 || echo 000; done';
+  const loop =
+    'while sleep 0.05; do timeout 5 wget -qO /dev/null http://web/ 2>/dev/null && echo 200 || echo 000; done';
   const client = { image: boxImage, init: true, command: ['sh', '-c', loop], deploy: { mode: 'global' } };
   const deploy = (release: number, order: string, others: object = { client }): Promise<number> => {
     const web = { ...site(stack, release, { order, monitor: `${monitorSeconds}s` }), ports: [`${port}:80`] };

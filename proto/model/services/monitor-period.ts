@@ -34,9 +34,10 @@ export function monitoredUntil(service: Service, tasks: readonly Task[], sinceMs
 
 /**
  * Since when none of the wanted tasks has started, become ready or ended, or `sinceMs` if that is later. A wait for tasks to settle counts
- * from then, so that it overlaps the monitor period of their update.
+ * from then, so that it overlaps the monitor period of their update. The result is Infinity while another task is still stopping.
  */
 export function unchangedSince(tasks: readonly Task[], sinceMs: number): number {
+  if (tasks.some((task) => !isWanted(task) && task.status.state === 'RUNNING')) return Infinity;
   return tasks
     .filter(isWanted)
     .reduce((latest, { status }) => Math.max(latest, status.atMs, status.goodSinceMs), sinceMs);

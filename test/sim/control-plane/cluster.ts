@@ -70,8 +70,9 @@ export class SimulatedCluster {
   readonly agents: readonly SimulatedHost[];
   readonly replicas: FakeReplicas;
   readonly store: Store;
-  /** Delivers a node's statistics to the leader. */
+  /** Tells the leader that the result of `proxies` has changed. */
   readonly proxyChanges = new Notifier();
+  /** Delivers a node's statistics to the leader. */
   readonly stats = new Notifier<NodeReport>();
   /** Decides what becomes of containers; they run on unless a test says otherwise. */
   fate: (task: Task) => TaskState = () => 'RUNNING';

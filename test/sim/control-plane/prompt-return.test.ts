@@ -38,6 +38,29 @@ describe('a command returns when its last task has been watched', () => {
     });
 });
 
+describe('a release that lowers the replicas', () => {
+  it('returns when the surplus tasks have stopped', async (t) => {
+    const { cluster, tsctl, stop } = await startCliCluster(formatVersion);
+    t.after(stop);
+    const deploy = 'stack deploy --no-resolve-image -c - shop';
+    for (const [line, image, replicas] of [
+      [deploy, 'v1', 3],
+      [deploy, 'v2', 2],
+      ['service update --no-resolve-image --image v3 --replicas 1 shop_web', 'v3', 1],
+    ] as const) {
+      const { code, err } = await tsctl(line, { services: { web: { image, deploy: { replicas } } } });
+      assert.equal(code, 0, err);
+      const running = cluster.agents.flatMap((agent) => agent.running());
+      assert.deepEqual(
+        running.map(({ spec }) => spec.container.image),
+        Array(replicas).fill(image),
+      );
+      const completedAtMs = cluster.store.view().byName('SERVICE', 'shop_web')?.update.completedAtMs ?? 0;
+      if (image !== 'v1') assert.ok(cluster.clock.now() - completedAtMs < 1500, line);
+    }
+  });
+});
+
 describe('an update that waits for the probe of a new task', () => {
   it('goes on when a proxy reports the result', async (t) => {
     const { stack, clock, images } = await start(t, site('v1', {}, { replicas: 2 }));
