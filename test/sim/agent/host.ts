@@ -308,14 +308,14 @@ export class SimulatedHost {
       credentials: () => ({ certificate: '', key: '', root: '' }),
       publish: () => false,
       hostTests: () => this.faults.tests(),
-      hello: () => (
-        this.faults.openFile(),
-        {
+      hello: () => {
+        this.faults.openFile();
+        return {
           address,
           vtepAddress: address,
           description: { ...description, ...extension?.describe(), capabilities: this.capabilities },
-        }
-      ),
+        };
+      },
       acknowledged: () => extension?.acknowledged?.() ?? [],
       // The leader no longer waits for a node that it has told to remove a network.
       onMessage: (message, client) => {
