@@ -1,6 +1,7 @@
 import { timeoutSignal } from '../../proto/base/clock.ts';
 import { tsctl } from '../../proto/base/text/command-line.ts';
 import type { Task } from '../../proto/model/index.ts';
+import { describeDeployCause } from '../../proto/model/stacks/deployment.ts';
 import { AppError, toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
 import { note, noteUnwrapped, type Io } from '../base/io.ts';
 import type { Control } from '../client/control.ts';
@@ -51,7 +52,7 @@ export function withEnding(error: unknown, ending: Ending): RolloutError {
 
 export function printEnding(io: Io, { log, deploy, repairs = [], next }: Ending): void {
   printLog(io, log);
-  if (deploy !== undefined) note(io, `cause of the failed deploy: ${deploy.message}`);
+  if (deploy !== undefined) note(io, describeDeployCause(deploy.message));
   printLog(io, deploy?.log);
   for (const repair of repairs) note(io, repair);
   if (next !== undefined) note(io, next);

@@ -1,6 +1,5 @@
 import type { DeployedService } from '../../proto/gen/tallship/v1/DeployedService.ts';
 import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
-import type { DeploymentState } from '../../proto/gen/tallship/v1/DeploymentState.ts';
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { RestoreItem } from '../../proto/gen/tallship/v1/RestoreItem.ts';
@@ -10,6 +9,7 @@ import { deploymentFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { isEqual, type Deployment, type Service } from '../../proto/model/index.ts';
 import { isRolledBack } from '../../proto/model/services/convergence.ts';
 import { describeRollbackHazard } from '../../proto/model/services/rollback-hazard.ts';
+import { isAutomaticRollback, isRelease, isRollback, kindOf, phaseOf } from '../../proto/model/stacks/deployment.ts';
 import { listChanges, planLines, stoppedWarnings } from '../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
@@ -36,6 +36,7 @@ import { heldRoutes } from './routes.ts';
 import { keepsScale } from '../../proto/model/stacks/kept-scale.ts';
 import { changesOfStep, completeStep, exitedTasks, isRunningCheck, rollbackSteps } from './steps.ts';
 import { namesIn, storedStack } from './stored-stack.ts';
+import { ended, recovering, rollingBack, withFailure, withWayBack, type Ending } from './transitions.ts';
 import {
   isBackAt,
   lastWorkingOf,
@@ -113,7 +114,7 @@ export class DeploymentUpdate {
       case 'superseded':
         return this.#giveWay(decision.name, decision.message);
       case 'finish':
-        return this.#end('DEPLOYMENT_SUCCEEDED');
+        return this.#end('done');
     }
   }
 
@@ -129,7 +130,7 @@ export class DeploymentUpdate {
     const history =
       isWriting && !isStackRecorded ? this.#record('unverified', errorOf('conflict', message), keep) : undefined;
     // A deployment that was already judged healthy counts as a success, because only the removal of leftovers remained.
-    if (recorded === 'healthy' && !isDown) this.#end('DEPLOYMENT_SUCCEEDED');
+    if (recorded === 'healthy' && !isDown) this.#end('done');
     else this.#abandon(message);
     return history;
   }
@@ -152,7 +153,7 @@ export class DeploymentUpdate {
       targetRevision: revision,
       hasRouteDown: false,
     });
-    this.#setStatus({ rollback: { revision, restored: false, plan: [] } });
+    this.#setStatus(rollingBack(this.#deployment, revision));
     this.#warn(dataPlan.warnings);
     try {
       const conflict = versionConflictOf(view, target, withData) ?? copyConflictOf(view, target, withData);
@@ -203,9 +204,9 @@ export class DeploymentUpdate {
       return void this.#record(step.status);
     }
     if (step.action === 'STEP_REMOVE') return this.#report(removeObjects(this.#tx, this.#writer, step.ids));
-    const { recorded, pausedIds } = this.#deployment;
+    const { pausedIds } = this.#deployment;
     // In a deploy or a rollback, a stop is a pause for STEP_REPLACE_DATA. A service that the user has stopped stays stopped after it.
-    const isPause = recorded !== 'exempt';
+    const isPause = isRelease(this.#deployment);
     if (step.action === 'STEP_STOP') {
       const running = step.ids.filter((id) => this.#tx.get('SERVICE', id)?.stopped !== true);
       if (isPause) this.#set({ pausedIds: [...pausedIds, ...running] });
@@ -300,7 +301,7 @@ export class DeploymentUpdate {
       progress: [],
     });
     // Show the rollback's changes only for a requested rollback. After a failed deploy, the status keeps the changes that failed.
-    if (status.error === undefined) this.#setStatus({ changes: changesFor(plan, true) });
+    if (kindOf(this.#deployment) === 'KIND_ROLLBACK') this.#setStatus({ changes: changesFor(plan, true) });
     this.#warn(warnings);
   }
 
@@ -312,13 +313,14 @@ export class DeploymentUpdate {
 
   #record(status: string, error?: DeploymentError, keep = 0, ownSpecs: readonly ServiceSpec[] = []): Revision[] {
     const { targetRevision: restored, optionalServices, options, recorded, steps, status: own } = this.#deployment;
+    const isAutomatic = isAutomaticRollback(this.#deployment);
     const isUnproven = status === 'healthy' && this.#deployment.hasRouteDown;
     const awaitsUnchanged = status === 'healthy' && !isUnproven && steps.some(isRunningCheck);
     const request = {
       stack: own.stack,
-      action: restored === 0 ? 'deploy' : 'rollback',
+      action: isRollback(this.#deployment) ? 'rollback' : 'deploy',
       // An automatic rollback gets no message, because the user's message describes the failed deploy.
-      message: restored !== 0 && own.error !== undefined ? '' : options.message,
+      message: isAutomatic ? '' : options.message,
       status: awaitsUnchanged || isUnproven ? 'unverified' : status,
       error: error?.message ?? '',
       restored,
@@ -330,7 +332,7 @@ export class DeploymentUpdate {
       ownSpecs,
       fault: status !== 'failed' && this.#deployment.hasRouteDown ? routesUnproven : error?.fault,
       // An automatic rollback begins long after its deployment.
-      ...((restored === 0 || own.error === undefined) && { startedAtMs: this.#deployment.createdAtMs }),
+      ...(!isAutomatic && { startedAtMs: this.#deployment.createdAtMs }),
       amends: recorded === 'unverified' ? own.revision : 0,
       hasNewData: needsOwnRevision(this.#deployment),
       isEarly:
@@ -357,11 +359,11 @@ export class DeploymentUpdate {
 
   /** Applies the `failure_action` of a service whose new tasks have crashed after the orchestrator had completed its update. */
   #failCompletedUpdate(id: string, error: DeploymentError): void {
-    const { options, status, startVersion, recorded } = this.#deployment;
+    const { options, startVersion, recorded } = this.#deployment;
     const service = this.#tx.get('SERVICE', id);
     if (service?.update.state !== 'UPDATE_COMPLETED' || service.specVersion <= startVersion) return;
     // Once the revision is recorded as healthy, the services that the old version needs may be gone.
-    if (recorded === 'healthy' || recorded === 'exempt' || status.rollback !== undefined) return;
+    if (recorded === 'healthy' || !isRelease(this.#deployment) || isRollback(this.#deployment)) return;
     const { failureAction } = service.spec.update;
     if (failureAction === 'FAILURE_ROLLBACK') return this.#followFailureAction(id, error);
     if (failureAction === 'FAILURE_CONTINUE' || options.rollbackOnFailure) return;
@@ -378,7 +380,7 @@ export class DeploymentUpdate {
     const { options, status, startVersion } = this.#deployment;
     const service = this.#tx.get('SERVICE', id);
     if (service?.spec.update.failureAction !== 'FAILURE_ROLLBACK' || service.specVersion <= startVersion) return;
-    if (options.rollbackOnFailure || status.rollback !== undefined) return;
+    if (options.rollbackOnFailure || isRollback(this.#deployment)) return;
     const update = {
       state: 'ROLLING_BACK',
       message: `update failed, rolling back: ${error.message}`,
@@ -427,25 +429,26 @@ export class DeploymentUpdate {
   #halt(error: DeploymentError): void {
     this.#setError(error);
     this.#record('unverified', error);
-    this.#end('DEPLOYMENT_FAILED');
+    this.#end('failed');
   }
 
   #fail(error: DeploymentError, isUnchanged = false): void {
     const { options, recorded, status, steps, hasReplacedData = false } = this.#deployment;
     const { view } = this.#tx;
-    if (this.#isRecovering()) {
+    const phase = phaseOf(this.#deployment);
+    if (phase === 'PHASE_RECOVERING') {
       this.#warn([`the old version has not started again: ${error.message}`]);
-      return this.#end('DEPLOYMENT_FAILED');
+      return this.#end('failed');
     }
     this.#setError(error);
-    if (status.rollback !== undefined) this.#adviseCheckpoint(revisionAfterRollback(view, this.#deployment));
+    if (phase === 'PHASE_ROLLING_BACK') this.#adviseCheckpoint(revisionAfterRollback(view, this.#deployment));
     else if (steps[0]?.action === 'STEP_CHECKPOINT' || steps.some(({ dataChange }) => dataChange !== undefined))
       return this.#recover();
-    const isRecorded = recorded === 'healthy' || recorded === 'exempt' || isRunningCheck(steps[0]);
+    const isRecorded = recorded === 'healthy' || !isRelease(this.#deployment) || isRunningCheck(steps[0]);
     const hasSameSpecs = isUnchanged || status.rollback?.restored === false;
-    if ((isRecorded || hasSameSpecs) && !needsOwnRevision(this.#deployment)) return this.#end('DEPLOYMENT_FAILED');
+    if ((isRecorded || hasSameSpecs) && !needsOwnRevision(this.#deployment)) return this.#end('failed');
     const working = lastWorkingOf(this.#record('failed', error));
-    if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');
+    if (phase === 'PHASE_ROLLING_BACK') return this.#end('failed');
     this.#warn(unreadableDatabases(view, status.stack).filter((one) => !status.warnings.includes(one)));
     const rollsBack = options.rollbackOnFailure && !hasReplacedData;
     const upgraded = working === undefined || rollsBack || hasReplacedData ? [] : upgradedDatabases(view, working);
@@ -455,22 +458,22 @@ export class DeploymentUpdate {
       upgraded.length === 0 &&
       !hasReplacedData &&
       !isBackAt(this.#tx, this.#deployment, working);
-    this.#setStatus({ workingRevision: isPlain ? working.summary.revision : 0 });
+    if (isPlain) this.#setStatus(withWayBack(this.#deployment, { revision: working.summary.revision }));
     if (options.rollbackOnFailure && hasReplacedData)
       this.#warn([`stack ${status.stack} is not rolled back, because that would discard the writes to its new data`]);
     this.#adviseCheckpoint(working);
-    if (!rollsBack) return this.#end('DEPLOYMENT_FAILED');
+    if (!rollsBack) return this.#end('failed');
     if (working !== undefined) {
       this.#warn(warningsOfPlainRollback(view, this.#deployment, working));
       return this.beginRollback(working);
     }
     this.#warn([`stack ${status.stack} has no earlier revision that worked; it is left as it is`]);
-    this.#end('DEPLOYMENT_FAILED');
+    this.#end('failed');
   }
 
   #adviseCheckpoint(target: Revision | undefined): void {
     if (target === undefined || !needsCheckpoint(this.#tx.view, this.#deployment, target)) return;
-    this.#setStatus({ checkpointRevision: target.summary.revision });
+    this.#setStatus(withWayBack(this.#deployment, { checkpointRevision: target.summary.revision }));
     this.#warn(earlierFailureWarnings(this.#tx.view, target));
   }
 
@@ -478,15 +481,10 @@ export class DeploymentUpdate {
   #recover(): void {
     const { pausedIds } = this.#deployment;
     const services = performLifecycle(this.#tx, completeStep({ action: 'STEP_START', ids: pausedIds }));
-    if (services.length === 0) return this.#end('DEPLOYMENT_FAILED');
+    if (services.length === 0) return this.#end('failed');
     this.#expect(services);
     const wait = completeStep({ action: 'STEP_WAIT', conditions: services.map(({ spec: { name } }) => ({ name })) });
-    this.#set({ steps: [wait], stepStartedAtMs: this.#tx.nowMs });
-  }
-
-  #isRecovering(): boolean {
-    const { pausedIds, status, hasReplacedData = false } = this.#deployment;
-    return pausedIds.length > 0 && !hasReplacedData && status.rollback === undefined && status.error !== undefined;
+    this.#set({ steps: [wait], stepStartedAtMs: this.#tx.nowMs, status: recovering(this.#deployment) });
   }
 
   /**
@@ -501,14 +499,14 @@ export class DeploymentUpdate {
       needsOwnRevision(this.#deployment) || services.some(({ specVersion }) => specVersion > startVersion);
     const ownSpecs = services.map(({ spec }) => spec);
     if (hasWritten || recorded === 'unverified') this.#record('unverified', errorOf('conflict', message), 0, ownSpecs);
-    if (status.rollback !== undefined) return this.#abandon(message);
+    if (isRollback(this.#deployment)) return this.#abandon(message);
     if (!hasWritten)
       return this.#abandon(`${message}; the deploy was cancelled before it changed a service; deploy again`);
     this.#set(sinceVersion5(this.#tx.view, { blamedServices: this.#unreached() }));
     const outcome = `the deploy was cancelled${options.rollbackOnFailure ? ' and not rolled back' : ''}`;
     const text = `${message}; ${outcome}, so the stack may be partly updated`;
     this.#setError({ ...errorOf('conflict', text), serviceName: name });
-    this.#end('DEPLOYMENT_SUPERSEDED');
+    this.#end('interrupted');
   }
 
   /** The names of the services that the remaining steps would have changed, started or removed. */
@@ -525,31 +523,28 @@ export class DeploymentUpdate {
   /** Ends the deployment as superseded. Nothing is rolled back, because that would also undo the change that superseded it. */
   #abandon(message: string): void {
     this.#setError(errorOf('conflict', message));
-    this.#end('DEPLOYMENT_SUPERSEDED');
+    this.#end('superseded');
   }
 
   #setError(error: DeploymentError): void {
-    const { rollback } = this.#deployment.status;
-    this.#setStatus(rollback === undefined ? { error } : { rollback: { ...rollback, error } });
+    this.#setStatus(withFailure(this.#deployment, error));
   }
 
   #next(): void {
     this.#set({ steps: this.#deployment.steps.slice(1), stepStartedAtMs: this.#tx.nowMs });
-    if (this.#deployment.steps.length === 0)
-      this.#end(this.#isRecovering() ? 'DEPLOYMENT_FAILED' : 'DEPLOYMENT_SUCCEEDED');
+    if (this.#deployment.steps.length === 0) this.#end('done');
   }
 
-  #end(state: DeploymentState): void {
+  #end(ending: Ending): void {
     const { recorded, status } = this.#deployment;
-    if (recorded === 'healthy' && status.rollback === undefined)
+    if (recorded === 'healthy' && !isRollback(this.#deployment))
       this.#writer.conclude(this.#tx, status.stack, status.revision, status.error);
-    if (status.isRemoval && state === 'DEPLOYMENT_SUCCEEDED') {
+    if (kindOf(this.#deployment) === 'KIND_REMOVAL' && ending === 'done') {
       forgetPreview(this.#tx, status);
       this.#warn(keptVariablesWarnings(this.#tx, status.stack));
     }
     for (const id of this.#deployment.pausedIds) resume(this.#tx, id);
-    this.#set({ steps: [], services: [], pausedIds: [] });
-    this.#setStatus({ state });
+    this.#set({ steps: [], services: [], pausedIds: [], status: ended(this.#deployment, ending) });
   }
 
   #report(results: readonly string[]): void {

@@ -2,6 +2,7 @@
 import type { Deployment, Service } from '../../proto/model/index.ts';
 import { judge } from '../../proto/model/services/convergence.ts';
 import { crashHold, hasCrashed } from '../../proto/model/services/release-crashes.ts';
+import { isRelease } from '../../proto/model/stacks/deployment.ts';
 import type { View } from '../store/index.ts';
 import type { Assessment } from './progress.ts';
 import { isRunningCheck } from './steps.ts';
@@ -47,10 +48,10 @@ function verifiedNames({ steps: [step] }: Deployment): string[] {
 
 /** The required services that the current step verifies, or that the deployment has written. */
 function watchedServices(view: View, deployment: Deployment): Service[] {
-  const { status, startVersion, version, recorded, optionalServices } = deployment;
+  const { status, startVersion, version, optionalServices } = deployment;
   const verified = verifiedNames(deployment);
   const isWritten = ({ specVersion }: Service): boolean =>
-    recorded !== 'exempt' && specVersion > startVersion && specVersion <= version;
+    isRelease(deployment) && specVersion > startVersion && specVersion <= version;
   return view
     .lookup('SERVICE', 'stack', status.stack)
     .filter(({ spec, removing }) => !removing && !optionalServices.includes(spec.name))

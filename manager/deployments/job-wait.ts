@@ -3,6 +3,7 @@ import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isJob, optionsOf, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
+import { isRelease } from '../../proto/model/stacks/deployment.ts';
 import { restoredSpec } from '../../proto/model/stacks/kept-scale.ts';
 import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
@@ -42,7 +43,7 @@ interface Effects {
 export function awaitedJob(view: View, deployment: Deployment): Task | undefined {
   const { steps, status, startVersion } = deployment;
   const { action = '' } = { ...steps[0] };
-  if (action === 'STEP_STOP' && deployment.recorded !== 'exempt') {
+  if (action === 'STEP_STOP' && isRelease(deployment)) {
     const ids = steps.flatMap((step) => (step.action === 'STEP_STOP' ? step.ids : []));
     const stopping = jobBlockingStop(
       view,

@@ -7,6 +7,7 @@ import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts
 import { startWaitPrefix, stuckMs, updateWarning } from '../../proto/model/services/convergence.ts';
 import { monitoredUntil, monitorMsDefault, unchangedSince } from '../../proto/model/services/monitor-period.ts';
 import { hasCrashed } from '../../proto/model/services/release-crashes.ts';
+import { isAutomaticRollback, isRelease, isRollback, kindOf } from '../../proto/model/stacks/deployment.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
@@ -128,8 +129,8 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
  * only by being slower than that timeout.
  */
 function waitForJob(deployment: Deployment, job: Task, { nowMs, leaderSinceMs }: Moment): Decision {
-  const { status, services, startVersion } = deployment;
-  const untilMs = status.error === undefined ? deadlineOf(deployment, leaderSinceMs) : nowMs + defaultTimeoutMs;
+  const { services, startVersion } = deployment;
+  const untilMs = isAutomaticRollback(deployment) ? nowMs + defaultTimeoutMs : deadlineOf(deployment, leaderSinceMs);
   if (nowMs < untilMs) return { type: 'wait', untilMs, stable: { key: '', sinceMs: nowMs } };
   return {
     type: 'fail',
@@ -224,12 +225,11 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     const assessed = all.map(({ condition }) => condition);
     if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, assessed), moment.proxies()))
       return poll;
-    const isRollback = deployment.status.rollback !== undefined;
     // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
     // may deploy an app that works only after a later step.
     const isStrict =
       deployment.options.rollbackOnFailure &&
-      !isRollback &&
+      !isRollback(deployment) &&
       !deployment.steps.some(({ action }) => action === 'STEP_APPLY' || action === 'STEP_START');
     const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
     const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
@@ -247,7 +247,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     }
     const isLastVerification = deployment.steps.findLast((one) => verifiesSpecs(deployment, one)) === step;
     const first =
-      isLastVerification && !isRollback && moment.requests !== undefined
+      isLastVerification && !isRollback(deployment) && moment.requests !== undefined
         ? assessFirstRequests(view, deployment, all, moment.requests, nowMs)
         : undefined;
     if (first?.isSampling && nowMs < stable.sinceMs + twoReportsMs) return poll;
@@ -261,7 +261,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
         ...(verifiesSpecs(deployment, step) ? updateWarnings(view, deployment) : []),
         ...(first?.warnings ?? []),
         // After a deploy, the client lists the routes that are down.
-        ...(isRollback ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
+        ...(isRollback(deployment) ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
       ],
     };
   }
@@ -305,9 +305,9 @@ function tasksOf(view: View, conditions: DeploymentStep['conditions']): Task[] {
   return conditions.flatMap(({ name }) => view.tasksOfService(view.byName('SERVICE', name)?.id ?? ''));
 }
 
-function verifiesSpecs({ recorded }: Deployment, step: DeploymentStep): boolean {
+function verifiesSpecs(deployment: Deployment, step: DeploymentStep): boolean {
   const isVerifying = step.settleMs > 0 || step.conditions.some(({ unchanged }) => unchanged);
-  return isVerifying && recorded !== 'exempt' && !isRunningCheck(step);
+  return isVerifying && isRelease(deployment) && !isRunningCheck(step);
 }
 
 /**
@@ -316,7 +316,7 @@ function verifiesSpecs({ recorded }: Deployment, step: DeploymentStep): boolean 
  */
 function monitorEndOf(view: View, deployment: Deployment, step: DeploymentStep, all: readonly Assessment[]): number {
   // A restart has wait steps between its batches too. Only its last step monitors tasks.
-  const isIntermediate = deployment.recorded === 'exempt' && deployment.steps.length > 1;
+  const isIntermediate = !isRelease(deployment) && deployment.steps.length > 1;
   if (step.settleMs === 0 || isIntermediate || isRunningCheck(step)) return 0;
   return all
     .flatMap(({ condition }) => (condition.unchanged ? [] : (view.byName('SERVICE', condition.name) ?? [])))
@@ -367,8 +367,8 @@ function giveUp(
 }
 
 /** Adds to the problem of an unplaced service that its update outlasts the deploy, unless a rollback is going to replace that update. */
-function withOutlook(view: View, { options, status, recorded }: Deployment, one: Assessment): Assessment {
-  const isPlainDeploy = !options.rollbackOnFailure && status.rollback === undefined && recorded !== 'exempt';
+function withOutlook(view: View, deployment: Deployment, one: Assessment): Assessment {
+  const isPlainDeploy = kindOf(deployment) === 'KIND_DEPLOY' && !deployment.options.rollbackOnFailure;
   const isUpdating = view.byName('SERVICE', one.condition.name)?.update.state === 'UPDATING';
   return isPlainDeploy && isUpdating
     ? { ...one, problem: `${one.problem}; the update continues when a node can take the task` }

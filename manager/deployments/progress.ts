@@ -24,6 +24,7 @@ import {
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
+import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
 import { withUnallocated } from '../allocator/index.ts';
 import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
@@ -119,7 +120,7 @@ function describeDataWork(view: View, deployment: Deployment): string | undefine
   if (view.get('RESTORE', restoreIdOf(deployment))?.status.phase === 'RESTORE_STOPPED') return 'replacing the data';
   if (change.upgrades.length > 0)
     return `dumping and loading ${change.upgrades.map(({ to }) => to.spec.name).join(', ')}`;
-  return deployment.targetRevision === 0 ? 'copying the data' : 'reading the checkpoint';
+  return isRollback(deployment) ? 'reading the checkpoint' : 'copying the data';
 }
 
 function assessOne(view: View, deployment: Deployment, condition: WaitCondition): Assessment {
@@ -138,7 +139,7 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
     case 'UNTIL_PORTS_RELEASED':
       return simple(condition, hasReleasedPorts(view, id), ['releasing its ports', 'ports released']);
     case 'UNTIL_STOPPED': {
-      if (deployment.recorded === 'exempt') return assessStop(view, condition);
+      if (!isRelease(deployment)) return assessStop(view, condition);
       const running = view.tasksOfService(id).find((task) => !hasEnded(task));
       const isPause = deployment.steps.some(({ dataChange }) => dataChange !== undefined);
       const isDone = running === undefined && hasReleasedPorts(view, id);
@@ -219,7 +220,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   };
   const isMixed = acceptsAnyVersion(deployment, service, tasks);
   // A run that the schedule starts during a deploy is not part of that deploy, so the job counts as still waiting for its time.
-  const isScheduled = optionsOf(service).schedule !== undefined && deployment.recorded !== 'exempt';
+  const isScheduled = optionsOf(service).schedule !== undefined && isRelease(deployment);
   const judged = isScheduled ? { ...service, waits: true } : service;
   const judgeFor = (until: Goal, one = judged): Progress =>
     judge(isMixed ? ofAnyVersion(one) : one, tasks, before, until, true);
@@ -241,7 +242,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const preparation = state === 'failed' ? undefined : preparationFor(service, view);
   // Only a deploy fails if a volume could not be prepared for replication, which moves it into the btrfs pool. A rollback or a start does
   // not retry that move.
-  const isDeploy = deployment.status.rollback === undefined && deployment.recorded !== 'exempt';
+  const isDeploy = isRelease(deployment) && !isRollback(deployment);
   // Wait while a volume is being prepared for replication. Report a failed preparation only once the service is healthy again, because the
   // preparation may have stopped its tasks.
   if (preparation !== undefined && (!preparation.hasFailed || (isDeploy && state === 'done'))) {
@@ -256,7 +257,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const advice =
     job === undefined ? '' : `; the job was not stopped; if it hangs, end it with \`${commandToEnd(job)}\``;
   const problem = progressProblem(service.spec, progress) + advice;
-  const rollbackJob = deployment.status.error === undefined ? undefined : job;
+  const rollbackJob = outcomeOf(deployment) === undefined ? undefined : job;
   const warning = shown.warning || (rollbackJob === undefined ? '' : describeJobWait(rollbackJob));
   return { condition, state, problem, shown: { ...shown, warning }, isUnplaced, failedTask, isPreparing, rollbackJob };
 }
@@ -274,9 +275,11 @@ function mayMakeRoom(view: View, { steps }: Deployment): boolean {
  * Whether a start or restart counts tasks of every version, because the service's update is paused and its replicas come back with the
  * version that they had. That ends when a task of the new version fails again.
  */
-function acceptsAnyVersion({ recorded, createdAtMs }: Deployment, service: Service, tasks: readonly Task[]): boolean {
-  if (recorded !== 'exempt' || !isPaused(service) || isJob(service.spec.mode)) return false;
-  return !tasks.some((task) => hasFailed(task) && isUpToDate(task, service) && task.status.atMs > createdAtMs);
+function acceptsAnyVersion(deployment: Deployment, service: Service, tasks: readonly Task[]): boolean {
+  if (isRelease(deployment) || !isPaused(service) || isJob(service.spec.mode)) return false;
+  return !tasks.some(
+    (task) => hasFailed(task) && isUpToDate(task, service) && task.status.atMs > deployment.createdAtMs,
+  );
 }
 
 /** The service without its update, and with a spec version for which every task is up to date. */

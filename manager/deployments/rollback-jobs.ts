@@ -6,6 +6,7 @@ import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts
 import { isJob, optionsOf, type Deployment } from '../../proto/model/index.ts';
 import { hasStoppedByFailure } from '../../proto/model/services/convergence.ts';
 import { mayBeGivenUp } from '../../proto/model/stacks/adapt-stack.ts';
+import { isRollback } from '../../proto/model/stacks/deployment.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 
 /** Jobs that a rollback restores together, once the conditions are met. */
@@ -51,9 +52,7 @@ export function dependenciesOf(view: View, { stack, summary }: Revision): Map<st
   const oldestFirst = view.lookup('DEPLOYMENT', 'stack', stack);
   // If a rollback recorded the revision, look for the deploy of the revision that it restored.
   const deployed = summary.restored || summary.revision;
-  const own = oldestFirst.findLast(
-    ({ status, targetRevision }) => targetRevision === 0 && status.revision === deployed,
-  );
+  const own = oldestFirst.findLast((one) => !isRollback(one) && one.status.revision === deployed);
   const byService = new Map<string, ServiceDependency[]>();
   for (const { dependencies } of own === undefined ? oldestFirst : [own])
     for (const [name, list] of Map.groupBy(dependencies, ({ service }) => service)) byService.set(name, list);

@@ -11,6 +11,7 @@ import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
 import { isVerified } from '../../proto/model/stacks/revisions.ts';
 import { activeRoutes, claimedRoutes, domainOf, ownerOf } from '../../proto/model/routes/routes.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
+import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
 import { slowStartDeadline } from '../orchestrator/index.ts';
 import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../routes/index.ts';
 import { clusterVersion, mayUse, type View } from '../store/index.ts';
@@ -61,12 +62,13 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
  * The routes that worked before the previous deploy, if that deploy failed and was not rolled back. A failed release is not the standard
  * for the next one, so a deploy that leaves those routes broken fails too. A stop, start or restart in between is skipped.
  */
-function routesBeforeFailure(view: View, { status }: Deployment): RouteNames | undefined {
-  if (status.rollback !== undefined) return undefined;
+function routesBeforeFailure(view: View, deployment: Deployment): RouteNames | undefined {
+  const { status } = deployment;
+  if (isRollback(deployment)) return undefined;
   const last = view
     .lookup('DEPLOYMENT', 'stack', status.stack)
-    .findLast((one) => one.status.number < status.number && one.recorded !== 'exempt');
-  return last?.status.error !== undefined && last.status.rollback === undefined ? last.workingRoutes : undefined;
+    .findLast((one) => one.status.number < status.number && isRelease(one));
+  return last && outcomeOf(last) && !isRollback(last) ? last.workingRoutes : undefined;
 }
 
 /**
@@ -111,7 +113,7 @@ export function disprovedRevision(view: View, stack: string, proxies: LiveProxie
   const last = view.lookup('REVISION', 'stack', stack).at(-1);
   if (last?.summary.status !== 'healthy' || nowMs - last.createdAtMs > probationMs) return undefined;
   const before = deploymentOf(view, last);
-  if (before?.status.rollback !== undefined) return undefined;
+  if (before !== undefined && isRollback(before)) return undefined;
   const live = proxies();
   const routes = view.lookup('SERVICE', 'stack', stack).flatMap((service) => checkRoutes(view, service, live));
   return routes.some((one) => one.cause !== undefined || newFlawOf(one, before) !== undefined) ? last.id : undefined;
@@ -141,12 +143,12 @@ function newFlawOf({ route, flaw, badAnswer }: RouteCheck, deployment: Deploymen
   const { names = [], flawed = [], answered = [] } = deployment?.workingRoutes ?? {};
   if (flaw !== undefined && names.includes(route) && !flawed.includes(route)) return `fails in part: ${flaw}`;
   // A rollback is not compared, because the release that it restores may never have had the page.
-  const isCompared = answered.includes(route) && deployment?.status.rollback === undefined;
+  const isCompared = answered.includes(route) && deployment !== undefined && !isRollback(deployment);
   return badAnswer !== undefined && isCompared ? `fails: ${badAnswer}` : undefined;
 }
 
-function changesNothing({ status }: Deployment): boolean {
-  return status.changes.length === 0 && status.rollback === undefined;
+function changesNothing(deployment: Deployment): boolean {
+  return deployment.status.changes.length === 0 && !isRollback(deployment);
 }
 
 /** The routes of the assessed services that are down, in doubt or newly failing in part. Undefined if no service has a domain. */

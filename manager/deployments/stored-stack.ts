@@ -1,6 +1,7 @@
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import { adaptStack, mayBeGivenUp } from '../../proto/model/stacks/adapt-stack.ts';
-import type { Service } from '../../proto/model/index.ts';
+import type { Deployment, Service } from '../../proto/model/index.ts';
+import { isRelease } from '../../proto/model/stacks/deployment.ts';
 import type { StoredStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
@@ -41,4 +42,9 @@ export function adaptedStack(view: View, stack: string, desired: DesiredStack): 
   const stored = storedStack(view, stack);
   const tasks = stored.services.filter(mayBeGivenUp).flatMap(({ id }) => view.tasksOfService(id));
   return adaptStack(desired, stored, tasks).desired;
+}
+
+/** The stack's newest deploy or rollback. */
+export function lastRelease(view: View, stack: string): Deployment | undefined {
+  return view.lookup('DEPLOYMENT', 'stack', stack).findLast(isRelease);
 }

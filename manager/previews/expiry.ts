@@ -1,6 +1,7 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { kindOf } from '../../proto/model/stacks/deployment.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { updateStack } from '../deployments/index.ts';
 import type { Store, View } from '../store/index.ts';
@@ -53,10 +54,10 @@ function dueMsOf(view: View, stack: string, { expiresAtMs, isRemoving }: Preview
   if (!isRemoving) return expiresAtMs;
   const deployments = view.lookup('DEPLOYMENT', 'stack', stack);
   const last = deployments.at(-1);
-  if (!last?.status.isRemoval) return 0;
+  if (last === undefined || kindOf(last) !== 'KIND_REMOVAL') return 0;
   if (last.status.state === 'DEPLOYMENT_RUNNING') return Infinity;
   if (view.list('NODE').some(({ status }) => status.state === 'DOWN')) return last.updatedAtMs + retryMs.max;
-  const failures = deployments.filter(({ status }) => status.isRemoval).length;
+  const failures = deployments.filter((one) => kindOf(one) === 'KIND_REMOVAL').length;
   return last.updatedAtMs + Math.min(retryMs.first * 2 ** (failures - 1), retryMs.max);
 }
 

@@ -103,6 +103,7 @@ import type * as DeployedService_ from './tallship/v1/DeployedService.ts';
 import type * as Deployment_ from './tallship/v1/Deployment.ts';
 import type * as DeploymentError_ from './tallship/v1/DeploymentError.ts';
 import type * as DeploymentOptions_ from './tallship/v1/DeploymentOptions.ts';
+import type * as DeploymentOutcome_ from './tallship/v1/DeploymentOutcome.ts';
 import type * as DeploymentStatus_ from './tallship/v1/DeploymentStatus.ts';
 import type * as DeploymentStep_ from './tallship/v1/DeploymentStep.ts';
 import type * as DesiredStack_ from './tallship/v1/DesiredStack.ts';
@@ -493,6 +494,7 @@ import type * as WatchCertificatesRequest_ from './tallship/v1/WatchCertificates
 import type * as WatchDeploymentRequest_ from './tallship/v1/WatchDeploymentRequest.ts';
 import type * as WatchEvent_ from './tallship/v1/WatchEvent.ts';
 import type * as WatchRequest_ from './tallship/v1/WatchRequest.ts';
+import type * as WayBack_ from './tallship/v1/WayBack.ts';
 import type * as Welcome_ from './tallship/v1/Welcome.ts';
 
 export interface MessageTypes {
@@ -601,6 +603,7 @@ export interface MessageTypes {
   Deployment: { input: Deployment_.DeploymentInput; output: Deployment_.Deployment };
   DeploymentError: { input: DeploymentError_.DeploymentErrorInput; output: DeploymentError_.DeploymentError };
   DeploymentOptions: { input: DeploymentOptions_.DeploymentOptionsInput; output: DeploymentOptions_.DeploymentOptions };
+  DeploymentOutcome: { input: DeploymentOutcome_.DeploymentOutcomeInput; output: DeploymentOutcome_.DeploymentOutcome };
   DeploymentStatus: { input: DeploymentStatus_.DeploymentStatusInput; output: DeploymentStatus_.DeploymentStatus };
   DeploymentStep: { input: DeploymentStep_.DeploymentStepInput; output: DeploymentStep_.DeploymentStep };
   DesiredStack: { input: DesiredStack_.DesiredStackInput; output: DesiredStack_.DesiredStack };
@@ -991,6 +994,7 @@ export interface MessageTypes {
   WatchDeploymentRequest: { input: WatchDeploymentRequest_.WatchDeploymentRequestInput; output: WatchDeploymentRequest_.WatchDeploymentRequest };
   WatchEvent: { input: WatchEvent_.WatchEventInput; output: WatchEvent_.WatchEvent };
   WatchRequest: { input: WatchRequest_.WatchRequestInput; output: WatchRequest_.WatchRequest };
+  WayBack: { input: WayBack_.WayBackInput; output: WayBack_.WayBack };
   Welcome: { input: Welcome_.WelcomeInput; output: Welcome_.Welcome };
 }
 

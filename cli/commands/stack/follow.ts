@@ -3,6 +3,15 @@ import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import {
+  describeOutcome,
+  isFailedRollback,
+  isRollback,
+  isUndone,
+  kindOf,
+  outcomeOf,
+  phaseOf,
+} from '../../../proto/model/stacks/deployment.ts';
 import { hideValues } from '../../../proto/model/stacks/hidden-values.ts';
 import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
@@ -64,8 +73,9 @@ export async function followDeployment(
     await display.show(status);
   };
   await see(first);
-  const attach = first.isRemoval ? '`tsctl stack ls`' : `\`tsctl stack wait ${stack}\``;
-  const what = first.isRemoval ? 'removal' : 'deployment';
+  const isRemoval = kindOf({ status }) === 'KIND_REMOVAL';
+  const attach = isRemoval ? '`tsctl stack ls`' : `\`tsctl stack wait ${stack}\``;
+  const what = isRemoval ? 'removal' : 'deployment';
   try {
     const { signal } = context.io;
     const watch = reopening(control, () => control.api.watchDeployment({ stack, number }, { signal }), signal);
@@ -77,7 +87,7 @@ export async function followDeployment(
     }
   } catch (error) {
     const { code, message } = toAppError(error);
-    if (status.rollback !== undefined) context.exitCode = exitCodes.rollbackFailed;
+    if (isRollback({ status })) context.exitCode = exitCodes.rollbackFailed;
     const lost = `${message}; the ${what} may still be running, see ${attach}`;
     const { deploy } = display;
     throw deploy === undefined ? new AppError(code, lost, error) : new RolloutError(code, lost, { deploy }, error);
@@ -93,8 +103,8 @@ export async function followDeployment(
  * directly follows a step that it does wait for, such as a checkpoint, and its exit code must not depend on that.
  */
 function withoutTaskFailure(status: DeploymentStatus): DeploymentStatus {
-  const { error, ...rest } = status;
-  if (error === undefined || error.taskId === '' || status.rollback !== undefined) return status;
+  const { error, outcome: _outcome, ...rest } = status;
+  if (error === undefined || error.taskId === '' || isRollback({ status })) return status;
   return {
     ...rest,
     warnings: [...status.warnings, `the deploy was submitted, and has failed since: ${error.message}`],
@@ -125,39 +135,33 @@ function conclude(
   report: Report,
   { deploy, rollbackLog }: Display,
 ): void {
-  const { stack, state, error, rollback } = status;
-  const steps = status.nextSteps?.lines ?? legacyNextSteps(status, { isOutdated });
-  const next = [statusAdvice(stack), ...steps].join('\n');
-  if (rollback?.error !== undefined) {
-    context.exitCode = exitCodes.rollbackFailed;
-    const prefix = error ? `the rollback to revision ${rollback.revision} failed too: ` : '';
-    throw errorOf(rollback.error, prefix, { log: rollbackLog, deploy, next });
-  }
-  if (error === undefined) {
+  const deployment = { status };
+  const outcome = outcomeOf(deployment);
+  if (outcome === undefined) {
     const deployed = status.changes.length > 0 ? 'deployed' : 'unchanged';
-    report.outcome = detach ? 'submitted' : rollback === undefined ? deployed : 'rolled-back';
+    report.outcome = detach ? 'submitted' : isRollback(deployment) ? 'rolled-back' : deployed;
     return;
   }
-  if (rollback === undefined) {
-    const hasState = error.taskId !== '' || (state === 'DEPLOYMENT_SUPERSEDED' && error.serviceName !== '');
-    throw errorOf(error, '', { log: deploy?.log, next: steps.join('\n') || (hasState ? next : undefined) });
+  const { message } = describeOutcome(deployment);
+  const code = Object.hasOwn(errorCodes, outcome.code) ? (outcome.code as ErrorCode) : 'internal';
+  const steps = status.nextSteps?.lines ?? legacyNextSteps(status, { isOutdated });
+  const next = [statusAdvice(status.stack), ...steps].join('\n');
+  if (isUndone(deployment)) {
+    report.outcome = 'rolled-back';
+    context.exitCode = exitCodes.rolledBack;
+    throw new RolloutError('failedPrecondition', message, { deploy, next });
   }
-  report.outcome = 'rolled-back';
-  context.exitCode = exitCodes.rolledBack;
-  throw new RolloutError(
-    'failedPrecondition',
-    `the deploy failed; stack ${stack} was rolled back to revision ${rollback.revision}`,
-    { deploy, next },
-  );
+  if (isFailedRollback(deployment)) {
+    context.exitCode = exitCodes.rollbackFailed;
+    throw new RolloutError(code, message, { log: rollbackLog, deploy, next });
+  }
+  const hasState = outcome.taskId !== '' || phaseOf(deployment) === 'PHASE_INTERRUPTED';
+  throw new RolloutError(code, message, { log: deploy?.log, next: steps.join('\n') || (hasState ? next : undefined) });
 }
 
 /** The next step after a failure that no single command undoes. */
 export function statusAdvice(stack: string): string {
   return `for the state of each service and the next step, run: ${tsctl('stack', 'status', stack)}`;
-}
-
-function errorOf({ code, message }: DeploymentError, prefix: string, ending: Ending): AppError {
-  return new RolloutError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : 'internal', prefix + message, ending);
 }
 
 function addsService({ changes }: DeploymentStatus, service: string): boolean {

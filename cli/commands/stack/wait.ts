@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import { outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
@@ -65,8 +66,7 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
 
 /** Whether the stack has been changed since a deploy or rollback failed. If so, it prints a note. */
 async function checkOutdated(context: Context, status: DeploymentStatus): Promise<boolean> {
-  if (status.state !== 'DEPLOYMENT_FAILED' || (status.workingRevision === 0 && status.rollback === undefined))
-    return false;
+  if (status.state !== 'DEPLOYMENT_FAILED' || !outcomeOf({ status })?.wayBack.revision) return false;
   const revision = (await listRevisions(context, status.stack))?.find((one) => one.revision === status.revision);
   if (revision?.current !== false) return false;
   note(context.io, `stack ${status.stack} has been changed since this deploy failed`);

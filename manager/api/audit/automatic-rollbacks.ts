@@ -1,5 +1,6 @@
 /** Finds the rollbacks that the cluster starts by itself. They are not API calls, so the interceptor does not see them. */
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { isAutomaticRollback } from '../../../proto/model/stacks/deployment.ts';
 import type { ChangeEvent } from '../../store/index.ts';
 import type { AuditRecord } from './audit-log.ts';
 
@@ -13,8 +14,12 @@ export class AutomaticRollbacks {
   /** Returns the audit record of the rollback that the change begins, if any. It names the user whose change is undone. */
   observe(event: ChangeEvent): AuditRecord | undefined {
     if (event.kind === 'DEPLOYMENT') {
-      const { actor, stack, error, rollback } = event.object.status;
-      if (error === undefined || !rollback?.restored || event.previous?.status.rollback?.restored !== false)
+      const { actor, stack, rollback } = event.object.status;
+      if (
+        !isAutomaticRollback(event.object) ||
+        !rollback?.restored ||
+        event.previous?.status.rollback?.restored !== false
+      )
         return undefined;
       return {
         actor,

@@ -6,6 +6,7 @@ import type { TimelineInput } from '../../../proto/gen/tallship/v1/Timeline.ts';
 import { isFinished, problemOf, stackSuffixOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
 import type { ObjectOfKind } from '../../../proto/model/index.ts';
 import { newestEvents, type TimelineEvent } from '../../../proto/model/health/telemetry.ts';
+import { isRelease, isRollback, kindOf } from '../../../proto/model/stacks/deployment.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Store, View } from '../../store/index.ts';
 
@@ -72,16 +73,11 @@ function revisionEvent({ stack, summary, createdAtMs: atMs }: ObjectOfKind['REVI
 }
 
 /** The timeline event for a deployment. The deployment's `changes` are left out, because they may quote values from the specs. */
-function deploymentEvent({
-  status,
-  recorded,
-  verb,
-  createdAtMs,
-  updatedAtMs,
-}: ObjectOfKind['DEPLOYMENT']): TimelineEvent {
-  const { stack, state, actor, error, rollback, isRemoval } = status;
-  const type = recorded === 'exempt' ? 'stack' : rollback === undefined ? 'deploy' : 'rollback';
-  const what = type !== 'stack' ? type : isRemoval ? 'removal' : (verb ?? 'stop, start or restart');
+function deploymentEvent(deployment: ObjectOfKind['DEPLOYMENT']): TimelineEvent {
+  const { status, verb = 'stop, start or restart', createdAtMs, updatedAtMs } = deployment;
+  const { stack, state, actor, error, rollback } = status;
+  const type = !isRelease(deployment) ? 'stack' : isRollback(deployment) ? 'rollback' : 'deploy';
+  const what = type !== 'stack' ? type : kindOf(deployment) === 'KIND_REMOVAL' ? 'removal' : verb;
   const [outcome, text] = deploymentStates[state];
   const detail = [error?.message, rollback?.error?.message].filter(Boolean).join('; ');
   const atMs = state === 'DEPLOYMENT_RUNNING' ? createdAtMs : updatedAtMs;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { DeploymentKind } from '../../../proto/gen/tallship/v1/DeploymentKind.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { LifecycleRequest } from '../../../proto/gen/tallship/v1/LifecycleRequest.ts';
@@ -7,6 +8,7 @@ import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { asksForUpgrade } from '../../../proto/model/data/database-upgrades.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
+import { isRelease, isRollback, kindOf } from '../../../proto/model/stacks/deployment.ts';
 import { chooseRevision } from '../../../proto/model/stacks/revisions.ts';
 import { withStarts } from '../../../proto/model/stacks/stack-changes.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
@@ -22,6 +24,7 @@ import {
   expectationOf,
   lifecycleSteps,
   needsOwnRevision,
+  ofKind,
   recordInputs,
   copyConflictOf,
   returnedSources,
@@ -121,7 +124,7 @@ export function deploymentsOf(view: View, stack: string): Deployment[] {
  * outcome, and the next deploy is compared with the routes that worked before it.
  */
 export function latestRelease(deployments: readonly Deployment[]): Deployment | undefined {
-  return deployments.findLast(({ recorded, status }) => recorded !== 'exempt' || status.isRemoval === true);
+  return deployments.findLast((one) => kindOf(one) !== 'KIND_LIFECYCLE');
 }
 
 function problemsOf(request: SubmitDeploymentRequest): string[] {
@@ -212,7 +215,7 @@ function startDeploy(
     .map((service) =>
       expectationOf(service, unverified.includes(service.spec.name) ? service.specVersion : view.version),
     );
-  const common = newDeployment(tx, request, actor);
+  const common = newDeployment(tx, 'KIND_DEPLOY', request, actor);
   // If the deploy omits a service whose spec has not been seen to work, record the revision as unverified, because a revision holds the
   // whole stack.
   const isPartial = desired.omittedServices
@@ -246,14 +249,14 @@ function startLifecycle(
   const { services, steps, warnings } = lifecycleSteps(view, stack, lifecycle, last?.dependencies ?? []);
   const verb = lifecycle.action.replace('LIFECYCLE_', '').toLowerCase();
   if (last?.status.state === 'DEPLOYMENT_RUNNING') {
-    if (verb !== 'stop' && last.recorded !== 'exempt')
+    if (verb !== 'stop' && isRelease(last))
       throw new AppError(
         'failedPrecondition',
         `stack ${stack} is being deployed; ${verb} it after \`tsctl stack wait ${stack}\``,
       );
     takeOver(tx, raft, stack, { by: `a ${verb} by ${actor}`, keep: 0 });
   }
-  const common = newDeployment(tx, request, actor);
+  const common = newDeployment(tx, 'KIND_LIFECYCLE', request, actor);
   tx.create('DEPLOYMENT', {
     ...common,
     status: { ...common.status, warnings: [...warnings] },
@@ -261,7 +264,6 @@ function startLifecycle(
     services: services
       .flatMap(({ id }) => view.get('SERVICE', id) ?? [])
       .map((one) => expectationOf(one, view.version)),
-    recorded: 'exempt',
     ...(clusterVersion(view) >= 4 && { verb }),
   });
 }
@@ -280,9 +282,8 @@ function startRemoval(
   // End the running deployment without recording a revision, because the history is deleted with the stack.
   if (last?.status.state === 'DEPLOYMENT_RUNNING')
     new DeploymentUpdate(tx, writer, last).supersede(`stack ${stack} was removed by ${actor}`, true, 0);
-  const common = newDeployment(tx, request, actor);
-  const status = { ...common.status, isRemoval: true };
-  const deployment = tx.create('DEPLOYMENT', { ...common, status, dependencies: [], steps, recorded: 'exempt' });
+  const common = newDeployment(tx, 'KIND_REMOVAL', request, actor);
+  const deployment = tx.create('DEPLOYMENT', { ...common, dependencies: [], steps });
   for (const step of steps.slice(0, 1)) new DeploymentUpdate(tx, writer, deployment).apply({ type: 'perform', step });
 }
 
@@ -304,7 +305,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   const update = new DeploymentUpdate(
     tx,
     stackWriter(raft),
-    tx.create('DEPLOYMENT', newDeployment(tx, request, actor)),
+    tx.create('DEPLOYMENT', newDeployment(tx, 'KIND_ROLLBACK', request, actor)),
   );
   update.beginRollback(target, { withData });
   if (update.deployment.status.state === 'DEPLOYMENT_FAILED') throw new RefusedRollback(update.deployment.status);
@@ -315,7 +316,7 @@ function cancelledDataChange(view: View, stack: string): string[] {
   const { status, steps = [] } = { ...deploymentsOf(view, stack).at(-1) };
   const change = steps.find(({ dataChange }) => dataChange !== undefined)?.dataChange;
   if (status?.state !== 'DEPLOYMENT_RUNNING' || change === undefined) return [];
-  const what = status.rollback !== undefined ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
+  const what = isRollback({ status }) ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
   return [
     `this deploy cancels the ${what} of ${change.subject}, which ${status.actor} has started; no data is replaced`,
   ];
@@ -361,6 +362,7 @@ function nextNumber(view: View, stack: string): number {
 
 function newDeployment(
   { view, nowMs }: Transaction,
+  kind: DeploymentKind,
   { stack, requestId, options, desired }: SubmitDeploymentRequest,
   actor: string,
 ): NewObject<'DEPLOYMENT'> {
@@ -374,11 +376,13 @@ function newDeployment(
       view.byName('SERVICE', service) &&
       !desired?.dependencies.some((one) => one.service === service && one.on.name === on.name),
   );
+  const { recorded, status } = ofKind(kind);
   return {
     id: `${stack}/${number}`,
     requestId,
     options,
-    status: { stack, number, actor },
+    recorded,
+    status: { ...status, stack, number, actor },
     stepStartedAtMs: nowMs,
     startVersion: view.version,
     dependencies: [...kept, ...(desired?.dependencies ?? [])],

@@ -2,6 +2,7 @@ import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { WatchDeploymentRequest } from '../../../proto/gen/tallship/v1/WatchDeploymentRequest.ts';
 import { isEqual, type Deployment } from '../../../proto/model/index.ts';
+import { isRelease, kindOf, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { statusOf } from '../../deployments/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
@@ -33,7 +34,7 @@ export async function* watchDeployment(
 ): AsyncGenerator<DeploymentStatus> {
   // Number 0 means the latest deployment that is not a stack removal, so that a client waiting for a deploy does not mistake a successful
   // removal for the deploy's success.
-  const latest = deploymentsOf(store.view(), stack).findLast(({ status }) => !status.isRemoval);
+  const latest = deploymentsOf(store.view(), stack).findLast((one) => kindOf(one) !== 'KIND_REMOVAL');
   const id = number === 0 ? latest?.id : `${stack}/${number}`;
   let last: { readonly view: View; readonly status: DeploymentStatus } | undefined;
   for (let elapsedMs = periodMs; ; elapsedMs += periodMs) {
@@ -58,11 +59,10 @@ export async function* watchDeployment(
 /** What a client needs to know of the deploy or rollback that a deployment is, or that a stop, start or restart follows. */
 function releaseOf(view: View, { status }: Deployment): Pick<DeploymentStatus, 'needsWorkingRoutes' | 'failedBefore'> {
   const release = latestRelease(deploymentsOf(view, status.stack).filter((one) => one.status.number <= status.number));
-  if (release === undefined || release.status.isRemoval) return {};
-  const { number, error, rollback } = release.status;
-  const hasFailed = error !== undefined || rollback?.error !== undefined;
+  if (release === undefined || !isRelease(release)) return {};
+  const { number } = release.status;
   return {
     ...(release.options.rollbackOnFailure && { needsWorkingRoutes: true }),
-    ...(hasFailed && number !== status.number && { failedBefore: number }),
+    ...(outcomeOf(release) !== undefined && number !== status.number && { failedBefore: number }),
   };
 }

@@ -5,6 +5,7 @@ import { isSaved, labelOf, type BackupRun } from '../../../proto/model/backups/b
 import type { RehearsalCopy } from '../../../proto/model/backups/rehearsal.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
 import { isBindSource, mountsOf } from '../../../proto/model/index.ts';
+import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { planRemoval } from '../../deployments/index.ts';
@@ -114,7 +115,7 @@ function errorOfUnhealthy(view: View, stack: string, nowMs: number): string | un
 /** Whether a user may have put something into the copy's stack, which is then no longer the rehearsal's to delete. */
 export function isTakenOver(view: View, { name, restoreId, epoch }: RehearsalCopy): boolean {
   const created = view.get('RESTORE', restoreId)?.status.created ?? [];
-  const deploys = view.lookup('DEPLOYMENT', 'stack', name).filter(({ recorded }) => recorded !== 'exempt');
+  const deploys = view.lookup('DEPLOYMENT', 'stack', name).filter(isRelease);
   const fillsCopy = ({ id, status }: Restore): boolean =>
     id !== restoreId && status.items.some(({ data }) => data.source.startsWith(name));
   return (

@@ -2,6 +2,7 @@
 import type { Clock } from '../../../proto/base/index.ts';
 import { describeSource, isWanted, occupiesNode, type Deployment } from '../../../proto/model/index.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
+import { isRollback } from '../../../proto/model/stacks/deployment.ts';
 import { AppError, decode, encode, toAppError } from '../../../proto/rpc/index.ts';
 import {
   dataChangeOf,
@@ -82,7 +83,7 @@ async function fail({ store, writer }: Ports, { id, requestId, status }: Deploym
     const deployment = tx.get('DEPLOYMENT', id);
     const change = deployment?.requestId === requestId ? dataChangeOf(deployment) : undefined;
     if (deployment === undefined || change === undefined) return;
-    const verb = deployment.targetRevision !== 0 ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
+    const verb = isRollback(deployment) ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
     const message = `cannot ${verb} ${change.subject}: ${reason}; no data was replaced`;
     const error = errorOf('failedPrecondition', message);
     new DeploymentUpdate(tx, writer, deployment).apply({ type: 'report', results: [], warnings: [], error });

@@ -4,7 +4,9 @@ import { isSick } from '../../../proto/model/health/conditions.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
 import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
+import { isUndone } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { lastRelease } from '../../deployments/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { endWithAdvice, need, type Check, type Description, type Need } from '../check.ts';
 import type { DnsServerCheck } from '../network/dns-servers.ts';
@@ -93,9 +95,9 @@ export function withFailedDependency(check: Check): Check {
     ...check,
     judge(view, stack, context) {
       const verdict = check.judge(view, stack, context);
-      const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+      const last = lastRelease(view, stack);
       if (verdict.state !== 'failing' || verdict.description.wait !== undefined) return verdict;
-      if (last?.status.rollback === undefined || last.status.rollback.error !== undefined) return verdict;
+      if (last === undefined || !isUndone(last)) return verdict;
       const blamed = last.blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
       for (const service of blamed.flatMap((one) => configuredServices(view, one))) {
         const tasks = view.tasksOfService(service.id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
@@ -164,12 +166,10 @@ function withDependencies(
 /** The update, deploy or rollback which gave the service its current spec, if it has failed. */
 function failedReleases(view: View, { id, spec, specVersion, update }: Service): Need[] {
   const stack = stackOf(spec) ?? '';
-  const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+  const last = lastRelease(view, stack);
   const isWritten = last !== undefined && specVersion > last.startVersion && specVersion <= last.version;
-  const { state, rollback } = { ...last?.status };
-  const isLeft = state === 'DEPLOYMENT_FAILED' && (rollback === undefined || rollback.error !== undefined);
   return [
-    ...(isWritten && isLeft ? [need('release', stack)] : []),
+    ...(isWritten && last.status.state === 'DEPLOYMENT_FAILED' ? [need('release', stack)] : []),
     ...(update.state === 'UPDATE_PAUSED' ? [need('update', id)] : []),
   ];
 }

@@ -3,6 +3,7 @@ import { isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from 
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { slotOf } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { lastRelease } from '../../deployments/index.ts';
 import { isJobTask, type View } from '../../store/index.ts';
 
 /**
@@ -32,9 +33,8 @@ function serverEvidence(view: View, service: Service, task: Task): string | unde
   if (task.status.goodSinceMs === 0) return undefined;
   const [test = 'NONE'] = task.spec.container.healthCheck?.test ?? [];
   if (test !== 'NONE') return 'it had passed a health check';
-  const deployments = view.lookup('DEPLOYMENT', 'stack', stackOf(service.spec) ?? '');
-  const dependency = deployments
-    .findLast(({ recorded }) => recorded !== 'exempt')
-    ?.dependencies.find(({ on }) => on.name === name && on.until === 'UNTIL_HEALTHY' && !on.optional);
+  const dependency = lastRelease(view, stackOf(service.spec) ?? '')?.dependencies.find(
+    ({ on }) => on.name === name && on.until === 'UNTIL_HEALTHY' && !on.optional,
+  );
   return dependency && `${dependency.service} needs the service to be healthy`;
 }

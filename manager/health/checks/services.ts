@@ -1,5 +1,5 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
-import { deploymentFaultOf, updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import { updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { awaitsPredecessor, slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { tasksRemedy } from '../../../proto/model/health/task-advice.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
@@ -11,13 +11,32 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isWanted } from '../../../proto/model/services/task-state.ts';
 import { hasFailed, isFrozen, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
 import { hasRecovered, isPaused } from '../../../proto/model/services/update-state.ts';
+import {
+  describeDeployCause,
+  describeOutcome,
+  isAutomaticRollback,
+  isRelease,
+  isRollback,
+  isUndone,
+  kindOf,
+  outcomeOf,
+  phaseOf,
+} from '../../../proto/model/stacks/deployment.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
-import { lastErrorOf } from '../remedies/evidence.ts';
 import type { Present, Probes } from '../remedies/index.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
-import { covered, flapMs, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
+import {
+  covered,
+  endWithAdvice,
+  flapMs,
+  suggest,
+  unknown,
+  type Check,
+  type Description,
+  type Verdict,
+} from '../check.ts';
 
 export const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
 
@@ -144,57 +163,52 @@ function reasonText(last: Task['status'] | undefined): string {
   return reason === '' ? '' : `: ${reason}`;
 }
 
-/** Whether another client's change to a service ended a deploy that had already changed the stack. Only then does the error name a service. */
-function wasInterrupted({ status: { state, error, rollback } }: Deployment): boolean {
-  return state === 'DEPLOYMENT_SUPERSEDED' && rollback === undefined && Boolean(error?.serviceName);
+function wasInterrupted(deployment: Deployment): boolean {
+  return phaseOf(deployment) === 'PHASE_INTERRUPTED';
 }
 
-/** The newest deploy or rollback that has a result. Stops and starts have none, and neither has one that a later deployment superseded. */
+/** The newest deploy or rollback that has a result. A deploy that a later deployment has superseded has none. */
 function lastResult(view: View, stack: string): Deployment | undefined {
-  return view.lookup('DEPLOYMENT', 'stack', stack).findLast((deployment) => {
-    const { state, rollback } = deployment.status;
-    if (deployment.recorded === 'exempt' || state === 'DEPLOYMENT_RUNNING') return false;
-    return state !== 'DEPLOYMENT_SUPERSEDED' || rollback !== undefined || wasInterrupted(deployment);
-  });
+  return view
+    .lookup('DEPLOYMENT', 'stack', stack)
+    .findLast(
+      (one) => isRelease(one) && one.status.state !== 'DEPLOYMENT_RUNNING' && phaseOf(one) !== 'PHASE_SUPERSEDED',
+    );
 }
 
-/** The entry of a failed deployment, with the first remedy of its fault. */
-function describeFailed(
-  deployment: Deployment,
-  text: Pick<Description, 'title' | 'cause'>,
-  present: Present,
-): Description {
-  const {
-    status: { stack },
-    updatedAtMs: sinceMs,
-  } = deployment;
-  const error = lastErrorOf(deployment);
-  const entry = { object: stack, ...text, remedy: suggest('stack history', '--no-trunc', stack), stack, sinceMs };
-  return withStep(entry, error && deploymentFaultOf(error), { ...present, deployment });
+/** The entry of a failed deployment, without the remedies of its fault. */
+function entryOf(deployment: Deployment, cause: string): Description {
+  const { stack } = deployment.status;
+  const remedy = suggest('stack history', '--no-trunc', stack);
+  const { title } = describeOutcome(deployment);
+  return { object: stack, title, cause, remedy, stack, sinceMs: deployment.updatedAtMs };
+}
+
+function withRemedy(deployment: Deployment, entry: Description, present: Present): Description {
+  return withStep(entry, outcomeOf(deployment)?.fault, { ...present, deployment });
 }
 
 /** An interrupted deploy is a problem only if it did not reach every service. Otherwise the services' updates say whether the stack works. */
 function judgeInterrupted(view: View, deployment: Deployment): Verdict {
-  const { status, blamedServices } = deployment;
-  const { stack, error } = status;
+  const { blamedServices } = deployment;
   if (blamedServices.length === 0) return { state: 'ok', cause: 'a later deploy has updated the stack' };
-  const cause =
-    `another client's change to ${error?.serviceName} cancelled the deploy before it reached ${blamedServices.join(', ')}; ` +
-    'deploy again to finish the release, which overwrites that change';
-  const title = `the deploy of stack ${stack} was cancelled and left it partly updated`;
-  return { state: 'failing', description: describeFailed(deployment, { title, cause }, { view }) };
+  const advice = `it did not reach ${blamedServices.join(', ')}; deploy again to finish the release, which overwrites that change`;
+  const entry = entryOf(deployment, endWithAdvice(describeOutcome(deployment).message, advice));
+  return { state: 'failing', description: withRemedy(deployment, entry, { view }) };
 }
 
-function failureOf(view: View, { status: { stack, error, rollback, revision } }: Deployment): string | undefined {
-  if (error === undefined) return rollback?.error?.message;
-  if (rollback === undefined) return error.message;
-  if (rollback.error !== undefined) return `${error.message} (the rollback failed)`;
+/** What the command that waited for a deployment has printed. After a successful rollback, which the title names, it says what serves now. */
+function causeOf(view: View, deployment: Deployment): string {
+  const { message, deployCause } = describeOutcome(deployment);
+  if (deployCause === undefined) return message;
+  const { stack, revision } = deployment.status;
   const newest = view.lookup('REVISION', 'stack', stack).at(-1)?.summary.revision ?? 0;
   const state =
     newest > revision
-      ? `the stack has changed since the rollback to revision ${rollback.revision}`
-      : `the previous version (revision ${rollback.revision}) serves`;
-  return `${state}, and the next successful deploy clears this problem; the error before the rollback was: ${error.message}`;
+      ? `the stack has changed since the rollback to revision ${deployment.targetRevision}`
+      : `the previous version (revision ${deployment.targetRevision}) serves`;
+  const first = isUndone(deployment) ? `${state}, and the next successful deploy clears this problem` : message;
+  return `${first}; ${describeDeployCause(deployCause)}`;
 }
 
 const servicesOf = (view: View, stack: string): Service[] =>
@@ -206,68 +220,57 @@ const servicesOf = (view: View, stack: string): Service[] =>
  */
 function changedCulprits(view: View, last: Deployment): Service[] | undefined {
   const { status, blamedServices, version, updatedAtMs } = last;
-  const names = new Set([...blamedServices, (status.rollback?.error ?? status.error)?.serviceName ?? '']);
+  const names = new Set([...blamedServices, outcomeOf(last)?.service ?? '']);
   const culprits = servicesOf(view, status.stack).filter(({ spec }) => names.has(spec.name));
   const isChanged = ({ specVersion, update: { failure, startedAtMs, completedAtMs } }: Service): boolean =>
     // An automatic rollback, which has a `failure`, may begin during the deploy and complete after it.
     specVersion > version && Math.max(startedAtMs, failure === undefined ? completedAtMs : 0) > updatedAtMs;
-  const isUndone = status.rollback !== undefined && status.rollback.error === undefined;
   // A service that only waited for a restored one completes its update by itself.
   const isRestored = culprits.some((service) => hasRecovered(service, updatedAtMs));
   const hasMovedOn = (service: Service): boolean =>
     isChanged(service) ||
     hasCaughtUp(view, service, last) ||
     (isRestored && service.update.completedAtMs > updatedAtMs);
-  return !isUndone && culprits.length > 0 && culprits.every(hasMovedOn) ? culprits : undefined;
+  return !isUndone(last) && culprits.length > 0 && culprits.every(hasMovedOn) ? culprits : undefined;
 }
 
 /** Whether a service that was only too late for a deploy or `stack rollback` has completed that update since, with working tasks. */
-function hasCaughtUp(
-  view: View,
-  service: Service,
-  { status, hadMoreSteps, version, updatedAtMs }: Deployment,
-): boolean {
+function hasCaughtUp(view: View, service: Service, deployment: Deployment): boolean {
+  const { hadMoreSteps, version, updatedAtMs } = deployment;
   const { specVersion, update, spec } = service;
   // An automatic rollback follows a failed release, which stays a problem even if the rollback completes.
-  const isAutomatic = status.rollback !== undefined && status.error !== undefined;
-  if (hadMoreSteps === undefined || isAutomatic || isJob(spec.mode)) return false;
+  if (hadMoreSteps === undefined || isAutomaticRollback(deployment) || isJob(spec.mode)) return false;
   // A rollback has no `succeeded`, and can complete without a working task.
-  const isRolledBack = status.rollback !== undefined && view.tasksOfService(service.id).some(isServing);
+  const isRolledBack = isRollback(deployment) && view.tasksOfService(service.id).some(isServing);
   const isCompleted = (update.state === 'UPDATE_COMPLETED' || isRolledBack) && update.completedAtMs > updatedAtMs;
   return specVersion <= version && isCompleted && isRepaired(service);
 }
 
 /** A deploy whose `late` services have completed their updates is a problem only if it had further steps. */
 function judgeCaughtUp(view: View, deployment: Deployment, late: readonly Service[]): Verdict {
-  const { status, hadMoreSteps, updatedAtMs: sinceMs } = deployment;
-  const { stack } = status;
-  const names = late.map(({ spec }) => spec.name).join(', ');
-  if (status.rollback !== undefined) {
-    if (!hadMoreSteps)
-      return { state: 'ok', cause: `the rollback took effect after all: the update of ${names} completed` };
-    const cause = `the update of ${names} has completed since, but the rollback to revision ${status.rollback.revision} stopped before its remaining steps`;
-    const title = `the rollback of stack ${stack} failed`;
-    return {
-      state: 'failing',
-      description: { object: stack, title, cause, remedy: suggest('stack status', stack), stack, sinceMs },
-    };
+  const { status, hadMoreSteps, targetRevision } = deployment;
+  const update = `the update of ${late.map(({ spec }) => spec.name).join(', ')}`;
+  if (kindOf(deployment) === 'KIND_ROLLBACK') {
+    if (!hadMoreSteps) return { state: 'ok', cause: `the rollback took effect after all: ${update} completed` };
+    const cause = `${update} has completed since, but the rollback to revision ${targetRevision} stopped before its remaining steps`;
+    const description = { ...entryOf(deployment, cause), remedy: suggest('stack status', status.stack) };
+    return { state: 'failing', description };
   }
-  if (!hadMoreSteps) return { state: 'ok', cause: `the release went live after all: the update of ${names} completed` };
-  const cause = `the update of ${names} has completed since, but the deploy stopped before its remaining steps; deploy again to finish the release`;
-  const title = `the deploy of stack ${stack} failed`;
-  const description = describeFailed(deployment, { title, cause }, { view });
+  if (!hadMoreSteps) return { state: 'ok', cause: `the release went live after all: ${update} completed` };
+  const cause = `${update} has completed since, but the deploy stopped before its remaining steps; deploy again to finish the release`;
   // The remedies are those of services that were late, and these work by now.
-  const plain = { object: stack, title, cause, remedy: suggest('stack history', '--no-trunc', stack), stack, sinceMs };
+  const plain = entryOf(deployment, cause);
+  const description = withRemedy(deployment, plain, { view });
   return { state: 'failing', description: description.wait === undefined ? plain : description };
 }
 
 /** The services for which a deploy has failed, if it changed nothing and only found them down, although their revision had worked. */
-function foundDown(view: View, { status, blamedServices }: Deployment): Service[] {
-  const { stack, changes, rollback, error, revision } = status;
-  if (changes.length > 0 || rollback !== undefined || error?.code !== 'timeout') return [];
+function foundDown(view: View, deployment: Deployment): Service[] {
+  const { stack, changes, revision } = deployment.status;
+  if (changes.length > 0 || isRollback(deployment) || outcomeOf(deployment)?.code !== 'timeout') return [];
   const { summary } = { ...view.get('REVISION', `${stack}/${revision}`) };
   if (summary === undefined || !isVerified(summary)) return [];
-  return servicesOf(view, stack).filter(({ spec }) => blamedServices.includes(spec.name));
+  return servicesOf(view, stack).filter(({ spec }) => deployment.blamedServices.includes(spec.name));
 }
 
 /** Whether a task of the service has become ready after a time, and runs stably. */
@@ -303,11 +306,11 @@ export const deployFailed = (probes: Probes): Check => ({
   },
   judge(view, stack, { isOpen, nowMs }) {
     const last = lastResult(view, stack);
-    const cause = last && failureOf(view, last);
-    if (cause === undefined && !isOpen) return unknown;
+    const outcome = last && outcomeOf(last);
+    if (outcome === undefined && !isOpen) return unknown;
     if (servicesOf(view, stack).length === 0) return { state: 'removed', cause: 'the stack was removed' };
     if (last === undefined) return unknown;
-    if (cause === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
+    if (outcome === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
     if (wasInterrupted(last)) return judgeInterrupted(view, last);
     const down = foundDown(view, last);
     if (down.length > 0 && down.every((service) => isBackSince(view, service, last.updatedAtMs)))
@@ -323,12 +326,9 @@ export const deployFailed = (probes: Probes): Check => ({
       return { state: 'ok', cause: 'a later update or rollback of its services completed' };
     }
     if (culprits !== undefined && !isOpen) return unknown;
-    const { rollback } = last.status;
-    const isUndone = rollback !== undefined && rollback.error === undefined;
-    const kind = last.status.error === undefined ? 'rollback' : 'deploy';
-    const title = `the ${kind} of stack ${stack} failed${isUndone ? ' and was rolled back' : ''}`;
-    const description = { ...describeFailed(last, { title, cause }, { view, probes }), isHarmless: isUndone };
-    return { state: 'failing', description, ...(!isUndone && { expiresAtMs: nowMs + stepRecheckMs }) };
+    const isHarmless = isUndone(last);
+    const description = { ...withRemedy(last, entryOf(last, causeOf(view, last)), { view, probes }), isHarmless };
+    return { state: 'failing', description, ...(!isHarmless && { expiresAtMs: nowMs + stepRecheckMs }) };
   },
 });
 
@@ -372,9 +372,9 @@ function isReportedByDeploy(view: View, service: Service): boolean {
   if (foundDown(view, last).length > 0 && service.update.startedAtMs > last.updatedAtMs) return false;
   if (culprits && last.hadMoreSteps === false && service.update.startedAtMs > last.updatedAtMs) return false;
   // A paused update stays failed, so it needs an entry unless the stack's last deploy has failed on it.
-  const isOfFailure = failureOf(view, last) !== undefined && last.updatedAtMs >= service.update.startedAtMs;
+  const isOfFailure = outcomeOf(last) !== undefined && last.updatedAtMs >= service.update.startedAtMs;
   if (isPaused(service.update.state) && service.stopped !== true) return isOfFailure;
   // The stack's last deploy has already reported on the update if that deploy failed, or if it waited for its services and succeeded after
   // the update began.
-  return failureOf(view, last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);
+  return outcomeOf(last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);
 }

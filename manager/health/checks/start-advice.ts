@@ -1,6 +1,7 @@
 /** The commands that bring back a service that a user has stopped or scaled to 0. */
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { lastRelease } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { suggest, type Remedy } from '../check.ts';
 
@@ -8,7 +9,7 @@ import { suggest, type Remedy } from '../check.ts';
 export function intendedReplicas(view: View, { spec, previousSpec }: Service): number {
   const stack = stackOf(spec);
   if (stack === undefined) return previousSpec?.replicas ?? 0;
-  const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+  const last = lastRelease(view, stack);
   const revision = view.get('REVISION', `${stack}/${last?.status.rollback?.revision ?? last?.status.revision}`);
   return revision?.services.find(({ name }) => name === spec.name)?.replicas ?? 0;
 }

@@ -1,5 +1,4 @@
 /** The remedies that show why a release has failed, or repair the task that it has failed on. */
-import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { taskFaults } from '../../../proto/model/health/faults/tasks.ts';
 import { taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
@@ -7,13 +6,10 @@ import { suggest } from '../../../proto/model/health/remedy.ts';
 import { logsRemedy, tasksRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { hasFailed, isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
+import { outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice } from './advice.ts';
 import { ofTask } from './tasks.ts';
-
-export function lastErrorOf({ status }: Deployment): DeploymentError | undefined {
-  return status.rollback?.error ?? status.error;
-}
 
 /** The kind of fault of the task that a release has failed on, or empty. A release's fault lacks it if the adapter has derived it. */
 export function causeOf({ params }: Fault, task?: Task): string {
@@ -42,16 +38,16 @@ export function evidenceOfUpdate(fault: Fault, view: View, service: Service): Ad
   return adviceFor(view, service, task);
 }
 
-/** The service that a deployment's error is about, if it still exists. */
+/** The service that a deployment's outcome is about, if it still exists. */
 export function culpritOf(view: View, deployment: Deployment): Service | undefined {
-  const service = view.byName('SERVICE', lastErrorOf(deployment)?.serviceName || (deployment.blamedServices[0] ?? ''));
+  const service = view.byName('SERVICE', outcomeOf(deployment)?.service ?? '');
   return service?.removing === false ? service : undefined;
 }
 
 /** Where the cause of a failed deploy shows: in the failed task, in the log of the service that the error names, or in the history. */
 export function evidenceOfDeployment(fault: Fault, view: View, deployment: Deployment): Advice {
   const { stack } = deployment.status;
-  const { taskId = '' } = { ...lastErrorOf(deployment) };
+  const { taskId = '' } = { ...outcomeOf(deployment) };
   const logSource = taskId === '' ? {} : { logSource: taskId };
   const service = fault.kind === 'step-failed' ? undefined : culpritOf(view, deployment);
   if (service === undefined) return { remedy: suggest('stack history', '--no-trunc', stack), ...logSource };

@@ -2,20 +2,27 @@
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { Fault, FaultKind } from '../../../proto/model/health/faults/fault.ts';
 import { updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
-import { suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
+import { commandOf, suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
 import { logsRemedy, tasksRemedy } from '../../../proto/model/health/task-advice.ts';
 import { optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { completedTasks } from '../../../proto/model/services/convergence.ts';
 import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
 import { isPaused } from '../../../proto/model/services/update-state.ts';
+import { isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dataChanger, mayHaveChangedData, needsCheckpoint, rollbackWithData } from '../../deployments/index.ts';
+import {
+  dataChanger,
+  lastRelease,
+  mayHaveChangedData,
+  needsCheckpoint,
+  rollbackWithData,
+} from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
-import { causeOf, culpritOf, evidenceOfDeployment, evidenceOfUpdate, lastErrorOf } from './evidence.ts';
+import { causeOf, culpritOf, evidenceOfDeployment, evidenceOfUpdate } from './evidence.ts';
 import { restoreObstacleOf } from './lost-data.ts';
 
 export const releaseRemedies: Remedies = {
@@ -60,24 +67,21 @@ function withEvidence([first, ...others]: readonly Advice[], evidence: Advice | 
   ];
 }
 
-function lastRelease(view: View, stack: string): Deployment | undefined {
-  return view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
-}
-
 type Failed = Present & { readonly deployment: Deployment };
 
 /** `inspect` shows the cause. It stands in where a hint has to come before any repair. */
 function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] {
   const { view, deployment } = present;
-  const { stack, state, rollback, workingRevision, checkpointRevision } = deployment.status;
+  const { stack, state, rollback } = deployment.status;
+  const { taskId = '', wayBack } = { ...outcomeOf(deployment) };
   // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
   const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
   const isOutdated =
     lastRelease(view, stack)?.id !== deployment.id || view.lookup('SERVICE', 'stack', stack).some(isChanged);
-  const revision = isOutdated ? undefined : view.get('REVISION', `${stack}/${checkpointRevision}`);
+  const revision = isOutdated ? undefined : view.get('REVISION', `${stack}/${wayBack?.checkpointRevision}`);
   const saved = revision && needsCheckpoint(view, deployment, revision) ? revision : undefined;
-  const cause = causeOf(fault, view.get('TASK', lastErrorOf(deployment)?.taskId ?? ''));
-  if (rollback !== undefined && rollback.error === undefined) {
+  const cause = causeOf(fault, view.get('TASK', taskId));
+  if (isUndone(deployment)) {
     const hasLog = fault.kind === 'requests-failed' || cause === 'exited' || cause === 'aborted';
     return [afterUndo(view, deployment, { hasLog, saved })];
   }
@@ -85,22 +89,21 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   if (job !== undefined)
     return [{ remedy: logsRemedy(job), hint: `job ${job} has completed since; deploy again to finish the release` }];
   if (isOutdated || state === 'DEPLOYMENT_SUPERSEDED') return [];
+  const plain = suggest('stack rollback', stack, String(wayBack?.revision));
   // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
-  const retry = rollback && {
-    remedy: suggest('stack rollback', stack, String(rollback.revision)),
-    purpose: 'retry the rollback',
-  };
-  if (retry && rollback.restored && cause === 'pull-failed')
+  const retry = isFailedRollback(deployment) && { remedy: plain, purpose: 'retry the rollback' };
+  if (retry && rollback?.restored && cause === 'pull-failed')
     return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];
-  const target = rollback === undefined ? view.get('REVISION', `${stack}/${workingRevision}`) : undefined;
-  const plain = suggest('stack rollback', stack, String(workingRevision));
+  const target = retry ? undefined : view.get('REVISION', `${stack}/${wayBack?.revision}`);
   const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
   if (saved !== undefined) return [toCheckpoint(view, saved), ...risky];
   const backup = backupForRollback(fault, cause, present);
   const obstacle = backup.length > 0 ? restoreObstacleOf(present)?.reason : undefined;
   if (backup.length > 0 && obstacle === undefined) return backup.toSpliced(1, 0, ...(retry ? [retry] : []));
   const deferred = obstacle !== undefined && { hint: `a later release may have changed the data, but ${obstacle}` };
-  if (retry || deferred) return [{ remedy: inspect, ...deferred }, ...(retry ? [retry] : [])];
+  if (deferred) return [{ remedy: inspect, ...deferred }, ...(retry ? [retry] : [])];
+  // An entry shows only the first remedy, and a retry fails again until the cause is repaired.
+  if (retry) return [{ remedy: inspect, hint: `to ${retry.purpose}, run \`${commandOf(plain)}\`` }, retry];
   if (target === undefined) return [];
   const hazard = dataChanger(view, deployment, target);
   return hazard === undefined
@@ -166,9 +169,9 @@ function checkpointBefore(view: View, { id, spec, specVersion, update }: Service
 }
 
 /** The job for which a deployment waited until its timeout, if every service that it waited for has completed since. */
-function lateJob(view: View, { status, blamedServices }: Deployment): Service | undefined {
-  if ((status.rollback?.error ?? status.error)?.code !== 'timeout') return undefined;
-  const services = blamedServices.map((name) => view.byName('SERVICE', name));
+function lateJob(view: View, deployment: Deployment): Service | undefined {
+  if (outcomeOf(deployment)?.code !== 'timeout') return undefined;
+  const services = deployment.blamedServices.map((name) => view.byName('SERVICE', name));
   const hasCompleted = (service: Service | undefined): boolean => {
     if (service === undefined) return false;
     const tasks = view.tasksOfService(service.id);

@@ -1,13 +1,13 @@
 /** Renders remedies: the first one as the step of an entry, and all of them as the ways out that a table or a waiting command shows. */
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
-import { deploymentFaultOf, taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import { taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { commandOf } from '../../../proto/model/health/remedy.ts';
 import { describeNextSteps, logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
+import { outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
 import { endWithAdvice, type Description } from '../check.ts';
 import type { Advice, Present } from './advice.ts';
-import { lastErrorOf } from './evidence.ts';
 import { remediesOf } from './index.ts';
 
 /** How often an entry with a step is judged again, because no event of its own subject tells of a probe's result or a new backup. */
@@ -42,8 +42,8 @@ export function taskStep(cause: string, present: Present & { readonly service: S
 
 /** The lines with which a client ends a deployment that has failed. */
 export function nextStepsOf(deployment: Deployment, present: Present): string[] {
-  const error = lastErrorOf(deployment);
-  return describeNextSteps(error ? remediesOf(deploymentFaultOf(error), { ...present, deployment }) : []);
+  const outcome = outcomeOf(deployment);
+  return describeNextSteps(outcome ? remediesOf(outcome.fault, { ...present, deployment }) : []);
 }
 
 function describeWay({ purpose, before = [], remedy, hint }: Advice): string[] {

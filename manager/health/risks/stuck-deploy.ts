@@ -5,6 +5,7 @@ import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { judge, progressProblem } from '../../../proto/model/services/convergence.ts';
 import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
+import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
 import { doubtMsMax, isWatchingRequests } from '../../orchestrator/index.ts';
@@ -83,7 +84,7 @@ export function deployStuck(): Check {
 /** The running deploy or rollback of the service's stack. */
 function deploymentOf(view: View, { spec }: Service): Deployment | undefined {
   const stack = stackOf(spec);
-  return view.lookup('DEPLOYMENT', 'running').find((one) => one.status.stack === stack && one.recorded !== 'exempt');
+  return view.lookup('DEPLOYMENT', 'running').find((one) => one.status.stack === stack && isRelease(one));
 }
 
 function isUpdating({ update, removing, stopped }: Service): boolean {

@@ -48,7 +48,7 @@ for (const [change, repair] of [
     await cluster.clock.advance(5000);
     const { title, cause, command } = failure() ?? assert.fail();
     assert.equal(title, 'the deploy of stack shop was cancelled and left it partly updated');
-    assert.match(cause, /before it reached shop_web; deploy again/);
+    assert.match(cause, /it did not reach shop_web; deploy again/);
     assert.match((await cli.tsctl(command.replace('tsctl ', ''))).out, /deploy +unverified +release +shop_web was/);
     assert.match(Object.values(await cli.tsctl('stack status shop')).join(), /left it partly updated/);
     const repaired = await (repair === 'deploy' ? deploy('slow', 'v2') : cli.tsctl('stack rollback shop'));

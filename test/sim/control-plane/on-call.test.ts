@@ -8,6 +8,7 @@ import { checkTask } from '../../../cli/topology/trace/url-checks.ts';
 import { backupsService } from '../../../manager/api/backups/backups.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { createIngress } from '../../../manager/api/routes/ingress.ts';
+import { ended, withFailure } from '../../../manager/deployments/transitions.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
@@ -480,7 +481,7 @@ for (const [name, error, command] of [
       'DeploymentStatus',
       encode('DeploymentStatus', { error: { code: 'timeout', message: 'late', serviceName: 'web' } }),
     );
-    const failed = { ...deployment.status, state: 'DEPLOYMENT_FAILED', error: failure.error ?? assert.fail() } as const;
+    const failed = ended({ ...deployment, status: withFailure(deployment, failure.error ?? assert.fail()) }, 'failed');
     await cluster.store.update((tx) => tx.patch('DEPLOYMENT', deployment.id, { status: failed }));
     await cluster.clock.advance(5000);
     assert.equal(entry('deploy-failed').command, `tsctl ${command}`);

@@ -14,6 +14,8 @@ import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpe
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { legacyKind, legacyOutcome, legacyPhase } from '../../../proto/model/legacy/deployment-status.ts';
+import { kindOf, outcomeOf, phaseOf } from '../../../proto/model/stacks/deployment.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -107,6 +109,12 @@ export class Stack {
 
   async ended(number: number): Promise<DeploymentStatus> {
     await this.until(() => this.status(number).state !== 'DEPLOYMENT_RUNNING');
+    const stored = this.cluster.store.view().get('DEPLOYMENT', `s/${number}`) ?? assert.fail();
+    // Released programs must read the same from the fields that they know.
+    assert.deepEqual(
+      [legacyKind(stored), legacyPhase(stored.status), legacyOutcome(stored)],
+      [kindOf(stored), phaseOf(stored), outcomeOf(stored)],
+    );
     return this.status(number);
   }
 

@@ -209,7 +209,8 @@ test('a failed deploy is repaired by a rollback, but a failed rollback is not fo
   assert.equal(entry('deploy-failed').command, 'tsctl service logs --tail 50 web');
   const { out } = await type('stack status s');
   assert.match(out, /run: tsctl service logs/);
-  assert.doesNotMatch(out, /stack rollback/);
+  // A rollback without the revision would undo the failed one.
+  assert.deepEqual(out.replaceAll(/\s+/g, ' ').match(/stack rollback[^`]*/g), ['stack rollback s 4']);
 });
 
 for (const repair of ['service rollback web', 'service update --no-resolve-image --image v2 web'])

@@ -9,6 +9,7 @@ import { awaitsPredecessor, slotFaults } from '../../../../proto/model/health/sl
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
 import { isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { expandPorts, formatPorts } from '../../../../proto/model/network/port-range.ts';
+import { phaseOf } from '../../../../proto/model/stacks/deployment.ts';
 import { isDomainDown } from '../../../client/route-problems.ts';
 import { urlOf } from '../../shared/urls.ts';
 import { shortName } from '../select.ts';
@@ -112,7 +113,7 @@ export function missingServices(
   services: readonly Service[],
   { stack, flag }: StackView,
 ): ServiceStatus[] {
-  if (latest?.state !== 'DEPLOYMENT_FAILED' || latest.rollback !== undefined) return [];
+  if (latest === undefined || phaseOf({ status: latest }) !== 'PHASE_FAILED') return [];
   const existing = new Set(services.map(({ spec }) => spec.name));
   return latest.changes
     .filter(({ kind, action, name }) => kind === 'service' && action === 'create' && !existing.has(name))

@@ -36,7 +36,7 @@ export interface DeploymentInput {
   'failedServices'?: (string)[];
   /**
    * The revision status with which the current specs are recorded in the stack's history, or empty if they are not recorded yet. It is
-   * `exempt` for a LifecycleRequest or a removal, which record no revision.
+   * `exempt` for a LifecycleRequest or a removal, which record no revision. Use `kindOf` to tell those apart.
    */
   'recorded'?: (string);
   /**
@@ -108,7 +108,7 @@ export interface Deployment {
   'failedServices': (string)[];
   /**
    * The revision status with which the current specs are recorded in the stack's history, or empty if they are not recorded yet. It is
-   * `exempt` for a LifecycleRequest or a removal, which record no revision.
+   * `exempt` for a LifecycleRequest or a removal, which record no revision. Use `kindOf` to tell those apart.
    */
   'recorded': (string);
   /**

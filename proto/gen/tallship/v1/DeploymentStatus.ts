@@ -7,6 +7,9 @@ import type { DeploymentErrorInput as _tallship_v1_DeploymentErrorInput, Deploym
 import type { RollbackStatusInput as _tallship_v1_RollbackStatusInput, RollbackStatus as _tallship_v1_RollbackStatus } from '../../tallship/v1/RollbackStatus.ts';
 import type { WaitProgressInput as _tallship_v1_WaitProgressInput, WaitProgress as _tallship_v1_WaitProgress } from '../../tallship/v1/WaitProgress.ts';
 import type { NextStepsInput as _tallship_v1_NextStepsInput, NextSteps as _tallship_v1_NextSteps } from '../../tallship/v1/NextSteps.ts';
+import type { DeploymentKindInput as _tallship_v1_DeploymentKindInput, DeploymentKind as _tallship_v1_DeploymentKind } from '../../tallship/v1/DeploymentKind.ts';
+import type { DeploymentPhaseInput as _tallship_v1_DeploymentPhaseInput, DeploymentPhase as _tallship_v1_DeploymentPhase } from '../../tallship/v1/DeploymentPhase.ts';
+import type { DeploymentOutcomeInput as _tallship_v1_DeploymentOutcomeInput, DeploymentOutcome as _tallship_v1_DeploymentOutcome } from '../../tallship/v1/DeploymentOutcome.ts';
 import type { StackImportInput as _tallship_v1_StackImportInput, StackImport as _tallship_v1_StackImport } from '../../tallship/v1/StackImport.ts';
 
 /**
@@ -69,6 +72,13 @@ export interface DeploymentStatusInput {
    * What to do after a failure, as the cluster is now. The API sets this field, and it is never stored.
    */
   'nextSteps'?: (_tallship_v1_NextStepsInput);
+  /**
+   * Read these three with the functions in proto/model/stacks/deployment.ts. `state`, `is_removal`, `working_revision` and
+   * `checkpoint_revision` repeat them for released programs.
+   */
+  'kind'?: (_tallship_v1_DeploymentKindInput);
+  'phase'?: (_tallship_v1_DeploymentPhaseInput);
+  'outcome'?: (_tallship_v1_DeploymentOutcomeInput);
   /**
    * See `DesiredStack.importing`.
    */
@@ -135,6 +145,13 @@ export interface DeploymentStatus {
    * What to do after a failure, as the cluster is now. The API sets this field, and it is never stored.
    */
   'nextSteps'?: (_tallship_v1_NextSteps);
+  /**
+   * Read these three with the functions in proto/model/stacks/deployment.ts. `state`, `is_removal`, `working_revision` and
+   * `checkpoint_revision` repeat them for released programs.
+   */
+  'kind'?: (_tallship_v1_DeploymentKind);
+  'phase'?: (_tallship_v1_DeploymentPhase);
+  'outcome'?: (_tallship_v1_DeploymentOutcome);
   /**
    * See `DesiredStack.importing`.
    */
