@@ -31,6 +31,7 @@ async function watchedSeconds(
   }
   const timers = new Set<{ atMs: number; callback: () => void }>();
   let nowMs = 0;
+  const now = t.mock.method(systemClock, 'now', () => nowMs);
   const after = t.mock.method(systemClock, 'after', (delayMs: number, callback: () => void) => {
     const timer = { atMs: nowMs + delayMs, callback };
     timers.add(timer);
@@ -47,6 +48,7 @@ async function watchedSeconds(
   }
   await waiting;
   after.mock.restore();
+  now.mock.restore();
   return nowMs / 1000;
 }
 

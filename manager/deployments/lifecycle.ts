@@ -14,9 +14,10 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { hasFailed, isActive, isHeld, isServing, slotOf } from '../../proto/model/services/task-status.ts';
+import { settleMs } from '../../proto/model/services/wait-rule.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { awaitedJobsAmong, memberServices, type Transaction, type View } from '../store/index.ts';
-import { completeStep, settleMs } from './steps.ts';
+import { completeStep } from './steps.ts';
 import { storedStack } from './stored-stack.ts';
 
 /** The maximum number of batches in a rolling restart, which limits the deployment's steps. */

@@ -1,11 +1,12 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Deployment } from '../../proto/model/index.ts';
+import type { Stable } from '../../proto/model/services/wait-rule.ts';
 import { toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
 import type { RequestTally } from '../orchestrator/index.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { DeploymentUpdate } from './apply.ts';
-import { deadlineOf, decide, errorOf, type Decision, type Stable } from './plan.ts';
+import { deadlineOf, decide, errorOf, type Decision } from './plan.ts';
 import { RevisionVerifier } from './revision-verifier.ts';
 import type { StackWriter } from './writer.ts';
 

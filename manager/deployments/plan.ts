@@ -4,9 +4,18 @@ import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import { compareTaskStates, isEqual, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
-import { startWaitPrefix, stuckMs, updateWarning } from '../../proto/model/services/convergence.ts';
-import { monitoredUntil, monitorMsDefault, unchangedSince } from '../../proto/model/services/monitor-period.ts';
+import { startWaitPrefix, updateWarning } from '../../proto/model/services/convergence.ts';
+import { monitoredUntil, unchangedSince } from '../../proto/model/services/monitor-period.ts';
 import { hasCrashed } from '../../proto/model/services/release-crashes.ts';
+import {
+  defaultTimeoutMs,
+  describeCulprits,
+  judgeWait,
+  stuckMs,
+  type Stable,
+  type Verdict,
+  type Wait,
+} from '../../proto/model/services/wait-rule.ts';
 import { isAutomaticRollback, isRelease, isRollback, kindOf } from '../../proto/model/stacks/deployment.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
@@ -22,7 +31,6 @@ import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successor
 import { isRunningCheck } from './steps.ts';
 import { withFault } from './wait-fault.ts';
 
-const defaultTimeoutMs = 600_000;
 /** The minimum time that a step gets after a leader change, because agents need this long to report to the new leader. */
 const leaderGraceMs = 30_000;
 /** How much longer a wait step whose conditions are met is extended for an ingress proxy that has not reported the state of its routes. */
@@ -32,24 +40,10 @@ const proxyPollMs = 100;
 /** How long a wait step waits for a route before it says why, so that a release that starts promptly gets no such line. */
 const explainAfterMs = 3000;
 
-/**
- * The current state of a wait step (`key`), and since when it has been unchanged. This is kept only in the leader's memory, so a new leader
- * starts counting again.
- */
-export interface Stable {
-  readonly key: string;
-  readonly sinceMs: number;
-  /**
-   * When one of the services was last seen preparing a volume for replication or running a canary. The default timeout counts from then.
-   */
-  readonly preparingAtMs?: number | undefined;
-  /** When the jobs of an automatic rollback ended, or Infinity while one runs. The timeout counts from then. */
-  readonly jobEndMs?: number;
-}
-
 export interface Moment {
   readonly nowMs: number;
   readonly leaderSinceMs: number;
+  /** It is kept only in the leader's memory. */
   readonly stable: Stable | undefined;
   /** Returns the state of the ingress proxies on the nodes that are not down. */
   readonly proxies: () => readonly IngressNodeState[];
@@ -170,120 +164,132 @@ export function errorOf(code: ErrorCode, message: string): DeploymentError {
   return { code, message, taskId: '', serviceName: '', fault: { kind: 'step-failed', params: { detail: message } } };
 }
 
+/** Applies the rule that all waits share, and adds what only a deployment knows: optional services, old tasks and the rest of the stack. */
 function decideWait(view: View, deployment: Deployment, step: DeploymentStep, moment: Moment): Decision {
   const { nowMs } = moment;
   const all = assess(view, deployment);
-  const open = all.filter(isOpen);
   const progress = all.map(({ shown }) => shown);
-  const crashes = assessCrashes(view, deployment, nowMs);
-  const failed = [...open, ...crashes].filter(({ state }) => state === 'failed');
-  const isChanged = (one: Assessment): boolean => isRequired(one) && !isUnchangedDependency(deployment, one);
-  const failureCode = isRunningCheck(step) ? 'timeout' : 'failedPrecondition';
-  if (failed.length > 0)
-    return giveUp(
-      deployment,
-      [failed.find(isChanged) ?? failed.find(isRequired) ?? failed].flat(),
-      failureCode,
-      progress,
-    );
-  const key = JSON.stringify([
-    deployment.stepStartedAtMs,
-    deployment.steps.length,
-    open.map(({ problem }) => problem),
-    all.map(({ condition, failedTask }) => condition.unchanged || failedTask?.id),
-  ]);
-  const preparingAtMs = open.some(({ isPreparing }) => isPreparing) ? nowMs : moment.stable?.preparingAtMs;
-  const plainMs = deadlineOf(deployment, moment.leaderSinceMs);
-  // Skip a run that began after the timeout, or a job that fails and is retried would hold the rollback up for ever.
-  const hasJob = open.some(({ rollbackJob }) => rollbackJob !== undefined && rollbackJob.createdAtMs <= plainMs);
-  const jobEndMs = hasJob ? Infinity : Math.min(moment.stable?.jobEndMs ?? -Infinity, nowMs);
-  const stable = { key, sinceMs: moment.stable?.key === key ? moment.stable.sinceMs : nowMs, preparingAtMs, jobEndMs };
-  const isDefault = [0, defaultTimeoutMs].includes(deployment.options.timeoutMs);
-  const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
-  const afterJobMs = Math.min(jobEndMs, nowMs) + (deployment.options.timeoutMs || defaultTimeoutMs);
-  const deadlineMs = Math.max(plainMs, extendedMs, afterJobMs);
-  if (crashes.length > 0 && (open.length === 0 || (nowMs >= deadlineMs && awaitsOldTasks(step)))) {
-    // The timeout may shorten a monitor period, but not the watch that follows a crash.
-    const limitMs = deadlineMs + monitorMsDefault;
-    if (nowMs >= limitMs) return giveUp(deployment, crashes, 'timeout', progress);
-    const untilMs = Math.min(limitMs, ...crashes.map((one) => one.untilMs));
-    return explainWait(deployment, crashes) ?? { type: 'wait', untilMs, stable };
+  const wait = waitOf(view, deployment, step, all, moment);
+  const { open, crashes } = wait;
+  let verdict = judgeWait(wait, moment.stable, nowMs);
+  // A timeout while waiting for old tasks is only a warning, because the new version already works, unless it has crashed.
+  if (verdict.type === 'late' && awaitsOldTasks(step)) {
+    if (crashes.length === 0) return { type: 'pass', progress: [], warnings: open.map(({ problem }) => problem) };
+    verdict = judgeWait({ ...wait, open: [] }, moment.stable, nowMs);
   }
-  if (open.length === 0) {
-    // All conditions are met, so the step cannot time out. Keep watching the tasks until their monitor period ends, which the deadline
-    // shortens only if the period is long.
-    const monitoredMs = Math.min(monitorEndOf(view, deployment, step, all), deadlineMs + monitorMsDefault);
-    const watchedSinceMs = Math.max(deployment.stepStartedAtMs, moment.leaderSinceMs);
-    const settlingSinceMs = Math.min(stable.sinceMs, unchangedSince(tasksOf(view, step.conditions), watchedSinceMs));
-    const untilMs = Math.max(stable.sinceMs, settlingSinceMs + step.settleMs, monitoredMs);
-    if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
-    const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
-    const poll = { type: 'wait', untilMs: nowMs + proxyPollMs, stable } as const;
-    const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
-    const isReported = down === undefined || moment.proxies().every(hasReported);
-    if (!isReported && nowMs < reportedMs) return poll;
-    const assessed = all.map(({ condition }) => condition);
-    if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, assessed), moment.proxies()))
-      return poll;
-    // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
-    // may deploy an app that works only after a later step.
-    const isStrict =
-      deployment.options.rollbackOnFailure &&
-      !isRollback(deployment) &&
-      !deployment.steps.some(({ action }) => action === 'STEP_APPLY' || action === 'STEP_START');
-    const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
-    const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
-    if (broken.length > 0) {
-      const culprits = broken.map(({ assessment }) => assessment);
-      const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
-      if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs))
-        return nowMs < untilMs + explainAfterMs ? poll : (explainWait(deployment, culprits) ?? poll);
-      const decision = giveUp(deployment, culprits, failureCode, progress);
-      const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
-      const isOld = blamed.length === 0 && (brokenIds.length === 0 || hasOldRouteDown(view, deployment.status.stack));
-      return decision.type === 'fail'
-        ? { ...decision, brokenIds: [...new Set(brokenIds)], hasOldRouteDown: isOld }
-        : decision;
-    }
-    const isLastVerification = deployment.steps.findLast((one) => verifiesSpecs(deployment, one)) === step;
-    const first =
-      isLastVerification && !isRollback(deployment) && moment.requests !== undefined
-        ? assessFirstRequests(view, deployment, all, moment.requests, nowMs)
-        : undefined;
-    if (first?.isSampling && nowMs < stable.sinceMs + twoReportsMs) return poll;
-    const unwell = all.filter(({ state }) => state !== 'done');
-    return {
-      type: 'pass',
-      progress,
-      hasRouteDown: down !== undefined && down.length > 0,
-      warnings: [
-        ...unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
-        ...(verifiesSpecs(deployment, step) ? updateWarnings(view, deployment) : []),
-        ...(first?.warnings ?? []),
-        // After a deploy, the client lists the routes that are down.
-        ...(isRollback(deployment) ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
-      ],
-    };
+  const { stable, deadlineMs } = verdict;
+  const failureCode = failureCodeOf(step);
+  if (verdict.type === 'converged') return decideConverged(view, deployment, step, all, verdict, moment);
+  if (verdict.type === 'crashing') return giveUp(deployment, verdict.culprits, 'timeout', progress);
+  if (verdict.type === 'late') return stopWaiting(deployment, verdict.culprits, 'timeout', progress);
+  if (verdict.type === 'failed') {
+    const { culprits } = verdict;
+    const isChanged = (one: Assessment): boolean => isRequired(one) && !isUnchangedDependency(deployment, one);
+    const blamed = culprits.find(isChanged) ?? culprits.find(isRequired) ?? culprits;
+    return giveUp(deployment, [blamed].flat(), failureCode, progress);
   }
-  // A timeout while waiting for old tasks is only a warning, because the new version already works.
-  if (nowMs >= deadlineMs && awaitsOldTasks(step))
-    return { type: 'pass', progress: [], warnings: open.map(({ problem }) => problem) };
-  if (nowMs >= deadlineMs) return stopWaiting(deployment, open, 'timeout', progress);
+  if (verdict.type === 'waiting' && verdict.crashes.length > 0)
+    return explainWait(deployment, verdict.crashes) ?? { type: 'wait', untilMs: verdict.untilMs, stable };
   const dueMs = open.map((one) => successorDeadline(view, deployment, one));
   const overdue = open.filter((_, at) => nowMs >= (dueMs[at] ?? Infinity));
   if (overdue.length > 0) return giveUp(deployment, overdue, failureCode, progress);
-  if (!open.every(({ isUnplaced }) => isUnplaced))
-    return { type: 'wait', untilMs: Math.min(deadlineMs, ...dueMs), stable };
-  if (nowMs < stable.sinceMs + stuckMs)
-    return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
-  if (!isStopping(view, deployment.status.stack))
-    return stopWaiting(
-      deployment,
-      open.map((one) => withOutlook(view, deployment, one)),
-      failureCode,
-      progress,
-    );
-  return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
+  if (verdict.type === 'waiting') return { type: 'wait', untilMs: Math.min(verdict.untilMs, ...dueMs), stable };
+  if (isStopping(view, deployment.status.stack))
+    return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
+  const unplaced = open.map((one) => withOutlook(view, deployment, one));
+  return stopWaiting(deployment, unplaced, failureCode, progress);
+}
+
+function waitOf(
+  view: View,
+  deployment: Deployment,
+  step: DeploymentStep,
+  all: readonly Assessment[],
+  { nowMs, leaderSinceMs }: Moment,
+): Wait<Assessment> {
+  const { options, steps, stepStartedAtMs } = deployment;
+  const deadlineMs = deadlineOf(deployment, leaderSinceMs);
+  // Skip a run that began after the timeout, or a job that fails and is retried would hold the rollback up for ever.
+  const hasJob = ({ rollbackJob }: Assessment): boolean =>
+    rollbackJob !== undefined && rollbackJob.createdAtMs <= deadlineMs;
+  return {
+    open: all.filter(isOpen).map((one) => (hasJob(one) ? { ...one, isHeld: true } : one)),
+    crashes: assessCrashes(view, deployment, nowMs),
+    marks: [
+      stepStartedAtMs,
+      steps.length,
+      all.map(({ condition, failedTask }) => condition.unchanged || failedTask?.id),
+    ],
+    timeoutMs: options.timeoutMs,
+    deadlineMs,
+    settleMs: step.settleMs,
+    unchangedSinceMs: () => unchangedSince(tasksOf(view, step.conditions), Math.max(stepStartedAtMs, leaderSinceMs)),
+    monitoredUntilMs: () => monitorEndOf(view, deployment, step, all),
+  };
+}
+
+function failureCodeOf(step: DeploymentStep): 'timeout' | 'failedPrecondition' {
+  return isRunningCheck(step) ? 'timeout' : 'failedPrecondition';
+}
+
+/** Decides on a wait step whose tasks have converged. What remains are the routes, and the first requests to a new service. */
+function decideConverged(
+  view: View,
+  deployment: Deployment,
+  step: DeploymentStep,
+  all: readonly Assessment[],
+  { stable, deadlineMs, atMs: untilMs }: Verdict<Assessment> & { readonly type: 'converged' },
+  moment: Moment,
+): Decision {
+  const { nowMs } = moment;
+  const progress = all.map(({ shown }) => shown);
+  const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
+  const poll = { type: 'wait', untilMs: nowMs + proxyPollMs, stable } as const;
+  const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
+  const isReported = down === undefined || moment.proxies().every(hasReported);
+  if (!isReported && nowMs < reportedMs) return poll;
+  const conditions = all.map(({ condition }) => condition);
+  if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, conditions), moment.proxies()))
+    return poll;
+  // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
+  // may deploy an app that works only after a later step.
+  const isStrict =
+    deployment.options.rollbackOnFailure &&
+    !isRollback(deployment) &&
+    !deployment.steps.some(({ action }) => action === 'STEP_APPLY' || action === 'STEP_START');
+  const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
+  const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
+  if (broken.length > 0) {
+    const culprits = broken.map(({ assessment }) => assessment);
+    const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
+    if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs))
+      return nowMs < untilMs + explainAfterMs ? poll : (explainWait(deployment, culprits) ?? poll);
+    const decision = giveUp(deployment, culprits, failureCodeOf(step), progress);
+    const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
+    const isOld = blamed.length === 0 && (brokenIds.length === 0 || hasOldRouteDown(view, deployment.status.stack));
+    return decision.type === 'fail'
+      ? { ...decision, brokenIds: [...new Set(brokenIds)], hasOldRouteDown: isOld }
+      : decision;
+  }
+  const isLastVerification = deployment.steps.findLast((one) => verifiesSpecs(deployment, one)) === step;
+  const first =
+    isLastVerification && !isRollback(deployment) && moment.requests !== undefined
+      ? assessFirstRequests(view, deployment, all, moment.requests, nowMs)
+      : undefined;
+  if (first?.isSampling && nowMs < stable.sinceMs + twoReportsMs) return poll;
+  const unwell = all.filter(({ state }) => state !== 'done');
+  return {
+    type: 'pass',
+    progress,
+    hasRouteDown: down !== undefined && down.length > 0,
+    warnings: [
+      ...unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
+      ...(verifiesSpecs(deployment, step) ? updateWarnings(view, deployment) : []),
+      ...(first?.warnings ?? []),
+      // After a deploy, the client lists the routes that are down.
+      ...(isRollback(deployment) ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
+    ],
+  };
 }
 
 /** Decides to store the progress line that names the awaited routes or crashes, unless it is stored. Clients cannot work it out from the tasks. */
@@ -342,16 +348,14 @@ function giveUp(
   code: 'timeout' | 'failedPrecondition',
   progress: readonly WaitProgress[],
 ): Decision {
-  const prefix = code === 'timeout' ? 'not converged: ' : '';
   const required = open.filter(isRequired);
   if (required.length === 0) {
-    const warnings = open.map(({ problem }) => `optional dependency failed: ${prefix}${problem}`);
+    const warnings = open.map((one) => `optional dependency failed: ${describeCulprits([one], code).message}`);
     return { type: 'skipOptional', names: open.map(({ condition }) => condition.name), warnings };
   }
   const blamesUnchanged = required.every((one) => isUnchangedDependency(deployment, one));
-  const error = errorOf(blamesUnchanged ? 'timeout' : code, prefix + required.map(({ problem }) => problem).join('; '));
-  const task = (required.find(({ state }) => state === 'failed') ?? required.find(({ failedTask }) => failedTask))
-    ?.failedTask;
+  const { message, task } = describeCulprits(required, code);
+  const error = errorOf(blamesUnchanged ? 'timeout' : code, message);
   return {
     type: 'fail',
     progress,

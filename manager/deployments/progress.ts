@@ -24,6 +24,7 @@ import {
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
+import { ofAnyVersion, runsCanary, type Awaited } from '../../proto/model/services/wait-rule.ts';
 import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
 import { withUnallocated } from '../allocator/index.ts';
 import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
@@ -39,19 +40,9 @@ import { hasOldTask } from './release.ts';
 export const routeWaitName = '(routes)';
 
 /** The progress of one condition of a wait step. */
-export interface Assessment {
+export interface Assessment extends Awaited {
   readonly condition: WaitCondition;
-  readonly state: 'working' | 'done' | 'failed';
-  /** A message that says why the condition is not met. */
-  readonly problem: string;
   readonly shown: WaitProgress;
-  readonly isUnplaced?: boolean | undefined;
-  /**
-   * Whether the service's canary is running, or one of its volumes is being prepared for replication, which takes longer with more data.
-   * Either extends the default timeout.
-   */
-  readonly isPreparing?: boolean;
-  readonly failedTask?: Task | undefined;
   /** The service's running job, if an automatic rollback waits for it. */
   readonly rollbackJob?: Task | undefined;
 }
@@ -251,8 +242,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     const outcome = { state: isOver ? 'failed' : 'working', isPreparing: !isOver } as const;
     return { condition, ...outcome, problem, shown: isOver ? shown : { ...shown, summary: problem, detail: '' } };
   }
-  const { canary } = service.update;
-  const isPreparing = canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0;
+  const isPreparing = runsCanary(service);
   const [job] = state === 'working' && progress.waitsFor === undefined ? runningJobsOf(view, service) : [];
   const advice =
     job === undefined ? '' : `; the job was not stopped; if it hangs, end it with \`${commandToEnd(job)}\``;
@@ -280,11 +270,6 @@ function acceptsAnyVersion(deployment: Deployment, service: Service, tasks: read
   return !tasks.some(
     (task) => hasFailed(task) && isUpToDate(task, service) && task.status.atMs > deployment.createdAtMs,
   );
-}
-
-/** The service without its update, and with a spec version for which every task is up to date. */
-function ofAnyVersion(service: Service): Service {
-  return { ...service, specVersion: 0, update: { ...service.update, state: 'UPDATE_NONE' } };
 }
 
 function pauseWarning({ spec, update }: Service): string {

@@ -17,6 +17,7 @@ import {
 } from '../../proto/model/index.ts';
 import { stableRunMs } from '../../proto/model/services/crash-loop.ts';
 import { hasFailed, isActive } from '../../proto/model/services/task-status.ts';
+import { settleMs } from '../../proto/model/services/wait-rule.ts';
 import { keepsScale, restoredSpec } from '../../proto/model/stacks/kept-scale.ts';
 import { canShare, releaseNetwork } from '../../proto/model/network/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stacks/stack-changes.ts';
@@ -33,11 +34,6 @@ import { dependenciesOf, isGivenUp, jobBatches, jobsAmong } from './rollback-job
 import { startOrder, type Batch, type StartOrder } from './start-order.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
-/**
- * The minimum time for which new tasks are watched, whatever the monitor period, because even a program that exits immediately is briefly
- * running.
- */
-export const settleMs = 2000;
 /**
  * How long a service is watched after it takes over a route, which is when it gets its first requests. The proxies read their request
  * counters twice in this time.

@@ -310,9 +310,6 @@ function waitingFor(waiting: Task): string {
   return why === '' || why === label ? label : `${label}: ${why}`;
 }
 
-/** How long tasks may lack a node or an address, without any progress, before a wait for the service fails. */
-export const stuckMs = 15_000;
-
 /** Formats a service's progress as one line, such as `shop_web: 1/2 running`. */
 export function progressLine({ name }: ServiceSpec, progress: Progress): string {
   const { outdated, isBack, idle } = progress;
