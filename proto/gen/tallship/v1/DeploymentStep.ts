@@ -14,7 +14,7 @@ export interface DeploymentStepInput {
   'networks'?: (_tallship_v1_NetworkSpecInput)[];
   'conditions'?: (_tallship_v1_WaitConditionInput)[];
   /**
-   * How long the conditions must hold.
+   * How long the tasks that meet the conditions must have stayed as they are during this step.
    */
   'settleMs'?: (number | string | Long);
   /**
@@ -64,7 +64,7 @@ export interface DeploymentStep {
   'networks': (_tallship_v1_NetworkSpec)[];
   'conditions': (_tallship_v1_WaitCondition)[];
   /**
-   * How long the conditions must hold.
+   * How long the tasks that meet the conditions must have stayed as they are during this step.
    */
   'settleMs': (number);
   /**
