@@ -44,7 +44,9 @@ const cases: readonly [request: string, status: number, isKnown: boolean][] = [
   ['GET shop.test/wp-login.php', 404, false],
   [`GET shop.test/${'a/1'.repeat(5000)}`, 400, false],
   ['GET shop.test/cart', 403, true],
-  ...[401, 408, 429].map((status): [string, number, boolean] => ['GET shop.test/cart', status, false]),
+  ['GET shop.test/cart', 401, true],
+  ['POST shop.test/hives/7/readings', 401, false],
+  ...[408, 429].map((status): [string, number, boolean] => ['GET shop.test/cart', status, false]),
 ];
 
 async function ask(request: string, status: number): Promise<void> {

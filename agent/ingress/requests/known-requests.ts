@@ -46,8 +46,8 @@ export function knownRequestRules(backendId: string, slot: string, tasksMap: str
   const isKnown = `{ ${kind},in_table(${kindsTable}) }`;
   const isServed = `{ ${taskKind},in_table(${servedTable}) }`;
   const hasId = '{ var(txn.kind_has_id) -m found }';
-  // The statuses 401, 408 and 429 depend on the client rather than on the kind of request, so a password guesser is not counted.
-  const isRejected = '{ status 400:499 } !{ status 401 408 429 }';
+  // The statuses 408 and 429 depend on the client rather than on the kind of request. So does a 401 for a password guesser's POST.
+  const isRejected = '{ status 400:499 } !{ status 408 429 } !{ var(txn.is_failed_login) -m found }';
   return [
     // A kind is the method, host and path, in which every ID is replaced.
     'http-request set-var(txn.kind_method) method',
@@ -61,6 +61,7 @@ export function knownRequestRules(backendId: string, slot: string, tasksMap: str
     // A good task answers 404 for an ID that does not exist, in the path or in the query, but serves other IDs. A task that has lost the
     // route serves none, whatever the old tasks beside it do.
     `http-response set-var(txn.is_missing_item) bool(1) if { status 404 410 } ${hasId} ${isServed}`,
+    'http-response set-var(txn.is_failed_login) bool(1) if { status 401 } !METH_GET',
     `http-response track-sc1 ${slot} table ${knownRejectionsTable} if ${isRejected} ${isKnown} !{ var(txn.is_missing_item) -m found }`,
   ];
 }
