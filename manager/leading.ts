@@ -32,11 +32,12 @@ import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import type { HealthList } from './health/index.ts';
 import { sendWebhook, startNotifier, type NotifierOptions } from './notifications/index.ts';
-import { RequestTally, startOrchestrator, startTaskDateRepair } from './orchestrator/index.ts';
+import { startOrchestrator, startTaskDateRepair } from './orchestrator/index.ts';
 import { startPreviewExpiry } from './previews/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRebalancer } from './rebalancer/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
+import { RequestHistory, type PastReports } from './routes/index.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import { Shutdowns } from './shutdowns/index.ts';
 import type { Store } from './store/index.ts';
@@ -57,7 +58,7 @@ export interface LeadingOptions {
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
   readonly reports: NotifierOptions['reports'];
   readonly stats?: NotifierOptions['reports'];
-  readonly pastStats?: NotifierOptions['pastStats'];
+  readonly pastStats?: PastReports;
   readonly latestReports?: LatestReports;
   readonly audit?: Pick<AuditLog, 'record'>;
   readonly ownNodeId?: string;
@@ -123,11 +124,12 @@ export function startLeading({
   const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
   const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
   const restoring = { ...common('restores'), steps: relay.steps(restoreProtocol), writer: stackWriter(raft) };
+  const requests = new RequestHistory(clock, stats, store, pastStats);
   const notifier = startNotifier({
     ...common('notifications'),
     reports,
     stats: stats ?? { subscribe: () => () => {} },
-    pastStats,
+    requests,
     raft,
     isHostAlive,
     openRepository: () => backups.open(),
@@ -135,7 +137,6 @@ export function startLeading({
     confirmTerm,
     send: sendWebhook,
   });
-  const requests = new RequestTally(clock, stats, store);
   const restores = new RestoreRequests({
     ...restoring,
     latestReports,

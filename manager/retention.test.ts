@@ -8,7 +8,7 @@ import { decode, encode } from '../proto/rpc/index.ts';
 import { PortRegistry } from './allocator/port-registry.ts';
 import { watchObjects } from './api/objects/watch.ts';
 import { startNotifier } from './notifications/index.ts';
-import { RequestTally } from './orchestrator/index.ts';
+import { RequestHistory } from './routes/index.ts';
 import type { RaftStatus } from './raft/index.ts';
 import { createMemoryStore } from './store/index.ts';
 import { View } from './store/view.ts';
@@ -47,12 +47,13 @@ it('watches do not retain the views that they began with', async (t) => {
 it('the health series of removed services are not retained, even if they are reported late', async (t) => {
   const [store, clock, stats] = [createMemoryStore(), new VirtualClock(), new Notifier<NodeReport>()];
   await store.update((tx) => void tx.create('CLUSTER', { id: 'c', formatVersion: 5 }));
-  const tally = new RequestTally(clock, stats, store);
+  const history = new RequestHistory(clock, stats, store);
   const notifier = startNotifier({
     store,
     clock,
     log: createLog({ component: 'test' }),
     stats,
+    requests: history,
     reports: stats,
     proxies: { changes: new Notifier<string>(), statusOf: () => undefined },
     confirmTerm: async () => true,
@@ -67,11 +68,11 @@ it('the health series of removed services are not retained, even if they are rep
     const report = decode('NodeReport', encode('NodeReport', { requests, flows }));
     await store.update((tx) => void tx.create('SERVICE', { id, spec: { name: id } }));
     stats.notify(report);
-    assert.equal(tally.countSince(id, 0).requests, 9);
+    assert.equal(history.reports(id, 0).length, 1);
     await store.update((tx) => void tx.remove('SERVICE', id));
     await clock.advance(1000);
     stats.notify(report);
-    assert.equal(tally.countSince(id, 0).requests, 0);
+    assert.equal(history.reports(id, 0).length, 0);
   }
   const maps = queryObjects(Map, { format: 'count' }) - before;
   assert.ok(maps < 40, `${maps} maps`);

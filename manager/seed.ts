@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
 import { formatVersion } from '../proto/model/cluster/format-version.ts';
+import { releaseWatchMsDefault } from '../proto/model/services/release-watch.ts';
 import { copyIntervalMsDefault } from '../proto/model/data/replication-options.ts';
 import { networkLayoutDefault } from '../proto/model/network/layout.ts';
 import { builtInNetworks } from './api/network/change-network.ts';
@@ -44,6 +45,7 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
       spec: {
         rebalanceDelayMs: rebalanceDelayMsDefault,
         copyIntervalMs: copyIntervalMsDefault,
+        releaseWatchMs: releaseWatchMsDefault,
         networkLayout: networkLayoutDefault,
         ...(init.spec as ClusterSpecInput),
       },

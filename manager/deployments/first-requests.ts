@@ -1,24 +1,28 @@
 /** Watches the visitors' first requests to a service that has no earlier release to compare with, without side effects. */
 import { tsctl } from '../../proto/base/text/command-line.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { addCounts, requestsMin } from '../../proto/model/health/request-health.ts';
+import { errorMargin } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
+import { judge, raisesDoubt } from '../../proto/model/health/verdict.ts';
 import { isUpToDate, type Deployment, type Service } from '../../proto/model/index.ts';
 import { formatRoute } from '../../proto/model/routes/domain-name.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import { updateWarning } from '../../proto/model/services/convergence.ts';
-import type { RequestTally } from '../orchestrator/index.ts';
+import { releaseWatchMsOf } from '../../proto/model/services/release-watch.ts';
+import { countOfTasks, type RequestHistory } from '../routes/index.ts';
 import type { View } from '../store/index.ts';
 import type { Assessment } from './progress.ts';
 
-export type Requests = Pick<RequestTally, 'between' | 'countSince'>;
+export type Requests = Pick<RequestHistory, 'reports'>;
 
 /** The time in which every proxy sends two reports, with a margin for their delivery. */
-export const twoReportsMs = 2 * reportPeriodMs + 1000;
+const twoReportsMs = 2 * reportPeriodMs + 1000;
+/** Stands in for the earlier release. The comparison with it only ever gives a warning. */
+const flawless = { requests: Infinity, errors: 0 };
 
 export interface FirstRequests {
-  /** Whether a service has visitors, but too few of their requests to its tasks have been reported. */
-  readonly isSampling: boolean;
+  /** How long after its tasks became ready the deploy waits for more requests. It is 0 if no service with visitors lacks a verdict. */
+  readonly waitMs: number;
   readonly warnings: readonly string[];
 }
 
@@ -30,17 +34,22 @@ export function assessFirstRequests(
   requests: Requests,
   nowMs: number,
 ): FirstRequests {
-  const { createdAtMs } = deployment;
+  const { createdAtMs, options } = deployment;
+  const watchMs = releaseWatchMsOf(view.cluster()?.spec, options.rollbackOnFailure);
+  if (watchMs === 0) return { waitMs: 0, warnings: [] };
   const samples = all
     .flatMap(({ condition }) => (condition.unchanged ? [] : (view.byName('SERVICE', condition.name) ?? [])))
     .filter(
-      (service) => lacksPredecessor(service, deployment) && requests.countSince(service.id, createdAtMs).requests > 0,
+      (service) =>
+        lacksPredecessor(service, deployment) &&
+        requests.reports(service.id, createdAtMs).some(({ counts }) => counts.requests > 0),
     )
     .map((service) => ({ name: service.spec.name, ...sampleOf(view, service, requests, createdAtMs, nowMs) }));
+  const isOpen = samples.some((sample) => judge(sample, flawless, errorMargin) !== 'pass');
   return {
-    isSampling: samples.some((sample) => sample.requests < requestsMin),
+    waitMs: isOpen ? Math.min(watchMs, twoReportsMs) : 0,
     warnings: samples
-      .filter(({ errors }) => errors > 0)
+      .filter((sample) => raisesDoubt(sample, flawless, errorMargin))
       .map(
         ({ name, ...counts }) =>
           `${name}: ${counts.errors} of ${counts.requests} requests from visitors failed on the new tasks; the release was accepted, because there is no earlier one to compare with; see \`${tsctl('service', 'logs', name)}\``,
@@ -58,15 +67,13 @@ function lacksPredecessor(service: Service, { createdAtMs, workingRoutes }: Depl
 
 /**
  * The requests to a service's present tasks. The counts of single tasks leave out the proxy's own 503 responses from before a task served.
- * Earlier reports are left out if the latest ones suffice, because an app may fail requests while it starts.
+ * Earlier reports are left out if the latest ones pass, because an app may fail requests while it starts.
  */
 function sampleOf(view: View, service: Service, requests: Requests, sinceMs: number, nowMs: number): RequestCounts {
   const tasks = view.tasksOfService(service.id).filter((task) => isUpToDate(task, service));
   const ids = new Set(tasks.map(({ id }) => id));
   const countSince = (atMs: number): RequestCounts =>
-    requests
-      .between(service.id, Math.max(sinceMs, atMs), Infinity)
-      .reduce((sum, [id, counts]) => (ids.has(id) ? addCounts(sum, counts) : sum), addCounts());
+    countOfTasks(requests.reports(service.id, Math.max(sinceMs, atMs)), (id) => ids.has(id));
   const latest = countSince(nowMs - twoReportsMs);
-  return latest.requests >= requestsMin ? latest : countSince(sinceMs);
+  return judge(latest, flawless, errorMargin) === 'pass' ? latest : countSince(sinceMs);
 }

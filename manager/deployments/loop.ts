@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import type { Deployment } from '../../proto/model/index.ts';
 import type { Stable } from '../../proto/model/services/wait-rule.ts';
 import { toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
-import type { RequestTally } from '../orchestrator/index.ts';
+import type { RequestHistory } from '../routes/index.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { DeploymentUpdate } from './apply.ts';
@@ -17,7 +17,7 @@ export interface DeployerOptions {
   readonly writer: StackWriter;
   readonly proxies?: Proxies;
   /** The visitors' requests, which show whether a new service fails its first visitors. */
-  readonly requests: RequestTally;
+  readonly requests: RequestHistory;
 }
 
 /**

@@ -23,7 +23,7 @@ import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
 import { assessCrashes } from './crashes.ts';
 import { predatesRestore } from './data/replaced.ts';
-import { assessFirstRequests, twoReportsMs, type Requests } from './first-requests.ts';
+import { assessFirstRequests, type Requests } from './first-requests.ts';
 import { awaitedJob } from './job-wait.ts';
 import { assess, isOpen, routeWaitName, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
@@ -276,7 +276,7 @@ function decideConverged(
     isLastVerification && !isRollback(deployment) && moment.requests !== undefined
       ? assessFirstRequests(view, deployment, all, moment.requests, nowMs)
       : undefined;
-  if (first?.isSampling && nowMs < stable.sinceMs + twoReportsMs) return poll;
+  if (nowMs < stable.sinceMs + (first?.waitMs ?? 0)) return poll;
   const unwell = all.filter(({ state }) => state !== 'done');
   return {
     type: 'pass',

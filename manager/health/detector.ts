@@ -6,6 +6,7 @@ import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts'
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { RaftNode } from '../raft/index.ts';
+import type { RequestHistory } from '../routes/index.ts';
 import { servedRoutes } from '../routes/index.ts';
 import { clusterVersion, type Batch, type Store, type Transaction, type View } from '../store/index.ts';
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
@@ -18,7 +19,6 @@ import { ProblemList, type Listed } from './problem-list.ts';
 import { acknowledge, problemsMax, recordFindings, recordListings, type Listing } from './record-findings.ts';
 import type { Probes } from './remedies/index.ts';
 import { RepositoryProbe } from './repository-probe.ts';
-import type { PastReports } from './request-history.ts';
 import { audienceOf } from './message-queue.ts';
 
 export interface DetectorOptions {
@@ -29,8 +29,8 @@ export interface DetectorOptions {
   readonly reports: { subscribe(onReport: (report: NodeReport) => void): () => void };
   /** The nodes' reports of resource usage and requests. */
   readonly stats: DetectorOptions['reports'];
-  /** Reads the earlier reports of `stats`, from which a new leader learns each service's past. */
-  readonly pastStats?: PastReports | undefined;
+  /** The requests in the reports of `stats`. */
+  readonly requests: RequestHistory;
   /** Knows which managers the leader reaches. */
   readonly raft?: Pick<RaftNode, 'status'> | undefined;
   /** Probes the host of a node that is down. */
@@ -118,8 +118,8 @@ export class Detector {
     const repositoryProbe = open && new RepositoryProbe({ store, clock, log, open, onChange: () => this.judgeAll() });
     this.#repositoryProbe = repositoryProbe;
     this.probes = probesOf(hostProbes, repositoryProbe);
-    const { pastStats, raft } = options;
-    this.#checks = createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft });
+    const { requests, raft } = options;
+    this.#checks = createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft });
     this.#checksByKind = new Map(this.#checks.map((check) => [check.kind, check]));
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),

@@ -30,6 +30,7 @@ export const problemKinds = {
   'job-late': "A run of a scheduled job hangs, or the job's runs take longer than its schedule allows.",
   'tasks-failing': 'A task has failed, is unhealthy or paused, or has no node to run on.',
   'domain-failing': "A domain is not served, or one of its tasks fails the proxy's requests.",
+  'release-worse': "A service's new release answers its visitors worse than the previous one did.",
   'requests-failing': "Many of a service's requests fail.",
   'requests-slow': "Many of a service's responses are much slower than usual.",
   'import-unfinished': "`tsctl stack import` has not finished, so the stack's ports and domains are closed.",

@@ -7,7 +7,7 @@ import type { ProblemKind } from './kinds.ts';
 /** The parts of a node or a service are objects of their own, because an entry may need one part and not another. */
 type ObjectType =
   | ('node' | 'manager' | 'network' | 'disk' | 'pool')
-  | ('tasks' | 'runs' | 'connections' | 'domains' | 'responses' | 'update')
+  | ('tasks' | 'runs' | 'connections' | 'domains' | 'responses' | 'update' | 'version')
   | ('link' | 'dns' | 'volume' | 'release' | 'repository' | 'backups' | 'certificate');
 
 export type Need = `${ObjectType}/${string}`;
@@ -46,6 +46,7 @@ const breakages: Partial<Record<ProblemKind, Breakage>> = {
   'connections-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
   'lookups-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
   'domain-failing': { breaks: 'domains', isBearable: true },
+  'release-worse': { breaks: 'version', lagMs: soonMs },
   'requests-failing': { breaks: 'responses', isBearable: true },
   'requests-slow': { breaks: 'responses', isBearable: true },
   // A release counts as failed only when it has ended. An entry needs it only while the service has the spec that it wrote.

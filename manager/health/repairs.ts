@@ -1,7 +1,7 @@
-import { errorShare } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
+import { errorShare } from '../../proto/model/health/verdict.ts';
+import { detailMs, type Bucket } from '../routes/index.ts';
 import type { View } from '../store/index.ts';
-import { detailMs, type Bucket } from './request-history.ts';
 import { countSince, type Incident } from './request-incident.ts';
 
 /** Requests fail for up to this long before a node or a link is found to be down. */

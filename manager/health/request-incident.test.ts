@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRandom } from '../../proto/base/index.ts';
-import { RequestHistory } from './request-history.ts';
+import { createRandom, systemClock } from '../../proto/base/index.ts';
+import { RequestHistory } from '../routes/index.ts';
 import { errors, findIncident, isOver, slowResponses, type Incident, type Symptom } from './request-incident.ts';
 
 /** A site with random visitors. A bad request gets a 500 and takes 2 s, and any other takes 10 ms. */
 function start(symptom: Symptom, seed: number) {
   const random = createRandom(seed);
-  const history = new RequestHistory(undefined);
   let [nowMs, endedAtMs] = [1e12, 0];
+  const history = new RequestHistory({ ...systemClock, now: () => nowMs });
   let incident: Incident | undefined;
   /** Returns each change of the verdict, with the seconds after which it came. */
   return (seconds: number, perSecond: number, badShare: number): [string, number][] => {
@@ -26,9 +26,10 @@ function start(symptom: Symptom, seed: number) {
         latencies,
         tasks: {},
       };
-      history.add([stats], (nowMs += 5000));
+      nowMs += 5000;
+      history.observe({ requests: [stats] });
       if (bad === 0 && incident === undefined) continue;
-      const buckets = history.of('web', nowMs);
+      const buckets = history.buckets('web');
       const found = incident ?? findIncident(buckets, symptom, endedAtMs, nowMs);
       const next = found && !isOver(buckets, symptom, found, nowMs) ? found : undefined;
       if (found !== next) endedAtMs = nowMs;

@@ -3,19 +3,18 @@ import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts
 import {
   addCounts,
   countSlow,
-  errorShare,
+  errorMargin,
   failingShare,
-  isElevated,
+  failsMore,
   isFailing,
-  isSlowed,
-  isUsuallyUnanswered,
-  isWorse,
   noRequests,
   requestsMin,
   slowMsOf,
   withoutUnanswered,
 } from '../../proto/model/health/request-health.ts';
-import { detailMs, pastMs, type Bucket } from './request-history.ts';
+import { errorShare, raisesDoubt } from '../../proto/model/health/verdict.ts';
+import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
+import { detailMs, pastMs, type Bucket } from '../routes/index.ts';
 
 /** Counts the requests that show a symptom as `errors`, and judges such counts against the service's past. */
 export interface Measure {
@@ -29,6 +28,11 @@ export interface Measure {
 interface Window {
   readonly buckets: readonly Bucket[];
   readonly startMs: number;
+  readonly periodMs: number;
+}
+
+interface RequestPeriod {
+  readonly requests: RequestCounts;
   readonly periodMs: number;
 }
 
@@ -53,6 +57,8 @@ const recoveryMs = 60_000;
 const missedErrorsMin = 8;
 /** A shorter past may lack a service's long polls, which count as unanswered only after a wait. */
 const pollsShowMs = 60_000;
+/** From this share of slow responses on, the 95th percentile is slow. */
+const slowShare = 0.05;
 
 export const errors: Symptom = (buckets, window) => {
   const all = ({ counts }: Bucket): RequestCounts => counts;
@@ -63,6 +69,16 @@ export const errors: Symptom = (buckets, window) => {
   const past = sum(buckets, count);
   return { count, past, isBad: (counts) => isFailing(counts, past) };
 };
+
+/**
+ * Whether a service's past explains its unanswered requests, because a long poll that its client ends looks like a request that hangs. Such
+ * polls may grow with the traffic, or be all that is left at night.
+ */
+function isUsuallyUnanswered(now: RequestPeriod, past: RequestPeriod): boolean {
+  if (past.requests.requests < failedRequestsMin) return true;
+  const scale = Math.max(now.requests.requests / past.requests.requests, now.periodMs / past.periodMs);
+  return (now.requests.unanswered ?? 0) < 2 * (past.requests.unanswered ?? 0) * scale;
+}
 
 export const slowResponses: Symptom = (buckets, { startMs }) => {
   const latencies: number[] = [];
@@ -75,7 +91,8 @@ export const slowResponses: Symptom = (buckets, { startMs }) => {
   return {
     count: (bucket) => countSlow(bucket.latencies, slowMs),
     // Require more slow responses too, and not only a higher share. Long polls are always slow, and at night they are all that is left.
-    isBad: (counts, durationMs) => isSlowed(counts, past) && counts.errors > 1.5 * usualPerMs * durationMs,
+    isBad: (counts, durationMs) =>
+      errorShare(counts) >= slowShare && failsMore(counts, past) && counts.errors > 1.5 * usualPerMs * durationMs,
     past,
     slowMs,
   };
@@ -140,7 +157,7 @@ export function isOver(
   // Judge a change that has lasted as long as the whole past against that past, because it has become the service's usual state.
   if (nowMs - startMs > pastMs && findIncident(buckets, symptom, 0, nowMs) === undefined) return true;
   const latest = countSince(buckets, measure, Math.max(nowMs - recoveryMs, replacedAtMs > startMs ? replacedAtMs : 0));
-  return latest.requests >= 2 * requestsMin && !isHigh(latest, measure) && isWorse(evidence, latest);
+  return latest.requests >= 2 * requestsMin && !isHigh(latest, measure) && failsMore(evidence, latest);
 }
 
 export function countSince(buckets: readonly Bucket[], { count }: Measure, sinceMs: number): RequestCounts {
@@ -152,7 +169,10 @@ export function countSince(buckets: readonly Bucket[], { count }: Measure, since
 
 /** Whether counts look like part of an incident, however few they are. */
 function isHigh(counts: RequestCounts, { past, slowMs }: Measure): boolean {
-  return isElevated(counts, past) || (slowMs === undefined && errorShare(withoutUnanswered(counts)) >= failingShare);
+  return (
+    raisesDoubt(counts, past, errorMargin) ||
+    (slowMs === undefined && errorShare(withoutUnanswered(counts)) >= failingShare)
+  );
 }
 
 function periodMsOf(buckets: readonly Bucket[], untilMs: number): number {

@@ -1,5 +1,4 @@
 import type { HookRole } from '../../proto/model/services/pre-start.ts';
-import type { LastBaseline } from '../../proto/gen/tallship/v1/LastBaseline.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
@@ -63,7 +62,6 @@ export type Action =
       readonly type: 'progress';
       readonly update: UpdateStatus;
       readonly baseline?: ReleaseBaseline;
-      readonly lastBaseline?: LastBaseline;
     }
   /** Rolls the service back to its previous spec. */
   | { readonly type: 'rollBack'; readonly update: UpdateStatus }

@@ -24,7 +24,7 @@ import {
   type Transaction,
 } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
-import { withProgress } from './verdicts/baseline-requests.ts';
+import { withProgress } from './verdicts/baseline.ts';
 import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
@@ -101,8 +101,7 @@ export function applyAction(
       });
     case 'progress': {
       const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
-      const { lastBaseline } = action;
-      const measured = { ...service, ...(baseline && { baseline }), ...(lastBaseline && { lastBaseline }) };
+      const measured = { ...service, ...(baseline && { baseline }) };
       tx.update('SERVICE', withProgress(measured, action.update, nowMs));
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
       return;

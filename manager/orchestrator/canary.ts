@@ -12,24 +12,23 @@ import { canaryLabel, describeCanary } from '../../proto/model/services/canary.t
 import { isEqual, isFinal, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
-import { withoutUnanswered } from '../../proto/model/health/request-health.ts';
+import { expectsUnanswered, noRequests, withoutUnanswered } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
 import { wasInterrupted } from '../../proto/model/services/restart-policy.ts';
+import { countOfTasks, type RequestHistory } from '../routes/index.ts';
 import type { Plan, StartAction } from './action.ts';
 import { judgeCanary } from './verdicts/canary-verdict.ts';
 import type { IsDirty } from './dirty.ts';
-import type { RequestTally } from './verdicts/request-tally.ts';
-import { currentUpdate, faultOfUpdate, slowStartMs } from './rollout.ts';
+import { currentUpdate, faultOfUpdate, slowStartMs, type RegressionCheck } from './rollout.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
-import type { VisitorCheck } from './verdicts/visitor-check.ts';
 
 export interface CanaryContext {
   readonly service: Service;
   readonly findNode: FindNode;
   readonly isDirty: IsDirty;
-  readonly requests: Pick<RequestTally, 'startedAtMs' | 'between'> | undefined;
-  readonly regression: VisitorCheck;
+  readonly requests: Pick<RequestHistory, 'startedAtMs' | 'reports'> | undefined;
+  readonly regression: RegressionCheck;
   /** The slots that only the previous version has. They get no canary, but their requests count. */
   readonly spare: readonly Slot[];
   readonly nowMs: number;
@@ -38,7 +37,6 @@ export interface CanaryContext {
 
 /** How long a new leader collects reports before it ends a canary, so that every node has time to report. */
 const listenMsMin = 3 * reportPeriodMs;
-const none: RequestCounts = { requests: 0, errors: 0 };
 
 export function isCanary(task: Task): boolean {
   return task.canaryPercent !== undefined;
@@ -77,7 +75,7 @@ function assess(
   context: CanaryContext,
 ): CanaryStatus & { readonly failedTask?: Task } {
   const { isDirty, nowMs, plan, requests } = context;
-  const begun = { startedAtMs: 0, countedAtMs: 0, canary: none, previous: none, message: '' };
+  const begun = { startedAtMs: 0, countedAtMs: 0, canary: noRequests, previous: noRequests, message: '' };
   const stored: CanaryStatus = update.canary ?? { ...begun, state: 'CANARY_RUNNING' };
   const canaries = slots
     .flatMap(({ tasks, lost }) => tasks.filter((task) => !lost.includes(task)))
@@ -100,7 +98,7 @@ function assess(
   const counted = count({ ...stored, startedAtMs }, [...slots, ...context.spare], canaries, isOver, context);
   const { percent, durationMs } = policy;
   const isSticky = domainOf(context.service)?.sticky === true;
-  const trial = { isOver, percent: isSticky ? 0 : percent, unanswered: context.regression.unanswered };
+  const trial = { isOver, percent: isSticky ? 0 : percent, doubt: context.regression.doubt };
   const verdict = judgeCanary(counted.canary, counted.previous, trial);
   if (verdict !== undefined) return { ...counted, ...verdict };
   plan.wakeAt(nowMs + reportPeriodMs);
@@ -117,19 +115,17 @@ function count(
   slots: readonly Slot[],
   canaries: readonly Task[],
   isOver: boolean,
-  { service, requests, isDirty, nowMs, plan, regression }: CanaryContext,
+  { service, requests, isDirty, nowMs, plan }: CanaryContext,
 ): CanaryStatus {
   const sinceMs = pastTime(Math.max(status.countedAtMs, status.startedAtMs), nowMs);
   if (!isOver && !plan.isDue(sinceMs + reportPeriodMs, nowMs)) return status;
-  const reported = requests?.between(service.id, sinceMs, nowMs) ?? [];
-  if (reported.length === 0) return status;
-  const judged = (counts: RequestCounts): RequestCounts =>
-    regression.countsUnanswered ? counts : withoutUnanswered(counts);
+  const reports = requests?.reports(service.id, sinceMs).filter(({ atMs }) => atMs < nowMs) ?? [];
+  if (reports.length === 0) return status;
   const add = (before: RequestCounts, tasks: readonly Task[]): RequestCounts => {
     const ids = new Set(tasks.map(({ id }) => id));
-    const sum = (key: 'requests' | 'errors'): number =>
-      reported.reduce((total, [id, counts]) => total + (ids.has(id) ? judged(counts)[key] : 0), before[key]);
-    return { requests: sum('requests'), errors: sum('errors') };
+    const all = countOfTasks(reports, (id) => ids.has(id));
+    const more = expectsUnanswered(service.spec.labels) ? withoutUnanswered(all) : all;
+    return { requests: before.requests + more.requests, errors: before.errors + more.errors };
   };
   const old = slots.flatMap(({ tasks }) => tasks.filter((task) => isDirty(task) && !isCanary(task)));
   return { ...status, canary: add(status.canary, canaries), previous: add(status.previous, old), countedAtMs: nowMs };

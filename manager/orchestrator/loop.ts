@@ -2,10 +2,11 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import { Pace } from '../../proto/base/pace.ts';
 import { isSick, mayHang } from '../../proto/model/health/conditions.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { releaseWatchMsOf } from '../../proto/model/services/release-watch.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { awaitsHooks, hasPassedHooks, hasSharedHooks } from '../../proto/model/services/pre-start.ts';
-import { liveProxies, type Proxies } from '../routes/index.ts';
+import { liveProxies, type Proxies, type RequestHistory } from '../routes/index.ts';
 import {
   claimedSlots,
   clusterVersion,
@@ -22,7 +23,6 @@ import { applyAction, type RestoreLabels } from './apply.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
-import type { RequestTally } from './verdicts/request-tally.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isGood } from './slot.ts';
@@ -48,7 +48,7 @@ export interface OrchestratorOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** The visitors' requests, by which canaries and updates are judged. */
-  readonly requests: RequestTally;
+  readonly requests: RequestHistory;
   readonly proxies?: Proxies;
   readonly restoreLabels?: RestoreLabels;
 }
@@ -114,14 +114,14 @@ function planAll(
   view: View,
   clock: Clock,
   services: DirtyServices,
-  requests: RequestTally,
+  requests: RequestHistory,
   allProxies: Proxies | undefined,
 ): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const nodes = (): Node[] => view.list('NODE');
   const outage = new OutageFacts(view);
-  const deploying = new Set(view.lookup('DEPLOYMENT', 'running').map(({ status }) => status.stack));
+  const deploying = new Map(view.lookup('DEPLOYMENT', 'running').map((one) => [one.status.stack, one]));
   const allTurns = new Turns(view);
   let live: ReturnType<typeof liveProxies> | undefined;
   const storesBaseline = clusterVersion(view) >= 5;
@@ -136,7 +136,12 @@ function planAll(
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
     const claimed = claimedSlots(view, service);
-    const isDeploying = deploying.has(stackOf(service.spec) ?? '');
+    const deployment = deploying.get(stackOf(service.spec) ?? '');
+    const isDeploying = deployment !== undefined;
+    const watch = {
+      watchMs: releaseWatchMsOf(view.cluster()?.spec, deployment?.options.rollbackOnFailure),
+      isStored: clusterVersion(view) >= 6,
+    };
     const turns = groupKeyOf(service) === undefined ? undefined : allTurns;
     const jobs = {
       blocking: (isOld: IsDirty) => jobBlockingUpdate(view, service, isOld),
@@ -158,6 +163,7 @@ function planAll(
         outage,
         isDeploying,
         requests,
+        watch,
         turns,
         proxies,
         storesBaseline,

@@ -67,6 +67,7 @@ export interface ServiceSnapshot {
   /** True while a deployment of the service's stack is running. */
   readonly isDeploying?: boolean;
   readonly requests?: RegressionContext['requests'];
+  readonly watch?: RegressionContext['watch'];
   /** Whether the cluster's format version can store `Service.baseline`. */
   readonly storesBaseline?: boolean;
   readonly proxies?: (() => readonly IngressNodeState[]) | undefined;
@@ -184,10 +185,10 @@ function runJob(slots: readonly Slot[], context: PlanContext, snapshot: ServiceS
 }
 
 function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot: ServiceSnapshot): void {
-  const { isDeploying, requests, turns, proxies, storesBaseline } = snapshot;
+  const { isDeploying, requests, watch, turns, proxies, storesBaseline } = snapshot;
   const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
-  const comparison = { service, isDirty, proxies, requests, isDeploying, nowMs, plan };
+  const comparison = { service, isDirty, proxies, requests, watch, isDeploying, nowMs, plan };
   if (storesBaseline && planBaseline([...slots, ...spare], comparison)) return;
   const regression = regressionCheck([...slots, ...spare], comparison);
   const canary = { ...base, isDirty, requests, regression, spare };

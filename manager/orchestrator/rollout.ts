@@ -6,6 +6,7 @@ import { releaseFault, taskFaultOf } from '../../proto/model/health/recorded-fau
 import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
+import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { crashedInService } from '../../proto/model/services/release-crashes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
@@ -28,6 +29,8 @@ export interface RegressionCheck {
   (task: Task): Regression | undefined;
   /** A finding that fails no task, but that the user should see if the update completes. */
   readonly warning?: string | undefined;
+  /** Describes the requests that still looked worse when the time to watch them was up. */
+  readonly doubt?: string | undefined;
 }
 
 interface Regression {
@@ -36,6 +39,8 @@ interface Regression {
   readonly isOfProbe?: boolean;
   /** Why the update waits, if the reason is not that the task may still be starting. */
   readonly doubt?: string;
+  /** Whether the update waits only for more requests, and those so far raise no doubt. */
+  readonly awaitsRequests?: boolean;
   readonly isFinal: boolean;
 }
 
@@ -164,14 +169,22 @@ export function assessRollout(
     report({ ...completed, ...(warning !== undefined && { warning }) });
     return { ...base, allowance: 0 };
   }
-  report(withStartWait(update, slots, regression));
+  report(withStartWait(withRequestWait(update, slots, regression), slots, regression));
   const allowance = policy.parallelism === 0 ? Infinity : policy.parallelism - busy.length;
   return { ...base, isOnTrial, unplaced, allowance: Math.max(0, allowance) };
 }
 
-/** Whether an update waits for a verdict on running tasks whose responses are in doubt. The regression check limits that wait. */
-export function isWatchingRequests({ update }: Service): boolean {
-  return update.state === 'UPDATING' && update.canary === undefined && update.message !== '';
+/** Whether an update waits for a verdict on the responses of running tasks. The regression check limits that wait. */
+export function isWatchingRequests(service: Service): boolean {
+  const { state, canary, message } = service.update;
+  return awaitsRequests(service) || (state === 'UPDATING' && canary === undefined && message !== '');
+}
+
+/** Records whether the update waits only for more requests. Timeouts do not run meanwhile. */
+function withRequestWait(update: UpdateStatus, slots: readonly Slot[], regression: RegressionCheck): UpdateStatus {
+  const { awaitsRequests: before = false, ...rest } = update;
+  const awaits = slots.some(({ runners }) => runners.some((task) => regression(task)?.awaitsRequests));
+  return awaits === before ? update : { ...rest, ...(awaits && { awaitsRequests: true }) };
 }
 
 /** Says in the update's message why the update waits for a running task, and clears that message once the reason is gone. */
@@ -363,9 +376,10 @@ function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatu
   const isRollback = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_PAUSED';
   const message = (isRollback ? 'rollback completed' : 'update completed') + (caveat === '' ? '' : `; ${caveat}`);
   // The fault of a pause ends with the pause. That of an automatic rollback stays, as `failure` does.
-  const { fault: _, ...unpaused } = update;
+  const { fault, awaitsRequests: _, ...rest } = update;
   return {
-    ...(isPaused(update.state) ? unpaused : update),
+    ...rest,
+    ...(fault && !isPaused(update.state) && { fault }),
     state: isRollback ? 'ROLLBACK_COMPLETED' : 'UPDATE_COMPLETED',
     completedAtMs: nowMs,
     message,

@@ -29,3 +29,13 @@ export { findSideEffects } from './side-effects.ts';
 export { falseProtections } from './false-protections.ts';
 export { setMaintenance } from './maintenance.ts';
 export { checkPasswords, loginsOf, mistakesInPasswords, problemsOfPasswords } from './passwords.ts';
+export {
+  countOfRelease,
+  countOfTasks,
+  detailMs,
+  pastMs,
+  RequestHistory,
+  type Bucket,
+  type PastReports,
+  type Report,
+} from './request-history.ts';

@@ -23,6 +23,7 @@ const featureNames: Readonly<Record<string, string>> = {
   outboundBitsPerSecond: 'bandwidth limits',
   asOfMs: '--as-of',
   copyIntervalMs: '--copy-interval',
+  releaseWatchMs: '--release-watch',
   networkLayout: '--network-layout',
   singleInterface: 'layout compose',
   upgradedServices: '--upgrade-service',

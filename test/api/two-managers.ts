@@ -19,7 +19,7 @@ import type { Leadership, RaftStatus } from '../../manager/raft/index.ts';
 import { createMemoryStore, type Store } from '../../manager/store/index.ts';
 import { issueFor } from '../../manager/testing/test-manager.ts';
 import { startDeployer } from '../../manager/deployments/index.ts';
-import { RequestTally } from '../../manager/orchestrator/index.ts';
+import { RequestHistory } from '../../manager/routes/index.ts';
 import { createLog, systemClock, type Clock } from '../../proto/base/index.ts';
 import { createRoot } from '../../proto/rpc/tls/certificates.ts';
 import { AppError, serve, TlsListener, type Implementation, type Implementations } from '../../proto/rpc/index.ts';
@@ -87,7 +87,7 @@ export class TwoManagers {
       log: createLog({ component: 'deployments', level: 'error' }),
       proxies: { nodes: () => [] },
       writer: stackWriter({ status: () => ({}) as RaftStatus }),
-      requests: new RequestTally(systemClock),
+      requests: new RequestHistory(systemClock),
     });
     this.#t.after(() => deployer.stop());
   }

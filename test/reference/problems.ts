@@ -4,6 +4,8 @@ import { createChecks } from '../../manager/health/checks/index.ts';
 import { HostProbes } from '../../manager/health/host-probes.ts';
 import { problemKinds, riskKinds } from '../../manager/health/kinds.ts';
 import { Store } from '../../manager/store/index.ts';
+import { RequestHistory } from '../../manager/routes/index.ts';
+import { systemClock } from '../../proto/base/index.ts';
 import { quorumLostKind } from '../../proto/model/health/quorum.ts';
 import { durationWords, type Tables } from './tables.ts';
 
@@ -13,7 +15,7 @@ export function problemTables(): Tables {
   const checks = createChecks({
     proxyReports: new ProxyReports(),
     hostProbes: new HostProbes({ now: () => 0 }, undefined),
-    pastStats: undefined,
+    requests: new RequestHistory(systemClock),
     repositoryProbe: undefined,
   });
   const sentAfter = (kind: string): string => {

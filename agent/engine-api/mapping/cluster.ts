@@ -61,6 +61,7 @@ export const clusterSpec = fields<ClusterSpec>({
   auditRetentionMs: key('Audit.Retention', delay),
   rebalanceDelayMs: key('Orchestration.RebalanceDelay', delay),
   copyIntervalMs: key('Orchestration.CopyInterval', delay),
+  releaseWatchMs: key('Orchestration.ReleaseWatch', delay),
   previewsMax: key('Orchestration.MaxPreviews', uint32),
   // Docker's API has the address pools and the data path port outside the spec, and accepts them only when the cluster is created.
   addressPools: 'unmapped',

@@ -1,14 +1,13 @@
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import {
   addCounts,
-  errorShare,
+  errorMargin,
   failingShare,
-  isClearlyWorse,
-  isElevated,
-  isWorse,
+  failsMore,
   noRequests,
   requestsMin,
 } from '../../../proto/model/health/request-health.ts';
+import { errorShare, raisesDoubt } from '../../../proto/model/health/verdict.ts';
 
 /** What is known of one task of a backend at a reading of the proxy's counters. */
 export interface Member {
@@ -148,12 +147,12 @@ function review(
   if (isCompared) return undefined;
   if (failsProbeAlone(member, peers)) return restrict('probe', noRequests, 0, nowMs);
   if (failsAlone(own, others)) return restrict('errors', own, ejections + 1, nowMs);
-  const isCleared = !isElevated(own, others) && (isWorse(evidence, own) || ageMs >= trial.ms);
+  const isCleared = !raisesDoubt(own, others, errorMargin) && (failsMore(evidence, own) || ageMs >= trial.ms);
   return isCleared || nowMs - known.failedAtMs >= trial.ms || ageMs >= trial.msMax ? undefined : known;
 }
 
 function failsAlone(own: RequestCounts, peers: RequestCounts): boolean {
-  return errorShare(own) >= Math.max(failingShare, 2 * errorShare(peers)) && isClearlyWorse(own, peers);
+  return errorShare(own) >= Math.max(failingShare, 2 * errorShare(peers)) && failsMore(own, peers);
 }
 
 function failsProbeAlone({ probe }: Member, peers: readonly Member[]): boolean {

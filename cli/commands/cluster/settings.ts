@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { releaseWatchMsDefault } from '../../../proto/model/services/release-watch.ts';
 import { copyIntervalMsDefault } from '../../../proto/model/data/replication-options.ts';
 import { problemsOfLayout } from '../../../proto/model/network/layout.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -60,6 +61,13 @@ const settings: readonly Flag<SwarmSpec>[] = [
     'time between copies of a volume with automatic failover, from 1s to 30s (default for a new cluster: 2s)',
     'Orchestration',
     'CopyInterval',
+  ),
+  setting(
+    '--release-watch <duration>',
+    "time that an update may wait for visitors' requests while they raise no doubt, up to 3m; 0 turns their comparison off (default for a new cluster: 5s)",
+    'Orchestration',
+    'ReleaseWatch',
+    0,
   ),
   setting('--dispatcher-heartbeat <duration>', 'interval between node heartbeats', 'Dispatcher', 'HeartbeatPeriod'),
   setting(
@@ -132,6 +140,8 @@ export function updateCommand(context: Context): Command {
     const body = applySettings(command, swarm.Spec);
     if (command.getOptionValue('copyInterval') !== undefined)
       await requireSupported(context, 'ClusterSpec', { copyIntervalMs: copyIntervalMsDefault });
+    if (command.getOptionValue('releaseWatch') !== undefined)
+      await requireSupported(context, 'ClusterSpec', { releaseWatchMs: releaseWatchMsDefault });
     const { networkLayout } = command.opts<{ networkLayout?: string }>();
     if (networkLayout !== undefined) await requireSupported(context, 'ClusterSpec', { networkLayout });
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });

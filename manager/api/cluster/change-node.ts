@@ -120,7 +120,13 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
   if (cluster.spec.autolock !== undefined) spec.autolock ??= cluster.spec.autolock;
   // Keep the settings that the request lacks, because Docker's clients and older ones send the spec back without them.
-  for (const key of ['auditRetentionMs', 'previewsMax', 'rebalanceDelayMs', 'copyIntervalMs'] as const)
+  for (const key of [
+    'auditRetentionMs',
+    'previewsMax',
+    'rebalanceDelayMs',
+    'copyIntervalMs',
+    'releaseWatchMs',
+  ] as const)
     if (cluster.spec[key] !== undefined) spec[key] ??= cluster.spec[key];
   if (cluster.spec.networkLayout !== undefined) spec.networkLayout ??= cluster.spec.networkLayout;
   setAutolock(tx, spec.autolock === true);

@@ -1,4 +1,5 @@
 import type { RaftNode } from '../../raft/index.ts';
+import type { RequestHistory } from '../../routes/index.ts';
 import type { Check } from '../check.ts';
 import type { HostProbes } from '../host-probes.ts';
 import { dnsServerDown } from '../network/dns-servers.ts';
@@ -6,7 +7,6 @@ import { withNetworkChecks } from '../network/index.ts';
 import { Traffic } from '../network/traffic.ts';
 import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
-import type { PastReports } from '../request-history.ts';
 import { createRiskChecks } from '../risks/index.ts';
 import { deployStuck } from '../risks/stuck-deploy.ts';
 import { backupFailed, rehearsalFailed } from './backups.ts';
@@ -31,11 +31,12 @@ import { withStaleProxies } from './stale-proxies.ts';
 import { tasksFailing } from './tasks.ts';
 import { throughRestarts } from './through-restarts.ts';
 import { copyLate, failover, volumeUnavailable } from './volumes.ts';
+import { releaseWorse } from './worse-release.ts';
 
 /** What the checks read besides the store and the nodes' reports. */
 export interface CheckSources {
   readonly proxyReports: ProxyReports;
-  readonly pastStats: PastReports | undefined;
+  readonly requests: RequestHistory;
   readonly hostProbes: HostProbes;
   readonly repositoryProbe: RepositoryProbe | undefined;
   readonly raft?: Pick<RaftNode, 'status'> | undefined;
@@ -46,7 +47,7 @@ export function probesOf(hosts: HostProbes, repository: RepositoryProbe | undefi
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
-export function createChecks({ proxyReports, pastStats, hostProbes, repositoryProbe, raft }: CheckSources): Check[] {
+export function createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft }: CheckSources): Check[] {
   const denials = new Denials();
   const traffic = new Traffic();
   const ofDns = dnsServerDown();
@@ -75,7 +76,8 @@ export function createChecks({ proxyReports, pastStats, hostProbes, repositoryPr
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
     }),
-    ...requestChecks(ofDomains, pastStats, erring).map(ofService),
+    ofService(releaseWorse(requests)),
+    ...requestChecks(ofDomains, requests, erring).map(ofService),
     certificateFailed,
     certificateExpiring,
     withFailedDependency(deployFailed(probes)),

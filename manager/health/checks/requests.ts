@@ -2,26 +2,26 @@ import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts
 import {
   countSlow,
   earlierRelease,
-  errorShare,
+  errorMargin,
   expectsUnanswered,
-  isElevated,
   noRequests,
   requestsMin,
   slowMsMin,
   withoutUnanswered,
 } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { errorShare, raisesDoubt } from '../../../proto/model/health/verdict.ts';
 import { isFinal, isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import { countRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
+import type { Bucket, RequestHistory } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
 import { covered, durationText, flapMs, need, suggest, unknown, type Check, type Description } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { Repairs, stateAfterRepair } from '../repairs.ts';
-import { RequestHistory, type Bucket, type PastReports } from '../request-history.ts';
 import {
   countSince,
   errors,
@@ -87,20 +87,16 @@ const expectedErrorsMin = 3;
  * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down or whose connections time out,
  * which `ofDomains` reports. It keeps the IDs of the services with failing requests in `erring`.
  */
-export function requestChecks(ofDomains: Check, pastReports: PastReports | undefined, erring: Set<string>): Check[] {
-  const history = new RequestHistory(pastReports);
-  /** Until when a service's requests are ignored, because its domain was down, timed out or was in maintenance. */
-  const excusedUntil = new Map<string, number>();
+export function requestChecks(ofDomains: Check, history: RequestHistory, erring: Set<string>): Check[] {
   /** When the proxies' connections to a service were last found to time out. */
   const timeouts = new Map<string, number>();
-  const failedTasks = new FailedTasks();
   const aftermath = new Aftermath();
   const repairs = new Repairs();
   let startedAtMs: number | undefined;
-  const bucketsOf = (view: View, id: string, nowMs: number): Bucket[] =>
+  const bucketsOf = (view: View, id: string): Bucket[] =>
     expectsUnanswered(view.get('SERVICE', id)?.spec.labels ?? {})
-      ? history.of(id, nowMs).map((bucket) => ({ ...bucket, counts: withoutUnanswered(bucket.counts) }))
-      : history.of(id, nowMs);
+      ? history.buckets(id).map((bucket) => ({ ...bucket, counts: withoutUnanswered(bucket.counts) }))
+      : history.buckets(id);
   const isExcused = (view: View, service: Service, nowMs: number): boolean => {
     const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
     if (verdict.state === 'failing' && verdict.description.routeFault === 'ROUTE_FAULT_TIMEOUT')
@@ -134,11 +130,11 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       const isBeforeTerm = wasOpen.get(id) === false && incident.startMs < (startedAtMs ?? 0);
       const repairedAtMs = repairs.repairedAtMs(incident) ?? (isBeforeTerm ? startedAtMs : undefined);
       if (repairedAtMs === undefined) return 'continues';
-      return stateAfterRepair(bucketsOf(view, id, nowMs), incident, { repairedAtMs, nowMs });
+      return stateAfterRepair(bucketsOf(view, id), incident, { repairedAtMs, nowMs });
     };
     /** Whether requests showed the symptom before the last reports, which may have the errors of a restart that has just begun. */
     const wasFailing = (view: View, id: string, nowMs: number): boolean =>
-      isSuspected(bucketsOf(view, id, nowMs), kind.symptom, endedAt.get(id) ?? 0, nowMs - 2 * reportPeriodMs);
+      isSuspected(bucketsOf(view, id), kind.symptom, endedAt.get(id) ?? 0, nowMs - 2 * reportPeriodMs);
     return {
       kind: kind.kind,
       delayMs: () => flapMs,
@@ -153,11 +149,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         // A service's last requests are reported after its removal, when nothing would forget them again.
         const requests = reported.filter(({ serviceId }) => view.get('SERVICE', serviceId) !== undefined);
         repairs.observeNodes(view, nowMs);
-        // The checks share the history, so only the first one adds to it.
-        const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
-        if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs);
         if (kind === kinds[0]) aftermath.add(requests, nowMs);
-        if (kind === kinds[0]) failedTasks.add(requests, nowMs);
         return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
       },
       judge(view, id, { nowMs, isOpen }) {
@@ -165,10 +157,8 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const wasErring = kind.symptom === errors && erring.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
-          for (const map of [incidents, endedAt, interruptedAt, idleSince, wasOpen, excusedUntil, timeouts])
-            map.delete(id);
+          for (const map of [incidents, endedAt, interruptedAt, idleSince, wasOpen, timeouts]) map.delete(id);
           aftermath.forget(id);
-          failedTasks.forget(id);
           if (service === undefined) history.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
@@ -187,7 +177,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           endedAt.set(id, nowMs);
           if (isInMaintenance(view, service)) aftermath.forget(id);
           else aftermath.noteOutage(id, nowMs);
-          excusedUntil.set(id, nowMs + 2 * reportPeriodMs);
+          history.excuse(id);
           return { ...covered, ...(isOpen && { expiresAtMs }) };
         }
         // A domain may alternate between down and failing in part, which must not start and end this entry each time.
@@ -198,7 +188,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           ofDomains.judge(view, id, { nowMs, isOpen: false }).state === 'failing'
         )
           return { ...covered, expiresAtMs };
-        const buckets = bucketsOf(view, id, nowMs);
+        const buckets = bucketsOf(view, id);
         const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
         const sequel = incident && afterRepair(view, id, incident, nowMs);
@@ -220,7 +210,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
           const isRecent = Math.abs(nowMs - (timeouts.get(id) ?? -Infinity)) < timedOutMs;
           const described = {
             ...describe(service, kind, incident, counts, durationMs, isRecent),
-            suspectTaskIds: failedTasks.since(id, nowMs - durationMs),
+            suspectTaskIds: failedTasksSince(history, id, nowMs - durationMs),
           };
           const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
           if (sequel === 'undecided') {
@@ -249,7 +239,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
             state: 'failing',
             description: {
               ...describe(service, kind, since, counts, aftermathWindowMs),
-              suspectTaskIds: failedTasks.since(id, nowMs - aftermathWindowMs),
+              suspectTaskIds: failedTasksSince(history, id, nowMs - aftermathWindowMs),
             },
             expiresAtMs,
           };
@@ -262,27 +252,10 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
   });
 }
 
-/** Remembers when each task last failed a request. */
-class FailedTasks {
-  readonly #byService = new Map<string, Map<string, number>>();
-
-  add(requests: readonly RequestStats[], nowMs: number): void {
-    for (const { serviceId, tasks } of requests) {
-      const failed = Object.entries(tasks).filter(([, counts]) => counts.errors > 0);
-      if (failed.length === 0) continue;
-      const recent = [...(this.#byService.get(serviceId) ?? [])].filter(([, atMs]) => nowMs - atMs <= shownMs);
-      this.#byService.set(serviceId, new Map([...recent, ...failed.map(([id]) => [id, nowMs] as const)]));
-    }
-  }
-
-  /** The IDs of a service's tasks that have failed a request since a time. */
-  since(serviceId: string, fromMs: number): string[] {
-    return [...(this.#byService.get(serviceId) ?? [])].flatMap(([id, atMs]) => (atMs >= fromMs ? id : []));
-  }
-
-  forget(serviceId: string): void {
-    this.#byService.delete(serviceId);
-  }
+/** The IDs of a service's tasks that have failed a request since a time. */
+function failedTasksSince(history: RequestHistory, serviceId: string, sinceMs: number): string[] {
+  const counted = history.reports(serviceId, sinceMs).flatMap(({ tasks }) => Object.entries(tasks));
+  return [...new Set(counted.flatMap(([id, { errors: failed }]) => (failed > 0 ? id : [])))];
 }
 
 function isInMaintenance(view: View, service: Service): boolean {
@@ -324,11 +297,6 @@ function releasedAtMs(view: View, service: Service, startMs: number): number {
   return others.length === 0 ? 0 : others.reduce((last, task) => Math.max(last, endMsOf(task) + marginMs), replacedMs);
 }
 
-/** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */
-function isWithin(untilMs: number | undefined, nowMs: number): boolean {
-  return untilMs !== undefined && nowMs < untilMs && untilMs - nowMs <= 2 * reportPeriodMs;
-}
-
 function calmAdvice(
   { spec }: Service,
   finding = 'the latest requests were answered as usual',
@@ -356,7 +324,9 @@ function describe(
   const what = slowMs === undefined ? failed : `took longer than ${slowMs / 1000}s`;
   // A past that was about as bad, or worse, is no evidence of a fault.
   const usual =
-    past.requests >= requestsMin && isElevated(counts, past) ? `, compared with ${percent(past)} before` : '';
+    past.requests >= requestsMin && raisesDoubt(counts, past, errorMargin)
+      ? `, compared with ${percent(past)} before`
+      : '';
   const endMs = update.state === 'UPDATING' ? Infinity : Math.max(update.startedAtMs, update.completedAtMs);
   const afterUpdate =
     startMs > 0 && startMs + reportPeriodMs >= update.startedAtMs && startMs < endMs + afterUpdateMs
@@ -374,6 +344,6 @@ function describe(
     grade: errorShare(counts) >= 0.5 ? 1 : 0,
     logSource: id,
     isWaiting: hangs || slowMs !== undefined,
-    needs: [need('tasks', id), need('domains', id)],
+    needs: [need('tasks', id), need('domains', id), need('version', id)],
   };
 }

@@ -7,6 +7,7 @@ import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts'
 import type { RootCause } from '../../../proto/gen/tallship/v1/RootCause.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { HealthList, Probes } from '../../health/index.ts';
+import { RequestHistory } from '../../routes/index.ts';
 import type { Store } from '../../store/index.ts';
 import { setTarget, startNotifier } from '../index.ts';
 import type { SendWebhook } from '../webhook.ts';
@@ -58,6 +59,7 @@ export class Notified {
   readonly #pastStats: NodeReport[] = [];
   readonly #others: Others | undefined;
   #running: ReturnType<typeof startNotifier>;
+  #history: RequestHistory | undefined;
   #seen = 0;
 
   constructor(store: Store, clock: TestClock, others: Others | undefined) {
@@ -164,15 +166,17 @@ export class Notified {
       return this.answers.get(target)?.(request, signal);
     };
     const log = createLog({ component: 'notifications', level: 'error' });
+    void this.#history?.stop();
+    this.#history = new RequestHistory(clock, stats, store, async function* () {
+      yield* past;
+    });
     return startNotifier({
       store,
       clock,
       log,
       reports,
       stats,
-      async *pastStats() {
-        yield* past;
-      },
+      requests: this.#history,
       isHostAlive: async (address) => this.isHostAlive(address),
       openRepository: () => this.openRepository(),
       proxies: this.#proxies,

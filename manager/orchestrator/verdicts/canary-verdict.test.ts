@@ -10,7 +10,7 @@ function stateOf([a, b, c, d]: readonly [number, number, number, number], isOver
 
 test('a canary fails as soon as it is clearly worse', () => {
   assert.equal(stateOf([5, 5, 0, 45], false), 'CANARY_FAILED');
-  assert.equal(stateOf([10, 1000, 9, 9000], false), 'CANARY_FAILED');
+  assert.equal(stateOf([30, 3000, 27, 27_000], false), 'CANARY_FAILED');
   assert.equal(stateOf([4, 4, 0, 36], false), undefined);
 });
 
@@ -35,7 +35,7 @@ test('errors that the previous version has too do not fail a canary', () => {
   assert.equal(stateOf([50, 1000, 8000, 9000], true), 'CANARY_PASSED');
 });
 
-test('with 60 looks, fewer than 3 of 100 equal versions are rolled back', () => {
+test('with 60 looks, at most 1 of 1,000 equal versions are rolled back', () => {
   const random = createRandom(1);
   const isRolledBack = (): boolean => {
     const [canary, previous] = [0, 0].map(() => ({ requests: 0, errors: 0 }));
@@ -50,5 +50,5 @@ test('with 60 looks, fewer than 3 of 100 equal versions are rolled back', () => 
     return false;
   };
   const count = Array.from({ length: 1000 }, isRolledBack).filter(Boolean).length;
-  assert.ok(count < 30, `${count} of 1000`);
+  assert.ok(count <= 1, `${count} of 1000`);
 });

@@ -1,16 +1,19 @@
 import type { CanaryStatus } from '../../../proto/gen/tallship/v1/CanaryStatus.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
-import { isWorse, requestsMin } from '../../../proto/model/health/request-health.ts';
+import { errorMargin, failsMore, requestsMin } from '../../../proto/model/health/request-health.ts';
 import { compareErrors } from '../../../proto/model/services/canary.ts';
 
 type Verdict = Pick<CanaryStatus, 'state' | 'message'>;
+
+/** Both versions serve the same visitors at the same time, so a smaller difference than between two releases means something. */
+const canaryMargin = errorMargin / 4;
 
 interface Trial {
   readonly isOver: boolean;
   /** The share of the requests that the canary must get; 0 if clients stick to their tasks. */
   readonly percent: number;
-  /** Describes the requests that are still open, if the previous version does not explain them. */
-  readonly unanswered?: string | undefined;
+  /** Describes the requests that look worse on the canary, if they are too few for a verdict. */
+  readonly doubt?: string | undefined;
 }
 
 /**
@@ -19,7 +22,7 @@ interface Trial {
  */
 export function judgeCanary(canary: RequestCounts, previous: RequestCounts, trial: Trial): Verdict | undefined {
   const counts = compareErrors(canary, previous);
-  if (isWorse(canary, previous)) return { state: 'CANARY_FAILED', message: counts };
+  if (failsMore(canary, previous, canaryMargin)) return { state: 'CANARY_FAILED', message: counts };
   if (!trial.isOver) return undefined;
   // Fail a canary that received far fewer requests than its share. A proxy sends nothing to a task that refuses connections, so such a
   // canary shows no errors.
@@ -28,7 +31,7 @@ export function judgeCanary(canary: RequestCounts, previous: RequestCounts, tria
     const message = `the new version accepted only ${canary.requests} of the ${due} requests that were its share`;
     return { state: 'CANARY_FAILED', message };
   }
-  if (trial.unanswered !== undefined) return { state: 'CANARY_INCONCLUSIVE', message: trial.unanswered };
+  if (trial.doubt !== undefined) return { state: 'CANARY_INCONCLUSIVE', message: trial.doubt };
   if (Math.min(canary.requests, previous.requests) >= requestsMin) return { state: 'CANARY_PASSED', message: counts };
   const sample =
     canary.errors > 0

@@ -4,6 +4,7 @@ import { optionsOf, type Service, type Task } from '../../../proto/model/index.t
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
+import { thoroughWatchMs } from '../../../proto/model/services/release-watch.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   awaitsVerdict,
@@ -14,20 +15,28 @@ import {
   regressionOf,
   serves,
   startMsOf,
+  type RequestHistory,
 } from '../../routes/index.ts';
 import type { Plan } from '../action.ts';
-import { baselineRequests, outageRequests } from './baseline-requests.ts';
+import { outageRequests, requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../dirty.ts';
-import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
-import { visitorCheck, type VisitorCheck } from './visitor-check.ts';
+import { watchRequests, type Watch } from './request-watch.ts';
+
+export interface WatchOptions {
+  /** See `releaseWatchMsOf`. */
+  readonly watchMs: number;
+  /** Whether the cluster's format version can store `UpdateStatus.awaitsRequests`. */
+  readonly isStored: boolean;
+}
 
 export interface RegressionContext {
   readonly service: Service;
   readonly isDirty: IsDirty;
   readonly proxies: (() => readonly IngressNodeState[]) | undefined;
-  readonly requests: RequestTally | undefined;
+  readonly requests: RequestHistory | undefined;
+  readonly watch: WatchOptions | undefined;
   readonly isDeploying: boolean | undefined;
   readonly nowMs: number;
   readonly plan: Plan;
@@ -54,7 +63,8 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const proxies = update.state === 'UPDATING' && update !== service.update ? (context.proxies?.() ?? []) : [];
   if (proxies.length === 0) return false;
   const isKnown = proxies.some(({ status }) => status.tasks !== undefined);
-  if (!isKnown && nowMs < requests.startedAtMs + firstReportMs.start) {
+  requests.load();
+  if ((!isKnown || requests.isLoading) && nowMs < requests.startedAtMs + firstReportMs.start) {
     plan.wakeAt(nowMs + pollMs);
     return true;
   }
@@ -66,7 +76,6 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const routes = domainOf(service)?.routes.map(formatRoute) ?? [];
   const known = optionsOf(earlier).domain?.routes.map(formatRoute) ?? [];
   const all = slots.flatMap(({ tasks }) => tasks);
-  const { sample, releases } = baselineRequests(service, { old, all }, requests, nowMs);
   const workingRoutes = routes.filter(
     (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
   );
@@ -74,23 +83,19 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const baseline: ReleaseBaseline = {
     workingRoutes,
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    ...sample,
+    ...requestsOfPrevious(service, all, requests, nowMs),
     ...(outage && { outage }),
     specVersion: service.specVersion,
   };
-  plan.add({
-    type: 'progress',
-    update,
-    baseline,
-    lastBaseline: { switchedAtMs: 0, ...service.lastBaseline, releases },
-  });
+  plan.add({ type: 'progress', update, baseline });
   return true;
 }
 
-export function regressionCheck(slots: readonly Slot[], context: RegressionContext): VisitorCheck {
+export function regressionCheck(slots: readonly Slot[], context: RegressionContext): RegressionCheck {
   const { service, isDirty, proxies, requests, isDeploying, nowMs, plan } = context;
   if (proxies === undefined || domainOf(service) === undefined) return () => undefined;
-  const { state, startedAtMs } = currentUpdate(service, slots, isDirty, nowMs);
+  const update = currentUpdate(service, slots, isDirty, nowMs);
+  const { state, startedAtMs } = update;
   if (state !== 'UPDATING') return () => undefined;
   const old = slots.flatMap(({ runners }) => runners.filter(isDirty));
   // Once no old task is left to protect, a deployment judges the probes itself, for all services of its stack together.
@@ -103,9 +108,19 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
       ? 0
       : task.status.goodSinceMs +
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
-  const failsProbe = (task: Task): boolean =>
-    regressionOf(service, task, { old, baseline: service.baseline }, proxies()) !== undefined;
-  const visitors = visitorCheck(slots, context, startEndOf, failsProbe);
+  const { watchMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
+  const tasks = slots.flatMap((slot) => slot.tasks);
+  const watched = { service, update, tasks, isDirty, startEndOf, watchMs, nowMs };
+  const watch: Watch =
+    service.baseline === undefined || requests === undefined || watchMs === 0
+      ? { state: 'accepted', warnings: [] }
+      : watchRequests({ ...watched, baseline: service.baseline, requests });
+  const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
+    if (watch.state === 'accepted') return undefined;
+    if (watch.state === 'failed')
+      return nowMs >= startEndOf(task) ? { cause: watch.cause, isFinal: true } : { isFinal: false };
+    return { isFinal: false, ...(watch.doubt === undefined ? { awaitsRequests: isStored } : { doubt: watch.doubt }) };
+  };
   // The proxies' findings about a task that is older than the update may still be those for the previous labels.
   const isRerouting = (task: Task): boolean =>
     baseline !== undefined &&
@@ -121,12 +136,14 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
     const cause = regressionOf(service, task, { old, baseline }, proxies());
     if (cause !== undefined) return { cause, isOfProbe: true, isFinal: plan.isDue(startEndOf(task), nowMs) };
     const isProbing = (old.length > 0 || baseline !== undefined) && awaitsVerdict([task], proxies());
-    return visitors(task) ?? (isProbing || isUnheard() ? { isFinal: false } : undefined);
+    return verdictOn(task) ?? (isProbing || isUnheard() ? { isFinal: false } : undefined);
   };
   const checkNew: RegressionCheck = (task) => {
     const found = isGood(task) && !isDirty(task) ? check(task) : undefined;
     if (found !== undefined) plan.wakeAt(nowMs + pollMs);
     return found;
   };
-  return Object.assign(checkNew, { warning: visitors.warning, unanswered: visitors.unanswered });
+  if (watch.state === 'waiting') plan.wakeAt(watch.untilMs);
+  if (watch.state !== 'accepted') return checkNew;
+  return Object.assign(checkNew, { warning: watch.warnings.join('; ') || undefined, doubt: watch.doubt });
 }

@@ -1,6 +1,7 @@
 import type { ClusterSpec } from '../../gen/tallship/v1/ClusterSpec.ts';
 import type { DataSpec } from '../../gen/tallship/v1/DataSpec.ts';
 import type { NodeSpec } from '../../gen/tallship/v1/NodeSpec.ts';
+import { problemsOfReleaseWatch } from '../services/release-watch.ts';
 import { problemsOfCopyInterval } from '../data/replication-options.ts';
 import { problemsOfLayout } from '../network/layout.ts';
 import { bitsOf, parseCidr } from '../network/cidr.ts';
@@ -39,6 +40,7 @@ export function problemsOfCluster(spec: ClusterSpec): string[] {
     ...problemsOfOutageTimings(spec),
     ...problemsOfAuditRetention(spec),
     ...problemsOfCopyInterval(spec),
+    ...problemsOfReleaseWatch(spec),
     ...problemsOfLayout('the network layout', spec.networkLayout),
   ];
   const { heartbeatPeriodMs: period, certificateLifetimeMs: lifetime, addressPools } = spec;

@@ -20,7 +20,8 @@ import {
 import { startPreviewExpiry } from '../../../manager/previews/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { StepRelay, dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
-import { RequestTally, startOrchestrator } from '../../../manager/orchestrator/index.ts';
+import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
+import { RequestHistory } from '../../../manager/routes/index.ts';
 import { startRebalancer } from '../../../manager/rebalancer/index.ts';
 import type { Proxies } from '../../../manager/routes/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
@@ -74,6 +75,9 @@ export class SimulatedCluster {
   readonly proxyChanges = new Notifier();
   /** Delivers a node's statistics to the leader. */
   readonly stats = new Notifier<NodeReport>();
+  /** The present leader's history. It begins with the earlier statistics, as a real leader's does. */
+  requests: RequestHistory;
+  readonly #pastStats: NodeReport[] = [];
   /** Decides what becomes of containers; they run on unless a test says otherwise. */
   fate: (task: Task) => TaskState = () => 'RUNNING';
   /** Containers that were stopped while some host still sent them connections. */
@@ -95,6 +99,10 @@ export class SimulatedCluster {
     this.clock = clockOf(this.leader);
     const newId = (): string => `id${String((this.#ids += 1)).padStart(6, '0')}`;
     this.store = createMemoryStore({ now: () => this.clock.now(), newId });
+    this.requests = new RequestHistory(this.clock);
+    this.stats.subscribe((report) => {
+      if (report.requests.length > 0) this.#pastStats.push({ ...report, endMs: this.clock.now() });
+    });
     const service = dispatcherService({ dispatcher: () => this.#dispatcher, leader: () => undefined });
     network.listen(`${leaderAddress}:2377`, this.leader, { Dispatcher: service });
     this.agents = Array.from({ length: nodes }, (_, at) => {
@@ -181,7 +189,11 @@ export class SimulatedCluster {
       findNode: (nodeId) => this.store.view().get('NODE', nodeId),
     });
     const proxies = { nodes: () => this.proxies?.() ?? [], changes: this.proxyChanges };
-    const requests = new RequestTally(clock, this.stats, store);
+    const past = [...this.#pastStats];
+    const requests = new RequestHistory(clock, this.stats, store, async function* () {
+      yield* past;
+    });
+    this.requests = requests;
     this.#components = [
       requests,
       shutdowns,

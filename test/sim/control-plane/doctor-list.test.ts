@@ -9,6 +9,7 @@ import { ProxyReports } from '../../../manager/health/checks/domains.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
 import { HostProbes } from '../../../manager/health/host-probes.ts';
 import { setNode, startWithNodes } from '../../../manager/notifications/testing/nodes.ts';
+import { RequestHistory } from '../../../manager/routes/index.ts';
 import { VirtualClock } from '../../../proto/base/index.ts';
 import {
   checkFeatures,
@@ -71,7 +72,11 @@ test('every check of doctor has a counterpart in the list', () => {
     new Set([...Object.keys(faults), ...Object.keys(kindsOfCheck), ...ofConnection]),
   );
   const reports = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(new VirtualClock(), undefined) };
-  const kinds = createChecks({ ...reports, pastStats: undefined, repositoryProbe: undefined }).map(({ kind }) => kind);
+  const kinds = createChecks({
+    ...reports,
+    requests: new RequestHistory(new VirtualClock()),
+    repositoryProbe: undefined,
+  }).map(({ kind }) => kind);
   for (const kind of Object.values(kindsOfCheck).flat())
     assert.ok(
       kinds.some((one) => one === kind),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { Detector } from '../../../manager/health/detector.ts';
+import { RequestHistory } from '../../../manager/routes/index.ts';
 import { createLog, Notifier } from '../../../proto/base/index.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import { attachCli } from './cli-cluster.ts';
@@ -18,6 +19,7 @@ export async function runWithList(cluster: SimulatedCluster, line: string): Prom
     log: createLog({ component: 'notifications', level: 'error' }),
     reports,
     stats: reports,
+    requests: new RequestHistory(clock),
     proxies,
   });
   const cli = await attachCli(cluster, { Notifications: notificationsService(store, () => detector) });

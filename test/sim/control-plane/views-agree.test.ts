@@ -19,6 +19,8 @@ import { createChecks } from '../../../manager/health/checks/index.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../../../manager/health/disks.ts';
 import { HostProbes } from '../../../manager/health/host-probes.ts';
 import { ProblemList, type Listed } from '../../../manager/health/problem-list.ts';
+import { VirtualClock } from '../../../proto/base/index.ts';
+import { RequestHistory } from '../../../manager/routes/index.ts';
 import { suggest } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
@@ -66,7 +68,11 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
   ['bind-filling', ofDisk(bindDisk(['/srv/files'])), [...host, 'volume /srv/files']],
   ['proxy-failed proxy-blocked', { ...ofService, ...ofNode }, [...host, ...service]],
   ['crash-loop restarting tasks-failing job-late update-failed deploy-stuck port-closed', ofService, service],
-  ['connections-failing lookups-failing requests-failing requests-slow import-unfinished', ofService, service],
+  [
+    'connections-failing lookups-failing release-worse requests-failing requests-slow import-unfinished',
+    ofService,
+    service,
+  ],
   ['domain-failing port-blocked dns-server-down', { ...ofService, nodeIds: ['a'] }, service],
   ['certificate-failed certificate-expiring', { ...ofService, object: 'shop.test' }, [...service, 'certificates']],
   [
@@ -112,7 +118,7 @@ function listOf(stackName: string): Listed {
 
 function realChecks(): Check[] {
   const reports = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(cluster.clock, undefined) };
-  return createChecks({ ...reports, pastStats: undefined, repositoryProbe: undefined });
+  return createChecks({ ...reports, requests: new RequestHistory(new VirtualClock()), repositoryProbe: undefined });
 }
 
 function plant(name: string, scope: Partial<Description>): void {

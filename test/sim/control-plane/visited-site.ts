@@ -48,7 +48,8 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
     const counts = tasks().map((task) => {
       const requests = Math.round(traffic.visitors / tasks().length);
       const scans = Math.round(traffic.scanner / tasks().length);
-      const rejected = scans + Math.round((requests * numberOf(task, 'r')) / 100);
+      const rejectedKnown = Math.round((requests * numberOf(task, 'r')) / 100);
+      const rejected = scans + rejectedKnown;
       const isWarming = task.spec.container.image === 'warming' && clock.now() < task.status.goodSinceMs + 40_000;
       const opened = Math.round((requests * numberOf(task, 'h')) / 100);
       hanging.set(task.id, (hanging.get(task.id) ?? 0) + opened);
@@ -58,6 +59,7 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
           opened,
           requests: requests + scans,
           rejected,
+          rejectedKnown,
           errors: isWarming ? requests : Math.round((requests * numberOf(task, 'e')) / 100),
         },
       ] as const;

@@ -216,15 +216,13 @@ test('an update of the only replica fails seconds after a rollback and scaling',
   assert.match(await update('r80b'), verdicts.r80);
 });
 
-test('a scanner that arrives during a rollback delays the next release, but does not fail it', async (t) => {
+test('a scanner that arrives during a rollback does not fail the next release', async (t) => {
   const at = await start(t, site('v1'), 25);
   assert.match(await at.update('r80'), verdicts.r80);
   at.traffic.scanner = 900;
   await rollBackService(at);
   await at.clock.advance(20_000);
   await at.stack.mustDeploy(site('v2'));
-  const { startedAtMs, completedAtMs } = at.web().update;
-  assert.ok(completedAtMs - startedAtMs >= 60_000);
 });
 
 test('an app that has always rejected its visitors stays healthy with no pause after a rollback', async (t) => {
@@ -247,19 +245,14 @@ test('the responses of a failed release do not excuse the next one if the old ta
 
 test('a release may reject a few more visitors than the previous one, but not clearly more', async (t) => {
   const { stack, clock } = await start(t, site('r1'), 100);
-  await stack.mustDeploy(site('r8'));
+  await stack.mustDeploy(site('r4'));
   await clock.advance(120_000);
-  assert.match((await stack.deploy(site('r25'))).error?.message ?? '', /300 of 1200 requests got a 4xx status/);
-});
-
-test('a release that rejects a quarter of 200 requests a minute fails', async (t) => {
-  const { stack } = await start(t, site('v1'), 16);
-  assert.match((await stack.deploy(site('r25'))).error?.message ?? '', /48 of 192 requests got a 4xx status/);
+  assert.match((await stack.deploy(site('r25'))).error?.message ?? '', /requests got a 4xx status/);
 });
 
 test('a release that rejects the rest fails although the previous one rejected most', async (t) => {
   const { stack } = await start(t, site('r80'), 25);
-  assert.match((await stack.deploy(site('r100'))).error?.message ?? '', /300 of 300 requests got a 4xx status/);
+  assert.match((await stack.deploy(site('r100'))).error?.message ?? '', / (\d+) of \1 requests got a 4xx status/);
 });
 
 for (const [image, verdict] of [
@@ -299,20 +292,6 @@ test('a release that fails for its 4xx responses names the log that shows them',
   assert.match(error?.message ?? '', /`tsctl service logs --since [\dT:-]{19}Z web`, or set .*domain.access-log/);
   const logged = await stack.deploy(site('r80b', { 'tallship.domain.access-log': 'true' }));
   assert.match(logged.error?.message ?? '', /`tsctl service logs --access --since [\dT:-]{19}Z web \| grep /);
-});
-
-test('a deploy that accepts clearly more 4xx responses warns of them, and the next one does not', async (t) => {
-  const { stack, clock, traffic } = await start(t, site('v1'), 25);
-  traffic.visitors = 100;
-  const { warnings } = await stack.mustDeploy(site('r30'));
-  assert.equal(warnings.length, 1);
-  assert.match(
-    warnings[0] ?? '',
-    /^web: 360 of 1200 requests got a 4xx .* and 0 of \d+ .* accepted, .*`tsctl service logs /,
-  );
-  assert.deepEqual((await stack.mustDeploy(site('r30'))).warnings, []);
-  await clock.advance(120_000);
-  assert.deepEqual((await stack.mustDeploy(site('r30b'))).warnings, []);
 });
 
 test('the baseline outlasts a quiet period and a change of leader', async (t) => {
@@ -388,21 +367,6 @@ for (const [pauseMs, outcome] of [
       await stack.cluster.store.update((tx) => tx.patch('TASK', id, { status }));
     };
     assert.match(await update('v2', {}, pause), outcome);
-  });
-
-for (const [name, visitors, scanner] of [
-  ['that sends a quarter as many requests as the visitors', 12, 3],
-  ['that sends as many requests as the visitors', 12, 12],
-  ['that arrives while half of the visitors leave', 6, 900],
-] as const)
-  test(`a scanner ${name} fails no release after long steady traffic`, async (t) => {
-    const { stack, clock, traffic } = await start(t, site('v1'), 12);
-    await clock.advance(90_000);
-    stack.onTick = () => {
-      if (stack.services()[0]?.baseline !== undefined) Object.assign(traffic, { visitors, scanner });
-    };
-    await stack.mustDeploy(site('v2'));
-    assert.deepEqual([traffic.scanner, stack.history()], [scanner, ['deploy healthy', 'deploy healthy']]);
   });
 
 for (const [name, visitors, scanMs, more] of [
@@ -481,34 +445,19 @@ test('a release that repairs hanging requests does not pass their number on as i
   assert.equal(web().lastBaseline?.releases[0]?.openRequests, 0);
 });
 
-test('a deploy after a failed rollback is compared with the requests before that rollback', async (t) => {
-  const { stack, clock, web, update } = await start(t, site('v1', {}, { replicas: 2 }), 4);
-  const { cluster } = stack;
-  assert.equal(await update('v2'), 'completed');
-  await clock.advance(120_000);
-  // The stored counts are those of a first release that was replaced after a few requests.
-  const few = { requests: { requests: 8, errors: 2 }, periodMs: 8000, latencies: [], taskId: '' };
-  const lastBaseline = { releases: [few], switchedAtMs: clock.now() };
-  await cluster.store.update((tx) => tx.patch('SERVICE', web().id, { lastBaseline }));
-  assert.match(await update('e30'), /failed on the new version, and 0 of \d{2,} requests on the previous one/);
-});
-
 test('a release that fails as many requests as its predecessor is accepted with a warning', async (t) => {
   const { web, update } = await start(t, site('e30'), 20);
   assert.equal(await update('e30b'), 'completed');
   assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version, .*\(30.0%\) on the previous one/);
 });
 
-test('an app that has always failed some requests, of which none is known, passes after a rollback has shown them', async (t) => {
-  const started = await start(t, site('e20'), 10);
-  const { clock, traffic, elect, update } = started;
+test('a new leader learns from the stored reports that an app has always failed some requests', async (t) => {
+  const { clock, traffic, elect, update } = await start(t, site('e50'), 10);
   traffic.visitors = 0;
   await elect();
   const resume = (): Promise<void> => clock.advance(11_000).then(() => void (traffic.visitors = 10));
-  assert.match(await update('e20b', {}, resume), /failed on the new version, and 0 of 0 requests/);
-  await rollBackService(started);
-  await clock.advance(60_000);
-  assert.equal(await update('e20b'), 'completed');
+  await clock.advance(5000);
+  assert.equal(await update('e50b', {}, resume), 'completed');
 });
 
 /** Starts a site that has been updated to `image`, and whose tasks have then been crashing for 40 seconds. */

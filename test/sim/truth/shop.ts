@@ -118,6 +118,7 @@ export class Shop {
       log: createLog({ component: 'notifications', level: 'error' }),
       reports: this.#flows,
       stats,
+      requests: sim.requests,
       proxies: dispatcher.ingress,
       isHostAlive: async (address) => sim.agents.some((host) => host.address === address && host.isReachable),
       confirmTerm: async () => true,

@@ -94,6 +94,11 @@ export interface ClusterSpecInput {
    * earlier release lacks the field, and uses `swarm`. An update without this field keeps the setting.
    */
   'networkLayout'?: (string);
+  /**
+   * How long an update waits for requests to its new tasks while those raise no doubt. With 0, it does not judge them. A cluster from an
+   * earlier release lacks the field, and waits for 60 seconds. An update without this field keeps the setting.
+   */
+  'releaseWatchMs'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -186,4 +191,9 @@ export interface ClusterSpec {
    * earlier release lacks the field, and uses `swarm`. An update without this field keeps the setting.
    */
   'networkLayout'?: (string);
+  /**
+   * How long an update waits for requests to its new tasks while those raise no doubt. With 0, it does not judge them. A cluster from an
+   * earlier release lacks the field, and waits for 60 seconds. An update without this field keeps the setting.
+   */
+  'releaseWatchMs'?: (number);
 }

@@ -5,29 +5,29 @@ import type { ReleaseRequestsInput as _tallship_v1_ReleaseRequestsInput, Release
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What earlier updates have measured of a service's accepted releases.
+ * What the last completed update has measured of the release before it.
  */
 export interface LastBaselineInput {
   /**
-   * When an update last completed, or the status of a rollback last changed. Until then, several releases may have served visitors.
+   * When the update completed. Until then, several releases may have served visitors.
    */
   'switchedAtMs'?: (number | string | Long);
   /**
-   * The releases, starting with the one that was measured last.
+   * Only the first is read. Release 0.4.0 stores earlier releases after it.
    */
   'releases'?: (_tallship_v1_ReleaseRequestsInput)[];
 }
 
 /**
- * What earlier updates have measured of a service's accepted releases.
+ * What the last completed update has measured of the release before it.
  */
 export interface LastBaseline {
   /**
-   * When an update last completed, or the status of a rollback last changed. Until then, several releases may have served visitors.
+   * When the update completed. Until then, several releases may have served visitors.
    */
   'switchedAtMs': (number);
   /**
-   * The releases, starting with the one that was measured last.
+   * Only the first is read. Release 0.4.0 stores earlier releases after it.
    */
   'releases': (_tallship_v1_ReleaseRequests)[];
 }

@@ -17,7 +17,7 @@ export interface ReleaseBaselineInput {
    */
   'answeredRoutes'?: (string)[];
   /**
-   * The visitors' requests to the last accepted release. They may include those in `Service.last_baseline`.
+   * The visitors' requests to the last accepted release.
    */
   'requests'?: (_tallship_v1_RequestCountsInput);
   /**
@@ -25,7 +25,7 @@ export interface ReleaseBaselineInput {
    */
   'specVersion'?: (number | string | Long);
   /**
-   * The time in which the service received as many requests as `requests` counts.
+   * The time in which the service would receive as many requests as `requests` counts, at its rate when the update began.
    */
   'periodMs'?: (number | string | Long);
   /**
@@ -55,7 +55,7 @@ export interface ReleaseBaseline {
    */
   'answeredRoutes': (string)[];
   /**
-   * The visitors' requests to the last accepted release. They may include those in `Service.last_baseline`.
+   * The visitors' requests to the last accepted release.
    */
   'requests': (_tallship_v1_RequestCounts);
   /**
@@ -63,7 +63,7 @@ export interface ReleaseBaseline {
    */
   'specVersion': (number);
   /**
-   * The time in which the service received as many requests as `requests` counts.
+   * The time in which the service would receive as many requests as `requests` counts, at its rate when the update began.
    */
   'periodMs'?: (number);
   /**

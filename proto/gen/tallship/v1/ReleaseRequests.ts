@@ -11,7 +11,7 @@ export interface ReleaseRequestsInput {
   'requests'?: (_tallship_v1_RequestCountsInput);
   'periodMs'?: (number | string | Long);
   /**
-   * A task of the release. Its spec identifies the release, for as long as the service's task history has it.
+   * A task of the release. Only release 0.4.0 sets and reads it.
    */
   'taskId'?: (string);
   /**
@@ -31,7 +31,7 @@ export interface ReleaseRequests {
   'requests': (_tallship_v1_RequestCounts);
   'periodMs': (number);
   /**
-   * A task of the release. Its spec identifies the release, for as long as the service's task history has it.
+   * A task of the release. Only release 0.4.0 sets and reads it.
    */
   'taskId': (string);
   /**

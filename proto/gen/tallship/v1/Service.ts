@@ -73,7 +73,7 @@ export interface ServiceInput {
    */
   'baseline'?: (_tallship_v1_ReleaseBaselineInput);
   /**
-   * What earlier updates were compared with. It serves an update that starts before the leader has seen enough requests to the running release.
+   * What the last completed update was compared with. The health checks go on comparing the running release with it.
    */
   'lastBaseline'?: (_tallship_v1_LastBaselineInput);
   /**
@@ -171,7 +171,7 @@ export interface Service {
    */
   'baseline'?: (_tallship_v1_ReleaseBaseline);
   /**
-   * What earlier updates were compared with. It serves an update that starts before the leader has seen enough requests to the running release.
+   * What the last completed update was compared with. The health checks go on comparing the running release with it.
    */
   'lastBaseline'?: (_tallship_v1_LastBaseline);
   /**

@@ -39,6 +39,10 @@ export interface UpdateStatusInput {
    * Why the update or rollback is paused, or else why the service rolled itself back. Read it with `updateFaultOf`.
    */
   'fault'?: (_tallship_v1_FaultInput);
+  /**
+   * True while the update waits only for more requests to its new tasks, and those so far raise no doubt. Read it with `awaitsRequests`.
+   */
+  'awaitsRequests'?: (boolean);
   'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
@@ -75,5 +79,9 @@ export interface UpdateStatus {
    * Why the update or rollback is paused, or else why the service rolled itself back. Read it with `updateFaultOf`.
    */
   'fault'?: (_tallship_v1_Fault);
+  /**
+   * True while the update waits only for more requests to its new tasks, and those so far raise no doubt. Read it with `awaitsRequests`.
+   */
+  'awaitsRequests'?: (boolean);
   'canary'?: (_tallship_v1_CanaryStatus);
 }

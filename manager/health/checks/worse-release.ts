@@ -1,0 +1,102 @@
+/** Goes on comparing a service's release with the previous one after the update has completed. */
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import { measures, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { judge } from '../../../proto/model/health/verdict.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
+import { mayHaveChangedData } from '../../deployments/index.ts';
+import { compare, versionsOf, visitsPerMs, type Comparison } from '../../orchestrator/index.ts';
+import { countOfRelease, detailMs, pastMs, recoveryMs, type RequestHistory } from '../../routes/index.ts';
+import type { View } from '../../store/index.ts';
+import { flapMs, need, suggest, unknown, type Check, type Description } from '../check.ts';
+import { allServices, serviceRemoved } from './services.ts';
+
+/** How long after its update a release can be found worse. An entry that has begun may last for `pastMs`. */
+const comparedMs = detailMs;
+/** An entry ends as soon as the requests of this last period pass. */
+const latestMs = 60_000;
+
+export function releaseWorse(history: RequestHistory): Check {
+  return {
+    kind: 'release-worse',
+    delayMs: () => flapMs,
+    listDelayMs: 0,
+    hasHysteresis: true,
+    subjects: allServices,
+    affected: ({ kind, object }) => (kind === 'SERVICE' ? [object.id] : []),
+    observeStats: (view, { requests }, nowMs) =>
+      requests.flatMap(({ serviceId }) =>
+        ageMsOf(view.get('SERVICE', serviceId), nowMs) < comparedMs ? serviceId : [],
+      ),
+    judge(view, id, { nowMs, isOpen }) {
+      const service = view.get('SERVICE', id);
+      if (service === undefined) return serviceRemoved;
+      if (service.update.state === 'UPDATING' || service.update.state === 'ROLLING_BACK') return unknown;
+      if (ageMsOf(service, nowMs) >= (isOpen ? pastMs : comparedMs))
+        return { state: 'ok', cause: 'that release is no longer compared' };
+      const found = findWorse(view, service, history, { nowMs, isOpen });
+      const expiresAtMs = nowMs + reportPeriodMs;
+      if (found !== undefined) return { state: 'failing', description: describe(view, service, found), expiresAtMs };
+      return history.isLoading
+        ? { ...unknown, expiresAtMs }
+        : { state: 'ok', cause: 'its requests go as well as before' };
+    },
+  };
+}
+
+/** How long ago the service's update completed, or Infinity if its release has no predecessor to compare with. */
+function ageMsOf(service: Service | undefined, nowMs: number): number {
+  if (service?.lastBaseline === undefined || service.stopped || domainOf(service) === undefined) return Infinity;
+  const { update, lastBaseline } = service;
+  const isCompared = update.state === 'UPDATE_COMPLETED' && lastBaseline.switchedAtMs >= update.startedAtMs;
+  return isCompared ? Math.abs(nowMs - lastBaseline.switchedAtMs) : Infinity;
+}
+
+function findWorse(
+  view: View,
+  { id, spec, update, lastBaseline }: Service,
+  history: RequestHistory,
+  { nowMs, isOpen }: { readonly nowMs: number; readonly isOpen: boolean },
+): string | undefined {
+  const [baseline] = lastBaseline?.releases ?? [];
+  if (baseline === undefined) return undefined;
+  const [buckets, versions] = [history.buckets(id), versionsOf(spec.task, view.tasksOfService(id))];
+  const count = (fromMs: number, untilMs = Infinity): RequestCounts =>
+    countOfRelease(
+      buckets.filter(({ atMs }) => atMs >= fromMs && atMs < untilMs),
+      versions,
+    );
+  const settledAtMs = update.completedAtMs + recoveryMs;
+  const [start, settled] = [count(update.startedAtMs, settledAtMs), count(settledAtMs)];
+  const [late, latest] = [count(Math.max(settledAtMs, (update.completedAtMs + nowMs) / 2)), count(nowMs - latestMs)];
+  const rate = visitsPerMs(buckets, Math.max(update.startedAtMs, nowMs - comparedMs), nowMs);
+  const standard = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
+  const of = (measure: Measure, next: RequestCounts): Comparison => compare(measure, { next }, standard);
+  // A release that served well at first is an unlikely cause of later errors. `requests-failing` reports those.
+  const begins = (measure: Measure): boolean =>
+    of(measure, count(update.startedAtMs)).verdict === 'fail' &&
+    of(measure, settled).verdict === 'fail' &&
+    judge(measure.count(settled), measure.count(start), measure.worseBy) !== 'fail';
+  const lasts = (measure: Measure): boolean => of(measure, late).isDoubtful && of(measure, latest).verdict !== 'pass';
+  const worse = Object.values(measures).find(
+    (measure) => !measure.isExpected(spec.labels) && lasts(measure) && (isOpen || begins(measure)),
+  );
+  return worse && [of(worse, settled).describe(), worse.advice].filter(Boolean).join('; ');
+}
+
+function describe(view: View, service: Service, cause: string): Description {
+  const { id, spec, previousSpec } = service;
+  const entry = {
+    object: spec.name,
+    title: `the new release of service ${spec.name} is worse`,
+    serviceIds: [id],
+    logSource: id,
+    needs: [need('tasks', id)],
+  };
+  if (previousSpec !== undefined && !mayHaveChangedData(view, service, previousSpec.task.container))
+    return { ...entry, cause, remedy: suggest('service rollback', spec.name) };
+  const remedy = suggest('service logs', '--tail', '50', spec.name);
+  return { ...entry, cause: `${cause}; ${describeRollbackHazard(spec.name)}`, remedy };
+}

@@ -1,0 +1,95 @@
+/** Chooses the requests that an update is compared with. */
+import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { addCounts } from '../../../proto/model/health/request-health.ts';
+import { countVisits, lenientAlarms, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
+import { isEqual, type Service, type Task } from '../../../proto/model/index.ts';
+import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
+import { countOfRelease, type Bucket, type RequestHistory } from '../../routes/index.ts';
+
+export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies'>;
+
+/** The ages at which a release's past is cut into periods, each of which `withEarlier` accepts or leaves out. */
+const agesMs = [0, 15_000, 30_000, 60_000, 120_000, 300_000, 900_000, 3600_000, Infinity];
+/** The present request rate and number of open requests are those of this last period. */
+const presentMs = 120_000;
+/** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
+const outage = { periodMs: 30_000, share: 0.5 };
+
+/** The requests to the last accepted release. That is the one in `previousSpec`, which a spec that has failed never becomes. */
+export function requestsOfPrevious(
+  { id, previousSpec, update }: Service,
+  tasks: readonly Task[],
+  history: RequestHistory,
+  nowMs: number,
+): Requests {
+  const buckets = history.buckets(id);
+  const versions = previousSpec && versionsOf(previousSpec.task, tasks);
+  const periods = Map.groupBy(buckets, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
+  const requests = agesMs
+    .map((_, at) => countOfRelease(periods.get(at) ?? [], versions))
+    .reduce((later, earlier) => withEarlier(later, earlier, Object.values(measures)));
+  const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
+  // Open requests are not counted by release, so those from before the last update are left out.
+  const alone = history.reports(id, Math.max(nowMs - presentMs, update.completedAtMs));
+  return {
+    requests,
+    periodMs: perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0,
+    openRequests: Math.max(history.openRequests(id), ...alone.map(({ open }) => open)),
+    latencies: buckets.reduce<number[]>((sum, { latencies }) => addLatencies(sum, latencies), []),
+  };
+}
+
+/** The values of `specVersion` under which a release has run. A rollback, for example, gives it another. */
+export function versionsOf(release: TaskSpec, tasks: readonly Task[]): Set<number> {
+  const identity = ({ container }: TaskSpec): unknown => ({ ...container, registryAuth: '' });
+  const specs = new Map(tasks.map(({ specVersion, spec }) => [specVersion, spec]));
+  return new Set(specs.keys().filter((version) => isEqual(identity(specs.get(version) ?? release), identity(release))));
+}
+
+/** A service's request rate since a time, or since its first request if that is later. */
+export function visitsPerMs(buckets: readonly Bucket[], sinceMs: number, nowMs: number): number {
+  const firstMs = buckets.reduce((first, { atMs }) => Math.min(first, atMs), nowMs);
+  const visits = countVisits(countOfRelease(buckets.filter(({ atMs }) => atMs >= sinceMs)));
+  return visits / Math.max(reportPeriodMs, nowMs - Math.max(sinceMs, firstMs));
+}
+
+/**
+ * Adds earlier requests to later ones, unless one of the measures shows a change in between. A past outage thus excuses no release, and a
+ * present one is not blamed on it. The second needs less evidence, so that a mistake errs in the release's favour.
+ */
+export function withEarlier(later: RequestCounts, earlier: RequestCounts, by: readonly Measure[]): RequestCounts {
+  const hasChanged = by.some(
+    ({ count, worseBy }) =>
+      judge(count(earlier), count(later), worseBy) === 'fail' ||
+      judge(count(later), count(earlier), worseBy, lenientAlarms) === 'fail',
+  );
+  return hasChanged ? later : addCounts(later, earlier);
+}
+
+/**
+ * Returns what visitors get from a release that has no working route, if that release is down. The errors of its repair are compared with these,
+ * because a rollback would bring back the outage, and not the release's better past.
+ */
+export function outageRequests(serviceId: string, history: RequestHistory, nowMs: number): RequestCounts | undefined {
+  const requests = addCounts(...history.reports(serviceId, nowMs - outage.periodMs).map(({ counts }) => counts));
+  return errorShare(requests) >= outage.share ? requests : undefined;
+}
+
+/**
+ * Returns the service with a new update status. A completed update or rollback removes the baseline. After an update, its requests become
+ * `lastBaseline`, with which the health checks go on comparing.
+ */
+export function withProgress(service: Service, update: UpdateStatus, nowMs: number): Service {
+  const { baseline, lastBaseline: _, ...rest } = service;
+  const isOver = update.state === 'UPDATE_COMPLETED' || update.state === 'ROLLBACK_COMPLETED';
+  if (baseline === undefined || !isOver) return { ...service, update };
+  if (update.state === 'ROLLBACK_COMPLETED' || baseline.outage !== undefined) return { ...rest, update };
+  const { requests, periodMs = 0, openRequests = 0 } = baseline;
+  const releases = [{ requests, periodMs, openRequests, latencies: [], taskId: '' }];
+  return { ...rest, update, lastBaseline: { releases, switchedAtMs: nowMs } };
+}

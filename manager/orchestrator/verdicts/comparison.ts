@@ -1,0 +1,55 @@
+/** Sets the requests to a new release beside those to the previous one, for one measure. */
+import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import { noRequests, orFlawless } from '../../../proto/model/health/request-health.ts';
+import { countVisits, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { judge, raisesDoubt, type Verdict } from '../../../proto/model/health/verdict.ts';
+import { withEarlier } from './baseline.ts';
+
+/** What is known of the previous release, and of the service's present traffic. */
+export interface Standard {
+  readonly baseline: Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'outage'>;
+  readonly visitsPerMs: number;
+  /** The number of requests that the whole service has open. */
+  readonly open: number;
+}
+
+/** The requests of one period: to the new release, and to those tasks of the previous one that were still serving. */
+export interface Period {
+  readonly next: RequestCounts;
+  readonly old?: RequestCounts;
+}
+
+export interface Comparison {
+  readonly verdict: Verdict;
+  readonly isDoubtful: boolean;
+  readonly describe: () => string;
+}
+
+export function compare(
+  measure: Measure,
+  { next, old = noRequests }: Period,
+  standard: Standard,
+  falseAlarms?: number,
+): Comparison {
+  const { requests, outage, openRequests = 0 } = standard.baseline;
+  const usualPerMs = usualVisitsPerMs(standard.baseline);
+  const rise = usualPerMs > 0 ? standard.visitsPerMs / usualPerMs : 1;
+  // The previous release's long polls and downloads move to the new tasks, and their number grows with the traffic.
+  const opened = Math.min(next.opened ?? 0, Math.floor(standard.open - openRequests * Math.max(1, rise)));
+  const candidate = measure.count({ ...next, opened });
+  // Old tasks that fail at the same time, as they do without their database, become the reference.
+  const seen = measure.count(withEarlier(old, (measure === measures.errors && outage) || requests, [measure]));
+  // Long polls go on when visitors leave, and then make up a larger share.
+  const errors = measure === measures.unanswered && rise > 0 ? seen.errors / Math.min(1, rise) : seen.errors;
+  const reference = orFlawless({ requests: seen.requests, errors: Math.min(errors, seen.requests) });
+  return {
+    verdict: judge(candidate, reference, measure.worseBy, falseAlarms),
+    isDoubtful: raisesDoubt(candidate, reference, measure.worseBy),
+    describe: () => measure.describe(candidate, seen),
+  };
+}
+
+export function usualVisitsPerMs({ requests, periodMs = 0 }: Standard['baseline']): number {
+  return periodMs > 0 ? countVisits(requests) / periodMs : 0;
+}

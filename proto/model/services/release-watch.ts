@@ -1,0 +1,25 @@
+/** How long an update waits for the requests to its new tasks. `ClusterSpec.releaseWatchMs` sets that. */
+import type { ClusterSpec } from '../../gen/tallship/v1/ClusterSpec.ts';
+import type { Service } from '../objects.ts';
+
+/** The setting of a new cluster. It brings one report from each proxy, and overlaps the default monitor period. */
+export const releaseWatchMsDefault = 5000;
+/** The setting of a cluster from an earlier release, and the least for a deploy with `--rollback-on-failure`. */
+export const thoroughWatchMs = 60_000;
+/** The limit while the requests raise a doubt, which is also the highest setting. */
+export const doubtMsMax = 180_000;
+
+/** How long an update may wait while its requests raise no doubt. With 0, they are not judged at all. */
+export function releaseWatchMsOf(cluster: ClusterSpec | undefined, rollsBackOnFailure = false): number {
+  const watchMs = cluster?.releaseWatchMs ?? thoroughWatchMs;
+  return rollsBackOnFailure && watchMs > 0 ? Math.max(watchMs, thoroughWatchMs) : watchMs;
+}
+
+/** Whether a service's update waits only for more requests. The timeout of whoever waits for that update starts anew afterwards. */
+export function awaitsRequests({ update }: Service): boolean {
+  return update.state === 'UPDATING' && update.awaitsRequests === true;
+}
+
+export function problemsOfReleaseWatch({ releaseWatchMs = 0 }: ClusterSpec): string[] {
+  return releaseWatchMs > doubtMsMax ? [`a release watch of ${releaseWatchMs / 1000}s is longer than 3m`] : [];
+}

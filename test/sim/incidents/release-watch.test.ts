@@ -1,0 +1,73 @@
+/** How long a new cluster watches the requests to a release, and what its status says afterwards. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
+import { site } from './compose.ts';
+import { Installation } from './installation.ts';
+import type { Program } from './programs.ts';
+
+const shop = (image: string, replicas = 1): object => ({ services: { web: { ...site(image), deploy: { replicas } } } });
+
+async function start(t: TestContext, replicas = 1): Promise<Installation> {
+  const cluster = await Installation.start(t);
+  await cluster.deploy(shop('v1', replicas));
+  cluster.visited.add('shop.test');
+  await cluster.wait(60_000);
+  return cluster;
+}
+
+/** Fails every fourth request, once a container has run for `afterMs`. */
+function flaky(afterMs: number): Program {
+  let count = 0;
+  return {
+    respond: ({ ageMs }) => ({ status: ageMs >= afterMs && (count += 1) % 4 === 0 ? 500 : 200, durationMs: 5 }),
+  };
+}
+
+async function timeOf({ clock }: Installation, command: () => Promise<unknown>): Promise<number> {
+  const startMs = clock.now();
+  await command();
+  return clock.now() - startMs;
+}
+
+test('visitors hardly delay a good release', async (t) => {
+  const cluster = await start(t, 3);
+  const visitedMs = await timeOf(cluster, () => cluster.deploy(shop('v2', 3)));
+  cluster.visited.clear();
+  await cluster.wait(180_000);
+  const aloneMs = await timeOf(cluster, () => cluster.deploy(shop('v3', 3)));
+  t.diagnostic(`${visitedMs} ms with visitors, and ${aloneMs} ms without`);
+  assert.ok(visitedMs <= 1.3 * aloneMs);
+});
+
+test('a doubt extends the brief watch until the release fails', async (t) => {
+  const cluster = await start(t, 3);
+  cluster.programs.set('v2', flaky(0));
+  await cluster.deploy(shop('v2', 3), { code: 1 });
+  assert.match(await cluster.tsctl('status', { code: 1 }), /failed on the new version/);
+});
+
+test('--rollback-on-failure watches for longer', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', flaky(10_000));
+  await cluster.deploy(shop('v2'), { flags: '--rollback-on-failure', code: 6 });
+});
+
+test('the status finds a worse release after its deploy, and names the rollback', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', flaky(10_000));
+  await cluster.deploy(shop('v2'));
+  await followRemedy(cluster, 'release-worse', 'service rollback', { ends: true });
+  assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+});
+
+test('errors that begin long after a deploy are not put down to its release', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', flaky(120_000));
+  await cluster.deploy(shop('v2'));
+  await cluster.wait(300_000);
+  assert.deepEqual(
+    (await listEntries(cluster)).map(({ kind }) => kind).filter((kind) => /^(release|requests)-/.test(kind)),
+    ['requests-failing'],
+  );
+});
