@@ -16,6 +16,7 @@ import {
 import { monitoredUntil, unchangedSince } from '../../proto/model/services/monitor-period.ts';
 import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { crashHold, type CrashHold } from '../../proto/model/services/release-crashes.ts';
+import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
 import { hasFailed, isActive, isServing } from '../../proto/model/services/task-status.ts';
 import { isPaused, isRecovering } from '../../proto/model/services/update-state.ts';
 import {
@@ -193,6 +194,7 @@ function openOf(all: readonly Watched[]): Awaited[] {
       ...progress,
       problem: progressProblem(before.spec, progress),
       isPreparing: runsCanary(service),
+      isHeld: awaitsRequests(service),
     }));
 }
 

@@ -23,6 +23,7 @@ import {
 } from '../../proto/model/services/convergence.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
+import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { ofAnyVersion, runsCanary, type Awaited } from '../../proto/model/services/wait-rule.ts';
 import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
@@ -249,7 +250,8 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const problem = progressProblem(service.spec, progress) + advice;
   const rollbackJob = outcomeOf(deployment) === undefined ? undefined : job;
   const warning = shown.warning || (rollbackJob === undefined ? '' : describeJobWait(rollbackJob));
-  return { condition, state, problem, shown: { ...shown, warning }, isUnplaced, failedTask, isPreparing, rollbackJob };
+  const holds = { isPreparing, isHeld: awaitsRequests(service), rollbackJob };
+  return { condition, state, problem, shown: { ...shown, warning }, isUnplaced, failedTask, ...holds };
 }
 
 /** Whether a later step may free the port or the address that a service with running tasks waits for. */

@@ -502,6 +502,42 @@ describe('other commands', { concurrency: 4 }, () => {
     assert.match((await run('service update --no-resolve-image --image v3 shop_web', 0)).err, warning);
   });
 
+  /** Reports three requests to each task every 5 seconds. Those to the image `flaky` fail. */
+  async function startVisited(t: TestContext, replicas: number): ReturnType<typeof start> {
+    const started = await start(t);
+    const { cluster, deploy, web } = started;
+    await deploy({ web: site('v1', {}, { deploy: { replicas } }) });
+    const report = (): void => {
+      const serving = cluster.tasks(web().id).filter(({ status }) => status.state === 'RUNNING');
+      const counts = serving.map(({ id, spec }) => [
+        id,
+        { requests: 3, errors: spec.container.image === 'flaky' ? 3 : 0 },
+      ]);
+      const requests = [{ serviceId: web().id, responses: [0, 3 * serving.length], tasks: Object.fromEntries(counts) }];
+      cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
+      cluster.clock.after(5000, report);
+    };
+    report();
+    await cluster.clock.advance(30_000);
+    return started;
+  }
+
+  it('no timeout fails a release while it waits for requests that raise no doubt', async (t) => {
+    const { deploy, run, image } = await startVisited(t, 2);
+    const deployed = await deploy({ web: site('v2', {}, { deploy: { replicas: 2 } }) }, strict);
+    const updated = await run('service update --no-resolve-image --image v3 --timeout 30s shop_web', 0);
+    assert.deepEqual([deployed.seconds > 50, updated.seconds > 50, image()], [true, true, 'v3']);
+  });
+
+  it('a release watch of 0 neither waits for requests nor judges them', async (t) => {
+    const { cluster, deploy } = await startVisited(t, 1);
+    const { spec } = cluster.store.view().cluster() ?? assert.fail();
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { spec: { ...spec, releaseWatchMs: 0 } }));
+    const { report, seconds } = await deploy({ web: site('flaky') }, patient);
+    assert.deepEqual([report.outcome, report.warnings], ['deployed', undefined]);
+    assert.ok(seconds < 30, `${seconds} s`);
+  });
+
   it('an update fails if another client replaces its image', async (t) => {
     const { cluster, deploy, run, image } = await start(t);
     await deploy({ web: site('v1') });
