@@ -13,6 +13,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   'raft-core': () => import('./raft-core.ts'),
   raft: () => import('./raft.ts'),
   scheduler: () => import('./scheduler.ts'),
+  releases: () => import('./releases.ts'),
   compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
   'scale-up': () => import('./scale-up.ts'),
