@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { untilAborted } from '../../proto/base/index.ts';
 import { jsonSteps } from '../../proto/legacy/json-steps.ts';
 import type { StepProtocol } from '../../proto/model/data/steps.ts';
-import { FaultError } from '../../proto/model/health/fault-error.ts';
+import { FaultError } from '../../proto/rpc/fault-error.ts';
 import { protobufSteps } from '../../proto/rpc/codec/step-codec.ts';
 import { readSection, readWholeSection, writeWholeSection } from '../../proto/rpc/tunnel/tunnel-sections.ts';
 import type { ByteStreams } from '../host/index.ts';

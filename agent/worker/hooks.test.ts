@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FaultError } from '../../proto/model/health/fault-error.ts';
+import { FaultError } from '../../proto/rpc/fault-error.ts';
 import { preStartLabel } from '../../proto/model/services/pre-start.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Container, ContainerConfig } from '../runtime/index.ts';

@@ -1,6 +1,6 @@
 import type { Log } from '../../proto/base/index.ts';
 import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
-import { FaultError } from '../../proto/model/health/fault-error.ts';
+import { FaultError } from '../../proto/rpc/fault-error.ts';
 import { optionsOf, type Task } from '../../proto/model/index.ts';
 import { hookNumberOf, rolesOfRemainingHooks } from '../../proto/model/services/pre-start.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';

@@ -1,5 +1,5 @@
 import { untilAborted, type Clock } from '../../proto/base/index.ts';
-import { FaultError } from '../../proto/model/health/fault-error.ts';
+import { FaultError } from '../../proto/rpc/fault-error.ts';
 import { hasDigest } from '../../proto/model/images/content.ts';
 import { isLocallyNamed } from '../../proto/model/images/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';

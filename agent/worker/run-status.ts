@@ -1,6 +1,6 @@
 /** What a task reports when its container has started or exited. */
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { FaultError } from '../../proto/model/health/fault-error.ts';
+import { FaultError } from '../../proto/rpc/fault-error.ts';
 import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
 import { faultFields } from '../../proto/model/health/recorded-faults.ts';
 import type { Task } from '../../proto/model/index.ts';

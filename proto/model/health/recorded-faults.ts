@@ -4,7 +4,6 @@ import type { StackRevision } from '../../gen/tallship/v1/StackRevision.ts';
 import type { TaskObstacle } from '../../gen/tallship/v1/TaskObstacle.ts';
 import type { TaskStatus } from '../../gen/tallship/v1/TaskStatus.ts';
 import type { UpdateStatus } from '../../gen/tallship/v1/UpdateStatus.ts';
-import type { AppError } from '../../rpc/error.ts';
 import {
   legacyDeploymentFault,
   legacyReleaseFault,
@@ -14,7 +13,6 @@ import {
 } from '../legacy/fault-wording.ts';
 import { isEqual } from '../index.ts';
 import { isPaused } from '../services/update-state.ts';
-import { FaultError } from './fault-error.ts';
 import { knownFault, type Fault, type FaultKind } from './faults/fault.ts';
 
 /** Why a task waits, is not ready or has failed. */
@@ -37,8 +35,8 @@ export function revisionFaultOf(summary: Pick<StackRevision, 'error' | 'fault' |
 }
 
 /** The fault with which a step on a node has failed. */
-export function stepFaultOf(error: AppError): Fault | undefined {
-  return error instanceof FaultError ? error.fault : legacyStepFault(error.message);
+export function stepFaultOf(error: { readonly message: string; readonly fault?: Fault }): Fault | undefined {
+  return error.fault ?? legacyStepFault(error.message);
 }
 
 /** The fault of a release that has failed because of `source`, which is the fault of one of its tasks or of a service's update. */

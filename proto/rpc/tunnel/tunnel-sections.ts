@@ -1,6 +1,6 @@
 /** Divides a tunnel into sections, each closed by a frame with `end`. */
 import type { TunnelFrame, TunnelFrameInput } from '../../gen/tallship/v1/TunnelFrame.ts';
-import { FaultError } from '../../model/health/fault-error.ts';
+import { FaultError } from '../fault-error.ts';
 import { knownFault } from '../../model/health/faults/fault.ts';
 import { AppError } from '../error.ts';
 

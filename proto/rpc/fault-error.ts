@@ -1,5 +1,5 @@
-import { AppError, type ErrorCode } from '../../rpc/error.ts';
-import { describeFault, type Fault } from './faults/fault.ts';
+import { describeFault, type Fault } from '../model/health/faults/fault.ts';
+import { AppError, type ErrorCode } from './error.ts';
 
 /** An error that carries its fault, so that a caller can record the fault or decide by its kind. */
 export class FaultError extends AppError {
