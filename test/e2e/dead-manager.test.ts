@@ -37,7 +37,7 @@ it('a manager that cannot start is a problem until it runs again', async () => {
   );
   assert.equal((await tryTsctl(cluster, ['status'])).code, 1);
   const shows = new RegExp(
-    `^${follower} +node +error +the manager process does not run: .*read-only file system`,
+    `^${follower} +node +error +the manager does not run: .*read-only file system`,
     'im',
   );
   await followRemedy(onCallAt(cluster), 'manager-unreachable', 'doctor', { code: 1, shows });

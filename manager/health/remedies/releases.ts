@@ -80,9 +80,9 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
     lastRelease(view, stack)?.id !== deployment.id || view.lookup('SERVICE', 'stack', stack).some(isChanged);
   const revision = isOutdated ? undefined : view.get('REVISION', `${stack}/${wayBack?.checkpointRevision}`);
   const saved = revision && needsCheckpoint(view, deployment, revision) ? revision : undefined;
-  const cause = causeOf(fault, view.get('TASK', taskId));
+  const causeKind = causeOf(fault, view.get('TASK', taskId));
   if (isUndone(deployment)) {
-    const hasLog = fault.kind === 'requests-failed' || cause === 'exited' || cause === 'aborted';
+    const hasLog = fault.kind === 'requests-failed' || causeKind === 'exited' || causeKind === 'aborted';
     return [afterUndo(view, deployment, { hasLog, saved })];
   }
   const job = lateJob(view, deployment)?.spec.name;
@@ -92,12 +92,12 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   const plain = suggest('stack rollback', stack, String(wayBack?.revision));
   // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
   const retry = isFailedRollback(deployment) && { remedy: plain, purpose: 'retry the rollback' };
-  if (retry && rollback?.restored && cause === 'pull-failed')
+  if (retry && rollback?.restored && causeKind === 'pull-failed')
     return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];
   const target = retry ? undefined : view.get('REVISION', `${stack}/${wayBack?.revision}`);
   const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
   if (saved !== undefined) return [toCheckpoint(view, saved), ...risky];
-  const backup = backupForRollback(fault, cause, present);
+  const backup = backupForRollback(fault, causeKind, present);
   const obstacle = backup.length > 0 ? restoreObstacleOf(present)?.reason : undefined;
   if (backup.length > 0 && obstacle === undefined) return backup.toSpliced(1, 0, ...(retry ? [retry] : []));
   const deferred = obstacle !== undefined && { hint: `a later release may have changed the data, but ${obstacle}` };
@@ -127,22 +127,22 @@ function afterUndo(
   return { remedy, hint };
 }
 
-function isOfProgram({ kind }: Fault, cause: string): boolean {
-  return kind === 'requests-failed' || kind === 'route-down' || ofProgram.has(cause);
+function isOfProgram({ kind }: Fault, causeKind: string): boolean {
+  return kind === 'requests-failed' || kind === 'route-down' || ofProgram.has(causeKind);
 }
 
 /**
  * The restore for a deployment after which a version that has worked runs again, and fails by itself. What has changed since it worked is
  * the data, so a still older release would fail too. The stack or only a blamed service may have been rolled back.
  */
-function backupForRollback(fault: Fault, cause: string, { view, deployment }: Failed): Advice[] {
+function backupForRollback(fault: Fault, causeKind: string, { view, deployment }: Failed): Advice[] {
   const { status, blamedServices, hasReplacedData, updatedAtMs } = deployment;
   const { stack, rollback } = status;
   const blamed = blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
   // Earlier data has been tried already.
   if (hasReplacedData === true || blamed.some(({ restoredAtMs = 0 }) => restoredAtMs > updatedAtMs)) return [];
   if (rollback !== undefined)
-    return rollback.restored && isOfProgram(fault, cause) ? toBackup(view, stack, rollback.revision) : [];
+    return rollback.restored && isOfProgram(fault, causeKind) ? toBackup(view, stack, rollback.revision) : [];
   const failsAgain = ({ update }: Service): boolean => {
     const own = update.state === 'ROLLBACK_PAUSED' ? updateFaultOf(update) : undefined;
     return own !== undefined && isOfProgram(own, causeOf(own));
