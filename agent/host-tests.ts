@@ -1,6 +1,9 @@
 /** The tests behind a node's conditions. Whatever can hang runs in a child process, so that it blocks none of the agent's threads. */
-import { realpathSync, statfsSync, statSync } from 'node:fs';
+import { constants, realpathSync, statfsSync, statSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { constants as os } from 'node:os';
 import { dirname, join } from 'node:path';
+import { getSystemErrorMessage } from 'node:util';
 import type { Fault } from '../proto/model/health/faults/fault.ts';
 import { isWithin } from '../proto/model/images/content.ts';
 import { errorCodeOf, KernelError, mountInfo, run, type MountEntry } from './host/index.ts';
@@ -28,6 +31,7 @@ interface Directory {
 const stores = ['', 'containers', 'images', 'volumes'];
 /** The stores ignore this name. It is a directory, because older releases take every entry of `containers` for one, and remove it. */
 const testDirectory = '.write-test';
+const blockBytes = 4096;
 /** What the host has run out of, by the error of starting a program. Only the runtime's test reports it, because the disks may be sound. */
 const shortages: Readonly<Record<string, string>> = {
   EAGAIN: 'process IDs',
@@ -111,28 +115,49 @@ function mountOf(path: string, mounts: readonly MountEntry[]): MountEntry | unde
 
 /** Overwrites one block and syncs it. That needs no free space, and does not wait for the journal behind other programs' writes. */
 async function testWrite(path: string): Promise<string | undefined> {
-  const directory = join(path, testDirectory);
-  const write = (): Promise<string | undefined> =>
-    errorOf('dd', ['if=/dev/zero', `of=${directory}/block`, 'bs=4096', 'count=1', 'conv=notrunc,fdatasync']);
-  const isMissing = (error: string | undefined): boolean => error === 'no such file or directory';
-  let error = await write();
-  if (isMissing(error)) error = (await errorOf('mkdir', [directory])) ?? (await write());
-  if (isMissing(error)) throw new Error(`${path} was unmounted or removed`);
-  // A full disk is reported as disk pressure.
-  return /^(no space left|disk quota exceeded)/.test(error ?? '') ? undefined : error;
+  const file = join(path, testDirectory, 'block');
+  if (await canWrite(file)) return undefined;
+  // `dd` has no error codes. It has returned, so the disk does not hang, and the agent can repeat the write to get the code.
+  try {
+    await createBlock(file);
+    return undefined;
+  } catch (error) {
+    const code = errorCodeOf(error) ?? '';
+    if (code === 'ENOENT') throw new Error(`${path} was unmounted or removed`, { cause: error });
+    if (!hasErrno(error) || code in shortages) throw error;
+    // A full disk is reported as disk pressure. Node has no name for `EDQUOT`.
+    if (code === 'ENOSPC' || error.errno === -os.errno.EDQUOT) return undefined;
+    return code === 'EIO' ? 'input/output error' : getSystemErrorMessage(error.errno);
+  }
 }
 
-/** Runs a program of coreutils, and returns the system's text for its error. */
-async function errorOf(program: string, args: readonly string[]): Promise<string | undefined> {
+async function canWrite(file: string): Promise<boolean> {
   try {
-    const { code, stderr } = await run(program, args, { env: { ...process.env, LC_ALL: 'C' } });
-    if (code === null) throw new Error(`${program} was killed`);
-    return code === 0 ? undefined : (stderr.split('\n')[0]?.split(': ').at(-1) ?? '').toLowerCase();
+    const { code } = await run('dd', [
+      'if=/dev/zero',
+      `of=${file}`,
+      `bs=${blockBytes}`,
+      'count=1',
+      'conv=notrunc,fdatasync',
+    ]);
+    if (code === null) throw new Error('dd was killed');
+    return code === 0;
   } catch (error) {
     // A root file system that has shut down cannot even be read.
-    if (error instanceof KernelError && error.errno === 'EIO') return 'input/output error';
+    if (error instanceof KernelError && error.errno === 'EIO') return false;
     throw error;
   }
+}
+
+async function createBlock(file: string): Promise<void> {
+  await mkdir(dirname(file)).catch((error: unknown) => {
+    if (errorCodeOf(error) !== 'EEXIST') throw error;
+  });
+  await writeFile(file, Buffer.alloc(blockBytes), { flag: constants.O_WRONLY | constants.O_CREAT | constants.O_DSYNC });
+}
+
+function hasErrno(error: unknown): error is { readonly errno: number } {
+  return error instanceof Error && 'errno' in error && typeof error.errno === 'number';
 }
 
 async function testRuntime({ programs, runDirectory }: HostTestOptions): Promise<string | undefined> {
