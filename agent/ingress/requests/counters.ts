@@ -11,6 +11,7 @@ import {
 } from '../../../proto/model/routes/request-stats.ts';
 import { streamsTable } from '../proxy/forwarding.ts';
 import { noTaskServer, originalOf } from '../proxy/twins.ts';
+import type { TimedFailures } from '../../../proto/model/routes/unanswered.ts';
 import { latencyTable } from './haproxy-config.ts';
 import { knownRejectionsTable } from './known-requests.ts';
 
@@ -60,7 +61,7 @@ export interface Reading {
   readonly backends: ReadonlyMap<string, Backend>;
   /** The servers' counters, by `<backend>/<server>`. */
   readonly servers: ReadonlyMap<string, Server>;
-  /** The number of responses in each latency bucket, by `<bucket>/<backend>`. */
+  /** The number of responses in each latency bucket, by `<bucket>/<backend>`. Server errors are apart, with `/5xx` appended. */
   readonly latencies: ReadonlyMap<string, number>;
 }
 
@@ -190,6 +191,16 @@ export function requestsBetween(
       [...responses, ...latencies, Object.keys(tasks).length, opened, abandoned].some(Boolean),
     ),
   );
+}
+
+/** Returns the server errors between two readings that the tasks have sent themselves, and so have a latency. */
+export function failuresBetween(before: Reading | undefined, after: Reading): TimedFailures[] {
+  return [...after.latencies].flatMap(([key, total]) => {
+    const [bucket, backend = '', status] = key.split('/');
+    const count = status === undefined ? 0 : growth(before?.latencies.get(key), total);
+    const msMin = latencyBoundsMs[Number(bucket) - 1] ?? 0;
+    return count > 0 ? { serviceId: serviceIdOfBackend(backend), msMin, count } : [];
+  });
 }
 
 /** The requests that wait for a server's response, or for the rest of it. Streams are left out, because they are meant to stay open. */

@@ -59,11 +59,15 @@ export function requestRules(
   { id, accessLog }: { readonly id: string; readonly accessLog: boolean },
   { tasksMap, bucketsMap }: { readonly tasksMap: string; readonly bucketsMap: string },
 ): string[] {
+  const track = (key: string): string =>
+    `  http-response track-sc2 date(0,ms),sub(txn.start_ms),map_int(${bucketsMap},0),concat(/${key}) table ${latencyTable}`;
   const always = [
     '  http-response set-var(txn.slot) srv_name',
     // Count the responses of each latency bucket in a stick table, because HAProxy has no histogram.
     '  http-request set-var(txn.start_ms) date(0,ms)',
-    `  http-response track-sc2 date(0,ms),sub(txn.start_ms),map_int(${bucketsMap},0),concat(/${id}) table ${latencyTable}`,
+    // Only the first rule that matches tracks a response.
+    `${track(`${id}/5xx`)} if { status ge 500 }`,
+    track(id),
   ];
   if (!accessLog) return always;
   return [

@@ -7,9 +7,10 @@ import {
   sumRequests,
   type RequestStats,
 } from '../../../proto/model/routes/request-stats.ts';
-import { UnansweredRequests, type WaitingRequest } from '../../../proto/model/routes/unanswered.ts';
+import { UnansweredRequests, type TimedFailures, type WaitingRequest } from '../../../proto/model/routes/unanswered.ts';
 import {
   countOpen,
+  failuresBetween,
   openRequests,
   parseReading,
   readingCommands,
@@ -43,6 +44,7 @@ export class RequestCounter {
   /** The last reading of the current worker, which may outlive its connection. */
   #current: Reading | undefined;
   #unreported: RequestStats[] = [];
+  #failures: TimedFailures[] = [];
   #totals: RequestStats[] = [];
   /** The sums of `countRequests` over all reports, by service ID. */
   readonly #results = new Map<string, RequestCounts>();
@@ -72,7 +74,8 @@ export class RequestCounter {
       const waiting = await this.#listWaiting();
       const open = openRequests([...this.#workers.values()], services());
       const counted = sumRequests([...this.#unreported.splice(0), ...open]);
-      const all = waiting === undefined ? counted : this.#unanswered.count(counted, waiting, clock.now());
+      const failures = this.#failures.splice(0);
+      const all = waiting === undefined ? counted : this.#unanswered.count(counted, waiting, clock.now(), failures);
       for (const stats of all)
         this.#results.set(stats.serviceId, addTwoCounts(countRequests(stats), this.#results.get(stats.serviceId)));
       return all;
@@ -121,6 +124,7 @@ export class RequestCounter {
         return connection.close();
       const before = known ?? this.#baselineOf(reading);
       this.#add(requestsBetween(before, reading, services()));
+      this.#failures.push(...failuresBetween(before, reading));
       if (!reading.isStopping) this.#options.onReading?.(before, reading);
       this.#workers.set(connection, reading);
       if (!reading.isStopping || this.#current?.pid === reading.pid) this.#current = reading;

@@ -13,6 +13,7 @@ import { latencyBoundsMs, sumRequests } from '../../../proto/model/routes/reques
 import type { LogSource } from '../../logs/index.ts';
 import { responseTimeoutMinutes } from '../proxy/forwarding.ts';
 import { AccessLogs, parseAccessLine } from './access-log.ts';
+import { failuresBetween, parseReading, readingCommands } from './counters.ts';
 import { frontendLogRules, latencyBuckets, requestRules, requestSections } from './haproxy-config.ts';
 import { RequestCounter } from './request-counter.ts';
 import { WorkerConnection } from './worker-connection.ts';
@@ -156,6 +157,23 @@ test('latencies fall into their buckets, and a task is charged for attempts that
   assert.deepEqual(old, { requests: 6, errors: 1, rejected: 2 });
   const { requests = 0, errors } = trial.tasks['dead'] ?? {};
   assert.ok(requests > 0 && errors === requests);
+});
+
+test('the latencies of server errors are known apart, and count once among all', options, async (t) => {
+  const proxy = await startProxy(t);
+  const counter = counterOf(t, proxy);
+  await counter.read();
+  for (const path of ['/200', '/404', '/500']) await proxy.send('shop', path);
+  const connection = new WorkerConnection(proxy.files.workerSocket, clock);
+  const reading = parseReading(await connection.ask(readingCommands(proxy.files.tasksMap)));
+  connection.close();
+  const failures = failuresBetween(undefined, reading).map(({ serviceId, count }) => [serviceId, count]);
+  assert.deepEqual(failures, [['shop', 1]]);
+  const [{ latencies } = assert.fail()] = await counter.take();
+  assert.equal(
+    latencies.reduce((sum, count) => sum + count, 0),
+    3,
+  );
 });
 
 test(

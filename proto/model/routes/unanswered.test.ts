@@ -9,7 +9,7 @@ import { UnansweredRequests } from './unanswered.ts';
 interface Request {
   readonly atMs: number;
   readonly takesMs: number;
-  readonly end: 'answer' | 'abort' | 'timeout';
+  readonly end: 'answer' | 'error' | 'abort' | 'timeout';
 }
 
 /** One request in each of the seconds from `first` until just before `until`. */
@@ -22,18 +22,29 @@ function report(all: readonly Request[], startMs = 0): RequestStats[] {
   const proxy = new UnansweredRequests();
   return Array.from({ length: 240 }, (_, at) => startMs + 5000 * at).flatMap((nowMs) => {
     const ended = all.filter(({ atMs, takesMs }) => atMs + takesMs <= nowMs && atMs + takesMs > nowMs - 5000);
-    const { answer = [], abort = [], timeout = [] } = Object.groupBy(ended, ({ end }) => end);
-    const buckets = answer.map(({ takesMs }) => latencyBoundsMs.filter((ms) => ms <= takesMs).length);
+    const { answer = [], error = [], abort = [], timeout = [] } = Object.groupBy(ended, ({ end }) => end);
+    const buckets = [...answer, ...error].map(({ takesMs }) => latencyBoundsMs.filter((ms) => ms <= takesMs).length);
     const latencies = [...latencyBoundsMs, 0].map((_, bucket) => buckets.filter((one) => one === bucket).length);
     const abandoned = abort.length;
-    const tasks = { a: { requests: answer.length + timeout.length, errors: timeout.length, abandoned } };
-    const responses = [0, answer.length, 0, 0, timeout.length];
+    const errors = error.length + timeout.length;
+    const tasks = { a: { requests: answer.length + errors, errors, abandoned } };
+    const responses = [0, answer.length, 0, 0, errors];
+    const failures = error.map(({ takesMs }) => ({
+      serviceId: 'web',
+      msMin: latencyBoundsMs.findLast((ms) => ms <= takesMs) ?? 0,
+      count: 1,
+    }));
     const waiting = all.flatMap(({ atMs, takesMs }, id) =>
       atMs <= nowMs && nowMs < atMs + takesMs
         ? { id: `${id}`, serviceId: 'web', taskId: 'a', waitedMs: nowMs - atMs }
         : [],
     );
-    return proxy.count([{ serviceId: 'web', service: 'web', responses, latencies, tasks, abandoned }], waiting, nowMs);
+    return proxy.count(
+      [{ serviceId: 'web', service: 'web', responses, latencies, tasks, abandoned }],
+      waiting,
+      nowMs,
+      failures,
+    );
   });
 }
 
@@ -62,6 +73,16 @@ for (const [name, others, expected] of [
     'a request that hangs fails once, although its client then leaves',
     eachSecond(0, 100, 30_000, 'abort'),
     failed(100),
+  ],
+  [
+    'a request that hangs fails once, although the task answers 500 in the end',
+    eachSecond(0, 10, 200_000, 'error'),
+    failed(10),
+  ],
+  [
+    'a late answer does not cancel the server error of another request',
+    [...eachSecond(0, 10, 200_000, 'answer'), ...eachSecond(200, 210, 20, 'error')],
+    { requests: 320, errors: 20, unanswered: 10 },
   ],
   ['a request fails if its client gives up', eachSecond(0, 100, 8000, 'abort'), failed(100)],
   ['a cancelled request is no failure', eachSecond(0, 100, 1500, 'abort'), { requests: 300, errors: 0 }],

@@ -14,6 +14,13 @@ export interface WaitingRequest {
   readonly waitedMs: number;
 }
 
+/** The number of responses in one bucket of a service's latencies that are server errors. `msMin` is the bucket's lower bound. */
+export interface TimedFailures {
+  readonly serviceId: string;
+  readonly msMin: number;
+  readonly count: number;
+}
+
 /** A limit is the latency within which a `share` of the service's answers have come, and at least `msMin`. */
 const limits = {
   /** For a request that still waits. The share is so high that a service's long polls and slow reports are within it. */
@@ -43,15 +50,28 @@ export class UnansweredRequests {
   #isFirst = true;
 
   /** Adds the unanswered requests to an interval's statistics. `waiting` are the requests that wait at its end. */
-  count(requests: readonly RequestStats[], waiting: readonly WaitingRequest[], nowMs: number): RequestStats[] {
+  count(
+    requests: readonly RequestStats[],
+    waiting: readonly WaitingRequest[],
+    nowMs: number,
+    failures: readonly TimedFailures[] = [],
+  ): RequestStats[] {
     const byService = Map.groupBy(waiting, ({ serviceId }) => serviceId);
     if (this.#isFirst) for (const [id, own] of byService) this.#services.set(id, inherit(own, nowMs));
     this.#isFirst = false;
     for (const [id, { atMs }] of this.#services) if (nowMs - atMs > idleMsMax) this.#services.delete(id);
-    return requests.map((stats) => this.#countService(stats, byService.get(stats.serviceId) ?? [], nowMs));
+    const failed = Map.groupBy(failures, ({ serviceId }) => serviceId);
+    return requests.map((stats) =>
+      this.#countService(stats, byService.get(stats.serviceId) ?? [], nowMs, failed.get(stats.serviceId) ?? []),
+    );
   }
 
-  #countService(stats: RequestStats, waiting: readonly WaitingRequest[], nowMs: number): RequestStats {
+  #countService(
+    stats: RequestStats,
+    waiting: readonly WaitingRequest[],
+    nowMs: number,
+    failures: readonly TimedFailures[],
+  ): RequestStats {
     const before = this.#services.get(stats.serviceId);
     const weight = Math.exp(-Math.abs(nowMs - (before?.atMs ?? nowMs)) / fadeMs);
     const latencies = addLatencies(stats.latencies, before?.latencies.map((count) => count * weight) ?? []);
@@ -67,17 +87,18 @@ export class UnansweredRequests {
     );
     if (overdue.length + ended.length === 0) return stats;
     const slowAnswers = countSlow(stats.latencies, Math.min(givenUpMs, Math.max(...latencyBoundsMs))).errors;
+    const lateSuccesses = countLateSuccesses(stats, failures, ended);
     const tasks = { ...stats.tasks };
     for (const id of new Set([...overdue, ...ended].flatMap(({ taskId }) => taskId ?? []))) {
       const isOwn = ({ taskId }: Wait): boolean => taskId === id;
-      const own = { overdue: overdue.filter(isOwn), ended: ended.filter(isOwn), slowAnswers };
+      const own = { overdue: overdue.filter(isOwn), ended: ended.filter(isOwn), slowAnswers, lateSuccesses };
       const counts = tasks[id] ?? { requests: 0, errors: 0 };
       tasks[id] = { ...counts, ...settle(counts, counts.abandoned ?? 0, own) };
     }
     return {
       ...stats,
       tasks,
-      total: settle(countRequests(stats), stats.abandoned ?? 0, { overdue, ended, slowAnswers }),
+      total: settle(countRequests(stats), stats.abandoned ?? 0, { overdue, ended, slowAnswers, lateSuccesses }),
     };
   }
 }
@@ -100,12 +121,25 @@ function limitOf(latencies: readonly number[], { share, msMin }: (typeof limits)
   return Math.max(msMin, latencyBoundsMs.find((boundMs) => boundMs > usualMs) ?? limitMsMax);
 }
 
+/** The successful responses that are so slow that they belong to overdue requests, and not to long waits that were never counted. */
+function countLateSuccesses(
+  { latencies }: RequestStats,
+  failures: readonly TimedFailures[],
+  ended: readonly Wait[],
+): number {
+  const lateMs = limits.overdue.msMin;
+  const failed = failures.reduce((sum, { msMin, count }) => (msMin >= lateMs ? sum + count : sum), 0);
+  const uncounted = ended.filter(({ isCounted, waitedMs }) => !isCounted && waitedMs >= lateMs).length;
+  return Math.max(0, countSlow(latencies, lateMs).errors - failed - uncounted);
+}
+
 interface Changes {
   /** The requests that have become overdue in the interval. */
   readonly overdue: readonly Wait[];
   /** The long waits that have ended in the interval. */
   readonly ended: readonly Wait[];
   readonly slowAnswers: number;
+  readonly lateSuccesses: number;
 }
 
 /**
@@ -113,10 +147,12 @@ interface Changes {
  * the proxy's 504. The proxy does not say how a single wait has ended, so that follows from the interval's aborts, errors and slow answers.
  */
 function settle({ requests, errors }: RequestCounts, aborts: number, changes: Changes): RequestCounts {
-  const { overdue, ended, slowAnswers } = changes;
+  const { overdue, ended, slowAnswers, lateSuccesses } = changes;
   const counted = ended.filter(({ isCounted }) => isCounted).length;
-  const lateAborts = Math.min(counted, aborts);
-  const lateErrors = Math.min(counted - lateAborts, errors);
+  // Successes go first, because their latency ties them to a wait, whereas an abort or an error may be any request's.
+  const unexplained = counted - Math.min(counted, lateSuccesses, requests - errors);
+  const lateAborts = Math.min(unexplained, aborts);
+  const lateErrors = Math.min(unexplained - lateAborts, errors);
   const lateAnswers = Math.min(counted - lateAborts - lateErrors, slowAnswers, requests - errors);
   const givenUp = Math.min(aborts - lateAborts, ended.length - counted - (slowAnswers - lateAnswers));
   const unanswered = overdue.length + Math.max(0, givenUp);
