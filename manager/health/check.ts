@@ -52,6 +52,8 @@ export interface Description extends Text {
   readonly writerIds?: readonly string[];
   /** The kind of fault that the proxies report for a service's routes. */
   readonly routeFault?: RouteFaultKind | undefined;
+  /** The services whose views show an entry that blames none of them, such as those whose data a backup has failed to save. */
+  readonly affectedServiceIds?: readonly string[];
   /** Whether the host of a node that is down still answers. */
   readonly isHostUp?: boolean;
   /** The names of the checks of `doctor` that the node's own agent found to fail. */

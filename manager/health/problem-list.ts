@@ -306,8 +306,8 @@ function affectedBy(view: View, description: Description): OpenProblem['affected
       : [...new Set(stacksWith(view.list('SERVICE')))].filter((stack) => forStack(view, stack) !== undefined);
   const volumes =
     disk === undefined ? [...(description.volumes ?? [])] : nodeIds.flatMap((nodeId) => volumesOn(view, nodeId, disk));
-  if (stacks.length + services.length + volumes.length === 0) return undefined;
-  return { stacks, serviceIds: services.map(({ id }) => id), volumes };
+  const serviceIds = [...services.map(({ id }) => id), ...(description.affectedServiceIds ?? [])];
+  return stacks.length + serviceIds.length + volumes.length === 0 ? undefined : { stacks, serviceIds, volumes };
 }
 
 /** Returns an entry as clients see it. */

@@ -12,19 +12,25 @@ import type { Selection } from './graph.ts';
 import { isFaulty, worstHealth } from './health.ts';
 import { counted } from './text.ts';
 
+/** The services that the page marks for an entry. That of the backups names none, but affects those whose data was not saved. */
+function markedBy({ kind, serviceIds, affected }: Problem): readonly string[] {
+  return kind === 'backup-failed' ? (affected?.serviceIds ?? []) : serviceIds;
+}
+
 /**
  * The selection under which the maps show one of the leader's problems. Undefined for a problem that the maps do not show, such as a late
  * backup.
  */
-export function selectionOf({ kind, serviceIds, nodeIds }: Problem): Selection | undefined {
-  const [[serviceId], [nodeId, ...otherNodes]] = [serviceIds, nodeIds];
+export function selectionOf(entry: Problem): Selection | undefined {
+  const { kind, nodeIds } = entry;
+  const [[serviceId], [nodeId, ...otherNodes]] = [markedBy(entry), nodeIds];
   if (nodeId !== undefined && kind.startsWith('link-')) return { kind: 'tunnels', from: [nodeId], to: otherNodes };
   if (serviceId !== undefined && !kind.startsWith('node-')) return { kind: 'service', id: serviceId };
   return nodeId === undefined ? undefined : { kind: 'host', id: nodeId };
 }
 
 export function ofService(entries: readonly Problem[], id: string): Problem[] {
-  return entries.filter(({ serviceIds }) => serviceIds.includes(id));
+  return entries.filter((entry) => markedBy(entry).includes(id));
 }
 
 function scopeOf({ id, stack, progress }: Service): ServiceScope {
@@ -33,7 +39,7 @@ function scopeOf({ id, stack, progress }: Service): ServiceScope {
 
 /** The entries that say that a service is faulty. */
 export function ofServiceOrDeploy(entries: readonly Problem[], service: Service): Problem[] {
-  return entries.filter((entry) => isOfService(entry, scopeOf(service)));
+  return entries.filter((entry) => isOfService(entry, scopeOf(service)) || markedBy(entry).includes(service.id));
 }
 
 /** The entries of a service, and those of the hosts and disks that it uses. */
@@ -46,7 +52,7 @@ export function ofGroup(entries: readonly Problem[], services: readonly Service[
   const scopes = services.map(scopeOf);
   return entries.filter(
     (entry) =>
-      entry.serviceIds.length === 0 &&
+      markedBy(entry).length === 0 &&
       !scopes.some((scope) => isOfService(entry, scope)) &&
       scopes.some((scope) => concernsService(entry, scope) || concernsStack(entry, scope.stack ?? '')),
   );

@@ -119,7 +119,16 @@ function describe(
     ),
   ];
   const volumes = last?.error === '' ? failed.flatMap(({ sources }) => sources.map(({ source }) => source)) : [];
-  const entry = { object: backupConfigId, title: 'backups are late or failing', cause, needs, volumes };
+  const names = new Set(failed.flatMap(({ services }) => services));
+  const affectedServiceIds = [...names].flatMap((name) => view.byName('SERVICE', name)?.id ?? []);
+  const entry = {
+    object: backupConfigId,
+    title: 'backups are late or failing',
+    cause,
+    needs,
+    volumes,
+    affectedServiceIds,
+  };
   const host = repositoryHostOf(view)?.node;
   if (host?.status.state === 'DOWN') {
     const wait = `no backup works until ${nameOf(host)}, which has the backup directory, is back`;

@@ -46,7 +46,10 @@ test('each stack sees only its own backup failures, and missing data hides no ot
   assert.deepEqual(entryOf('crm'), ['dump of crm_db: exit 1', show, undefined]);
   assert.deepEqual(entryOf('gone'), [`data: ${lost.error}`, 'tsctl backup restore data', undefined]);
   assert.equal(entryOf('shop'), undefined);
-  assert.deepEqual(notified.problems().find(({ kind }) => kind === 'backup-failed')?.affected?.volumes, ['data']);
+  const whole = notified.problems().find(({ kind }) => kind === 'backup-failed') ?? assert.fail();
+  assert.deepEqual(whole.affected?.volumes, ['data']);
+  const db = store.view().byName('SERVICE', 'db')?.id ?? assert.fail();
+  assert.deepEqual([whole.serviceIds, whole.affected.serviceIds], [[], [db]]);
   assert.equal(notified.payloads().find(({ kind }) => kind === 'backup-failed')?.command, show);
   const Backups = { GetBackups: async () => ({ runs: store.view().list('BACKUP_RUN') }) };
   const cli = await attachCli(data.sim, { Backups } as unknown as Implementations);
