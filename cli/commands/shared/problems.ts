@@ -3,6 +3,7 @@ import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts'
 import { concernsService } from '../../../proto/model/health/problem-scope.ts';
 import type { RemedyKind } from '../../../proto/model/health/remedy.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { remedyArguments } from '../../../proto/model/legacy/remedy-command.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { columnsOf, note } from '../../base/io.ts';
@@ -60,9 +61,10 @@ const overviews: readonly string[] = ['backup ls', 'ingress ip ls', 'node ls'] s
  * Whether an entry says to run a command, and not only to watch with it. `doctor` prints only the entries of the hosts that it has examined,
  * so the host that an entry names makes no difference.
  */
-function suggests({ remedy, wait }: OpenProblem, name: string): boolean {
-  if (wait !== undefined || remedy?.kind !== name) return false;
-  return name === 'doctor' || (overviews.includes(name) && remedy.args.length === 0);
+export function suggests(entry: OpenProblem, name: string): boolean {
+  const args = remedyArguments(entry, name);
+  if (entry.wait !== undefined || args === undefined) return false;
+  return name === 'doctor' || (overviews.includes(name) && args.length === 0);
 }
 
 /** Prints the problems and risks that a view selects from the leader's list. */
