@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import type { FlowInput } from '../../../proto/gen/tallship/v1/Flow.ts';
 import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { scheduleLabel } from '../../../proto/model/services/service-options.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { setNode, startWithNodes } from '../../notifications/testing/nodes.ts';
@@ -41,6 +42,7 @@ async function start(t: TestContext, env: string[] = [], more: ServiceSpecInput 
       tx.create('TASK', {
         id: `${id}1`,
         serviceId: id,
+        serviceName: spec.name,
         specVersion: 1,
         slot: 1,
         nodeId,
@@ -495,4 +497,15 @@ test('a failing service names the replica that refuses it, and stands under no s
     assert.equal(entry().causedBy, isUsed ? 'tasks-failing/db' : undefined);
     assert.equal(/it needs shop_db, whose replica .* is not ready$/.test(entry().cause), isUsed);
   }
+});
+
+test('a job that hangs names the service that it has connected to', async (t) => {
+  const { notified, report } = await start(t, [], {
+    mode: 'REPLICATED_JOB',
+    labels: { [stackLabel]: 'shop', [scheduleLabel]: '* * * * *' },
+  });
+  await report(300, { flows: [good] });
+  const { title, cause } = notified.problems().find(({ kind }) => kind === 'job-late') ?? assert.fail();
+  assert.equal(title, 'job shop_web hangs');
+  assert.match(cause, /it may be waiting for shop_db\.1 on b/);
 });

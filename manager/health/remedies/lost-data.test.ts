@@ -46,3 +46,23 @@ test('the ways for data on a lost node follow what the leader has found out', as
   for (const access of ['unreachable', 'in-doubt'] as const)
     assert.deepEqual(lossy(found('nothing', access)), ['volume promote']);
 });
+
+test("a node that is silent after a cluster's restore is not given up while its host answers", async (t) => {
+  const notified = await startWithNodes(t);
+  await setNode(notified, 'a', 'DOWN');
+  for (const holder of ['', 'b']) {
+    const silence: Fault = {
+      kind: 'data-unreported',
+      params: { source: 'db', data: 'volume db', hostnames: 'a', holder },
+    };
+    const kindsFor = (sign: ReturnType<Probes['signOf']>): string[] => {
+      const probes: Probes = { signOf: () => sign, repository: () => 'open' };
+      return remediesOf(silence, { view: notified.store.view(), probes }).map(({ remedy }) => remedy.kind);
+    };
+    assert.deepEqual(
+      [kindsFor('host'), kindsFor('agent'), kindsFor('pending')],
+      [['machine ssh'], ['doctor'], ['node ls']],
+    );
+    assert.deepEqual(kindsFor('nothing'), ['node ls', 'node rm', holder === '' ? 'volume forget' : 'volume adopt']);
+  }
+});

@@ -12,6 +12,7 @@ import { ended, withFailure } from '../../../manager/deployments/transitions.ts'
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { ingressOverview } from '../../../manager/routes/index.ts';
@@ -133,6 +134,31 @@ test('a site that answers 500 quotes its error, and names a database without dis
   await cluster.clock.advance(11_000);
   assert.match(entry('domain-failing').cause, /it needs db, whose node \S+ is low on disk space/);
   assert.equal(entry('domain-failing').causedBy, entry('disk-low').id);
+});
+
+test('a sick node explains the failed queries of its running database only if its disk is broken', async (t) => {
+  const { cluster, entry, report, tasksOf } = await startSite(t);
+  const { nodeId } = tasksOf('db').find(isServing) ?? assert.fail();
+  assert.notEqual(tasksOf('web').find(isServing)?.nodeId, nodeId);
+  await report('the task responds with HTTP 500', false);
+  const fallSick = async (condition: Fault): Promise<OpenProblem> => {
+    await cluster.store.update((tx) => {
+      const { description } = tx.get('NODE', nodeId) ?? assert.fail();
+      tx.patch('NODE', nodeId, { description: { ...description, conditions: [condition] } });
+    });
+    await cluster.clock.advance(20_000);
+    assert.deepEqual(entry('host-sick').nodeIds, [nodeId]);
+    return entry('domain-failing');
+  };
+  const unrelated = await fallSick({ kind: 'runtime-broken', params: { error: 'crun is missing' } });
+  assert.equal(unrelated.causedBy, undefined);
+  assert.doesNotMatch(unrelated.cause, /it needs db/);
+  const explained = await fallSick({
+    kind: 'disk-unwritable',
+    params: { path: '/data', error: 'read-only file system' },
+  });
+  assert.equal(explained.causedBy, entry('host-sick').id);
+  assert.match(explained.cause, /it needs db, whose replica .* has a broken disk/);
 });
 
 test('a site that fails in part quotes only the task that fails', async (t) => {
