@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isServing } from '../../proto/model/services/task-status.ts';
 import { LabCloud } from '../clouds/lab/lab-cloud.ts';
@@ -128,16 +129,19 @@ describe('a cluster that loses every host, one after another', { skip: skipSyste
   after(() => hosts.down());
 
   for (const number of [1, 2, 3])
-    it(`recovers from the loss of vm${number} with the command that the status prints`, async (context) => {
+    it(`recovers from the loss of vm${number} with one command`, async (context) => {
       const host = `vm${number}`;
       writeFileSync(join(hosts.home, 'entry'), String(number + 1));
       const { hostname: owner, nodeId: ownerId } = await volume();
       await hosts.cutPower(host);
       const toMs = Date.now();
       const command = `tsctl machine replace ${host}`;
-      await eventually('the status offers a replacement', async () =>
-        (await shell('tsctl status || true')).includes(`\`${command}\``),
-      );
+      // The status suggests the command only after ten minutes, which `test/sim/incidents/hosts.test.ts` covers.
+      await eventually('the status says that the host is gone', async () => {
+        const entries = JSON.parse(await shell('tsctl status -o json || true')) as OpenProblem[];
+        const down = entries.find(({ kind, object }) => kind === 'node-down' && object === host);
+        return down?.cause.includes('the host does not answer') === true;
+      });
       await eventually('the database runs', async () =>
         (await serving('shop_db')).some(({ nodeId }) => owner !== host || nodeId !== ownerId),
       );
