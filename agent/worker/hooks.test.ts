@@ -26,7 +26,7 @@ function runHooks(overrides: Partial<HookRuntime>, sharedHooksPassed = false) {
   /** The IDs of the containers that exist, by their names. */
   const ids = new Map<string, string>();
   const runtime = {
-    async create({ name = '', command = [] }: ContainerConfig) {
+    async create({ name, command = [] }: ContainerConfig) {
       assert.ok(!ids.has(name), `the name ${name} is in use`);
       ids.set(name, command.join());
       return { id: command.join() };

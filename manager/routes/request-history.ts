@@ -153,8 +153,10 @@ export class RequestHistory {
   /** Adds a report to its bucket. Returns undefined for a removed service, whose last requests are reported after its removal. */
   #record(stats: RequestStats, atMs: number): ServiceHistory | undefined {
     const view = this.#store?.view();
-    if (view !== undefined && view.get('SERVICE', stats.serviceId) === undefined)
-      return void this.forget(stats.serviceId);
+    if (view !== undefined && view.get('SERVICE', stats.serviceId) === undefined) {
+      this.forget(stats.serviceId);
+      return undefined;
+    }
     const history = this.#historyOf(stats.serviceId);
     const sinceExcuseMs = atMs - (history.excusedAtMs ?? -Infinity);
     const isExcused = sinceExcuseMs >= 0 && sinceExcuseMs < 2 * reportPeriodMs;

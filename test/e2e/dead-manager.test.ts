@@ -36,10 +36,7 @@ it('a manager that cannot start is a problem until it runs again', async () => {
     [`manager-unreachable ${follower}`],
   );
   assert.equal((await tryTsctl(cluster, ['status'])).code, 1);
-  const shows = new RegExp(
-    `^${follower} +node +error +the manager does not run: .*read-only file system`,
-    'im',
-  );
+  const shows = new RegExp(`^${follower} +node +error +the manager does not run: .*read-only file system`, 'im');
   await followRemedy(onCallAt(cluster), 'manager-unreachable', 'doctor', { code: 1, shows });
   await onHost(cluster, follower, ['mount', '-o', 'remount,bind,rw', directory]);
   await eventually('the problem has ended', async () => (await tryTsctl(cluster, ['status'])).code === 0);

@@ -81,7 +81,9 @@ describe('a sick host', { skip: skipSystemdHosts }, () => {
     assert.match(doctor.stdout, /cannot be written/);
     await hosts.cutPower(owner);
     await hosts.powerOn(owner);
-    await onCall.eventually(async () => void (await hosts.client('tsctl status')));
+    await onCall.eventually(async () => {
+      await hosts.client('tsctl status');
+    });
   });
 
   it('gives up its database when its pool hangs, and keeps its data once the pool answers', async () => {
