@@ -3,7 +3,7 @@ import type { DeploymentKind } from '../../gen/tallship/v1/DeploymentKind.ts';
 import type { DeploymentPhase } from '../../gen/tallship/v1/DeploymentPhase.ts';
 import type { DeploymentStatus } from '../../gen/tallship/v1/DeploymentStatus.ts';
 import { deploymentFaultOf } from '../health/recorded-faults.ts';
-import type { DeploymentRecord, Outcome } from '../stacks/deployment.ts';
+import type { DeploymentRecord, Outcome } from '../stacks/deployment-record.ts';
 
 /** A client, which has only the status, cannot tell a stop, start or restart from a deploy. */
 export function legacyKind({ status, recorded }: DeploymentRecord): DeploymentKind {

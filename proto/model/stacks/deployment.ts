@@ -1,21 +1,11 @@
 /** Reads a deployment's kind, phase and outcome, and words the outcome for every view. `manager/deployments/transitions.ts` writes them. */
 import type { DeploymentKind } from '../../gen/tallship/v1/DeploymentKind.ts';
-import type { DeploymentOutcome } from '../../gen/tallship/v1/DeploymentOutcome.ts';
 import type { DeploymentPhase } from '../../gen/tallship/v1/DeploymentPhase.ts';
-import type { DeploymentStatus } from '../../gen/tallship/v1/DeploymentStatus.ts';
-import { knownFault, type Fault } from '../health/faults/fault.ts';
+import { knownFault } from '../health/faults/fault.ts';
 import { legacyKind, legacyOutcome, legacyPhase } from '../legacy/deployment-status.ts';
+import type { DeploymentRecord, Outcome } from './deployment-record.ts';
 
-/** A stored deployment, or only the status that a client has of it. */
-export interface DeploymentRecord {
-  readonly status: DeploymentStatus;
-  readonly recorded?: string;
-  readonly blamedServices?: readonly string[];
-}
-
-export interface Outcome extends DeploymentOutcome {
-  readonly fault: Fault;
-}
+export type { DeploymentRecord, Outcome };
 
 export function kindOf(deployment: DeploymentRecord): DeploymentKind {
   return deployment.status.kind ?? legacyKind(deployment);
