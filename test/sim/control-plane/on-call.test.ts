@@ -1,99 +1,24 @@
 /** Everyday incidents: the entry has the cause, and its command is the next step itself. */
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import type { Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { checkTask } from '../../../cli/topology/trace/url-checks.ts';
 import { backupsService } from '../../../manager/api/backups/backups.ts';
-import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { createIngress } from '../../../manager/api/routes/ingress.ts';
 import { ended, withFailure } from '../../../manager/deployments/transitions.ts';
-import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { outagePolicyLabel } from '../../../proto/model/cluster/outage.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
-import type { Task } from '../../../proto/model/index.ts';
 import { ingressOverview } from '../../../manager/routes/index.ts';
-import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
-import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import { BackupCluster } from './backup-cluster.ts';
-import { attachCli } from './cli-cluster.ts';
-import type { SimulatedCluster } from './cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 import { suggestions } from './follow-advice.ts';
 import { sshOfSoundHost } from './sound-host.ts';
-import { chain, labels, service, Stack } from './stack.ts';
-
-async function watch(t: TestContext, cluster: SimulatedCluster) {
-  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
-  /** The log lines of each task, by its ID. */
-  const logs = new Map<string, string[]>();
-  const type = async (command: string, code = 0, more: Implementations = {}): Promise<Outcome> => {
-    const services = { Notifications: notificationsService(cluster.store, () => notified.detector), ...more };
-    const cli = await attachCli(cluster, services, undefined, {
-      async *Logs({ taskIds, serviceIds }) {
-        for (const line of (taskIds.length > 0
-          ? taskIds
-          : serviceIds.flatMap((id) => cluster.tasks(id).map((task) => task.id))
-        ).flatMap((id) => logs.get(id) ?? []))
-          yield { line: Buffer.from(line) };
-      },
-    });
-    const outcome = await cli.tsctl(command.replace(/^tsctl /, ''));
-    await cli.stop();
-    assert.equal(outcome.code, code, `${command}: ${outcome.err}`);
-    return outcome;
-  };
-  /** Runs a command whose only program is a fake `ssh` with this source. */
-  const typeWithSsh = async (command: string, ssh: string): Promise<Outcome> => {
-    const cli = await attachCli(cluster, {
-      Notifications: notificationsService(cluster.store, () => notified.detector),
-    });
-    await writeFile(join(cli.directory, 'ssh'), ssh, { mode: 0o755 });
-    const outcome = await cli.terminal.run(command.replace(/^tsctl /, ''), { env: { PATH: cli.directory } });
-    await cli.stop();
-    return outcome;
-  };
-  const entries = (): OpenProblem[] => [...notified.problems(), ...notified.risks()];
-  const find = (kind: string): OpenProblem | undefined => entries().find((one) => one.kind === kind);
-  const entry = (kind: string): OpenProblem => find(kind) ?? assert.fail(`no ${kind} in ${JSON.stringify(entries())}`);
-  const tasksOf = (name: string): Task[] => cluster.tasks(cluster.store.view().byName('SERVICE', name)?.id ?? '');
-  return { cluster, notified, logs, type, typeWithSsh, find, entry, tasksOf };
-}
-
-async function start(t: TestContext) {
-  const stack = await Stack.start(t);
-  return { stack, ...(await watch(t, stack.cluster)) };
-}
-
-/** A stack whose `web` serves `shop.test` and needs `db`. */
-async function startSite(t: TestContext, replicas = 1) {
-  const all = await start(t);
-  const { stack, cluster, notified, tasksOf } = all;
-  for (const agent of cluster.agents) agent.capabilities.push(ingressCapability);
-  await notified.elect();
-  await cluster.clock.advance(5000);
-  const domain = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
-  const web = { ...service('web', 'v1', { network: 'net' }), replicas, labels: { ...labels, ...domain } };
-  const desired = chain(service('db', 'postgres:17', { volume: 'data' }), web);
-  await stack.deploy({ ...desired, dependencies: [{ service: 'web', on: { name: 'db' } }] });
-  const report = async (reason: string, isUnreachable: boolean, failing = tasksOf('web')): Promise<void> => {
-    const faults = failing.map(({ id }) => ({
-      taskId: id,
-      routes: ['shop.test'],
-      reason,
-      isUnreachable,
-      failedRequests: 0,
-    }));
-    const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
-    for (const { nodeId } of cluster.agents) notified.reportProxy(nodeId, { tasks });
-    await cluster.clock.advance(1000);
-  };
-  return { ...all, report };
-}
+import { chain, labels, service } from './stack.ts';
+import { start, startSite, watch } from './watched-cluster.ts';
 
 test('a failed deploy is as old as its last failure, and quotes the crash to the user alone', async (t) => {
   const { stack, cluster, notified, logs, type, entry } = await start(t);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { SimulatedCluster } from './cluster.ts';
+import type { SimulatedCluster } from './cluster.ts';
 import { runWithList } from './run-with-list.ts';
 import { site, start } from './routed-site.ts';
 
