@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { outputOf } from '../../deploy/lab/run.ts';
 import { releases, type Release } from '../../proto/testing/releases.ts';
 import { followRemedy, type OnCall } from '../remedies/follow-remedy.ts';
-import { killAgent, onHost, type Cluster } from './cluster.ts';
+import { onHost, type Cluster } from './cluster.ts';
 import { openInstalledHosts } from './installed-hosts.ts';
 import { onCallWith } from './on-call.ts';
 import { skipUpgrade } from './upgrade-scenario.ts';
@@ -48,8 +48,6 @@ test(
     await client('$new machine upgrade --monitor 1s root@h1');
     // The first release cannot serve a context over SSH.
     await client(useContext);
-    // A new leader lists mixed versions at once, instead of after half an hour.
-    await killAgent(cluster, 'h1');
     await followRemedy(onCall, 'versions-mixed', 'machine upgrade', { ends: true });
     await followRemedy(onCall, 'network-unencrypted', 'cluster update', { ends: true });
   },

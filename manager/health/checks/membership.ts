@@ -9,7 +9,7 @@ import { memberOf } from './nodes.ts';
 
 /** How long a new manager may take to start and catch up with the leader. */
 const promotionMs = 120_000;
-/** How long an upgrade of all nodes may take before it counts as unfinished. */
+/** How long an upgrade of all nodes may take before notification targets are told that it is unfinished. */
 const upgradeMs = 30 * 60_000;
 
 function lacksVote({ spec, manager }: Node): boolean {
@@ -76,7 +76,9 @@ export const versionsMixed: Check = {
   affected({ kind, action, object, previous }) {
     if (kind !== 'NODE') return [];
     const isSame =
-      object.description.version === previous?.description.version && object.status.hasLeft === previous.status.hasLeft;
+      object.description.version === previous?.description.version &&
+      object.status.hasLeft === previous.status.hasLeft &&
+      unfinishedUpgradeOf(object) === unfinishedUpgradeOf(previous);
     return action === 'removed' || !isSame ? ['cluster'] : [];
   },
   judge(view) {
@@ -85,6 +87,7 @@ export const versionsMixed: Check = {
       .filter(({ description, status }) => description.version !== '' && status.hasLeft !== true);
     const groups = [...Map.groupBy(nodes, ({ description }) => description.version)];
     if (groups.length < 2) return { state: 'ok', cause: 'all nodes run the same version' };
+    if (nodes.some(unfinishedUpgradeOf)) return covered;
     groups.sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }));
     const versions = groups.map(([version, own]) => `${version} on ${listSome(own.map(nameOf).toSorted(), 3)}`);
     const description = {
@@ -94,7 +97,7 @@ export const versionsMixed: Check = {
       remedy: suggest('machine upgrade'),
       isRisk: true,
     };
-    return { state: 'failing', description, listDelayMs: upgradeMs };
+    return { state: 'failing', description };
   },
 };
 

@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import type { FlowInput } from '../../../proto/gen/tallship/v1/Flow.ts';
 import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { upgradeCapability } from '../../../proto/model/cluster/upgrade-state.ts';
 import { scheduleLabel } from '../../../proto/model/services/service-options.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
@@ -402,19 +403,26 @@ test('a proxy that stops being reachable is a problem only if its visitors stop 
 
 test('an unfinished promotion or upgrade, and encryption that is not in effect, are listed', async (t) => {
   const notified = await startWithNodes(t);
-  const put = (id: string, version: string, voter: boolean): Promise<unknown> =>
+  const put = (id: string, version: string, voter: boolean, capabilities: string[] = []): Promise<unknown> =>
     notified.store.update((tx) => {
-      const description = { hostname: id, version };
+      const description = { hostname: id, version, capabilities };
       tx.put('NODE', { id, description, spec: { role: 'MANAGER' }, manager: { voter }, status: { state: 'READY' } });
     });
-  const risks = (): string[] => notified.risks().flatMap(({ kind }) => (/^(versions|network)-/.test(kind) ? kind : []));
+  const risks = (): string[] => notified.risks().flatMap(({ kind }) => (/^(versions|upgrade|network)-/.test(kind) ? kind : []));
   await put('a', '0.4.0', true);
   await put('b', '0.3.0', false);
   await notified.expectListed(100_000, []);
   await notified.expectListed(30_000, ['manager-not-voting b']);
-  assert.deepEqual(risks(), []);
+  assert.deepEqual(risks(), ['versions-mixed']);
   await put('b', '0.3.0', true);
-  await notified.expectListed(1_800_000, []);
+  await notified.elect();
+  await notified.expectListed(0, []);
+  assert.deepEqual(risks(), ['versions-mixed']);
+  await put('a', '0.4.0', true, [upgradeCapability('trial')]);
+  await notified.expectListed(15_000, []);
+  assert.deepEqual(risks(), ['upgrade-unfinished']);
+  await put('a', '0.4.0', true);
+  await notified.expectListed(15_000, []);
   assert.deepEqual(risks(), ['versions-mixed']);
   await put('b', '0.4.0', true);
   const spec = { name: 'old', driver: 'overlay', driverOptions: { encrypted: '' } };
