@@ -286,6 +286,20 @@ test('a lookup counts if the name is needed or has started to fail, but not if i
   assert.deepEqual(lines(), []);
 });
 
+test("the DNS server is not blamed for a service's name, whatever it answers", async (t) => {
+  for (const [network, reason] of [
+    ['outer', 'it shares no network with shop_db'],
+    ['', 'the name does not exist on its networks'],
+  ] as const) {
+    const task = { container: { env: ['DB_HOST=db'] }, networks: [{ network }] };
+    const { report, lines } = await start(t, [], { task });
+    await report(100, lookup('db', 'SERVFAIL'));
+    assert.deepEqual(lines(), [
+      `service shop_web cannot look up db: ${reason} (SERVFAIL): tsctl network trace shop_web db`,
+    ]);
+  }
+});
+
 test('a dead DNS server is one entry for all nodes, and the failed lookups stand under it', async (t) => {
   const { notified, report, lines, parse } = await start(t);
   const silent = (services: string[]): NodeReportInput => ({

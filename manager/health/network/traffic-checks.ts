@@ -66,9 +66,17 @@ export function lookupsFailing(traffic: Traffic, ofDns: DnsServerCheck): Check {
     if (!context.isOpen && !isExpectedToResolve(view, { source, target, client, lookup })) return undefined;
     const isEarly = !lookup.streak.isFailing(context, releaseMs);
     if (isEarly && (isDeploying(view, source) || (target !== undefined && isReleasing(view, target)))) return undefined;
-    const objects = target === undefined && lookup.code === 'SERVFAIL' ? ofDns.neededBy(source.id) : tasksOf(target);
-    const description = { ...describeLookup(view, source, target, lookup), needs: objects };
-    return failing(view, { source, target, streak: lookup.streak }, description, context);
+    // The state of a service on another network neither explains the failures nor ends them.
+    const peer = target !== undefined && sharesNetwork(source, target) ? target : undefined;
+    const symptom = `${lookupReason(source, target, lookup)} (${lookup.code})`;
+    const description = {
+      object: source.spec.name,
+      title: `service ${source.spec.name} cannot look up ${lookup.name}`,
+      ...adviceOf(view, { source, target: peer, symptom, address: lookup.name }),
+      serviceIds: [source.id],
+      needs: target === undefined && lookup.code === 'SERVFAIL' ? ofDns.neededBy(source.id) : tasksOf(peer),
+    };
+    return failing(view, { source, target: peer, streak: lookup.streak }, description, context);
   };
   return {
     ...trafficCheck(traffic, 'lookups', judge),
@@ -257,14 +265,15 @@ function describeConnection(
   };
 }
 
-function describeLookup(view: View, source: Service, target: Service | undefined, { name, code }: Lookup): Description {
-  const reason = code === 'NXDOMAIN' ? 'the name does not exist on its networks or in DNS' : 'the DNS server fails';
-  return {
-    object: source.spec.name,
-    title: `service ${source.spec.name} cannot look up ${name}`,
-    ...adviceOf(view, { source, target, symptom: `${reason} (${code})`, address: name }),
-    serviceIds: [source.id],
-  };
+function sharesNetwork({ spec: own }: Service, { spec: other }: Service): boolean {
+  return own.task.networks.some(({ network }) => other.task.networks.some((one) => one.network === network));
+}
+
+/** An agent forwards a service's name if it has no address for it, so the upstream server's code says nothing about the cause. */
+function lookupReason(source: Service, target: Service | undefined, { code }: Lookup): string {
+  if (target !== undefined && !sharesNetwork(source, target)) return `it shares no network with ${target.spec.name}`;
+  if (code === 'NXDOMAIN') return 'the name does not exist on its networks or in DNS';
+  return target === undefined ? 'the DNS server fails' : 'the name does not exist on its networks';
 }
 
 function tasksOf(target: Service | undefined): Need[] {
