@@ -1,10 +1,19 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { createLog, sleep, VirtualClock } from '../../proto/base/index.ts';
 import { ConditionMonitor, type HostTest } from './condition-monitor.ts';
 
+function newDirectory(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), 'ts-conditions-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
 /** Starts a monitor of two tests, of which the first behaves as `run` does. `reports` has the errors after each change. */
-function start(t: TestContext, run: (clock: VirtualClock) => ReturnType<HostTest['run']>) {
+function start(t: TestContext, run: (clock: VirtualClock) => ReturnType<HostTest['run']>, runDirectory = newDirectory(t)) {
   const clock = new VirtualClock();
   const runs = { first: 0, second: 0 };
   const reports: string[][] = [];
@@ -15,6 +24,7 @@ function start(t: TestContext, run: (clock: VirtualClock) => ReturnType<HostTest
       { key: 'second', run: async () => void (runs.second += 1), conditionsFor },
     ],
     onChange: () => reports.push(monitor.conditions.flatMap(({ params }) => Object.values(params))),
+    runDirectory,
     clock,
     log: createLog({ component: 'test', level: 'error' }),
   });
@@ -33,6 +43,22 @@ test('a test that hangs fails once, is not started again meanwhile, and delays n
   thawed.resolve(undefined);
   await clock.advance(10_000);
   assert.deepEqual(reports.slice(1), [[]]);
+});
+
+test('the next agent keeps a condition while its test hangs, and ends it with the first pass', async (t) => {
+  const directory = newDirectory(t);
+  const hang = (): Promise<never> => new Promise(() => undefined);
+  const restart = async (run: HostTest['run'], runsMs = 0): Promise<number> => {
+    const { clock, monitor, checked } = start(t, run, directory);
+    const found = checked.then(() => monitor.conditions.length);
+    await clock.advance(2000 + runsMs);
+    await monitor.stop();
+    return found;
+  };
+  assert.equal(await restart(hang, 30_000), 0);
+  assert.equal(await restart(hang), 1);
+  assert.equal(await restart(async () => undefined), 0);
+  assert.equal(await restart(hang), 0);
 });
 
 test('a slow test, a single failure and a test that cannot run are no conditions', async (t) => {

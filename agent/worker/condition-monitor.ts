@@ -1,6 +1,7 @@
+import { join } from 'node:path';
 import { Reconciler, sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
-import { settlesWithin } from '../host/index.ts';
+import { readJsonIfValid, replaceFileSync, settlesWithin } from '../host/index.ts';
 
 /** A test of one thing that tasks need. */
 export interface HostTest {
@@ -14,6 +15,8 @@ export interface HostTest {
 export interface ConditionMonitorOptions {
   /** Called for each round, because disks are mounted and a manager is started while the agent runs. */
   readonly hostTests: () => readonly HostTest[];
+  /** Keeps the conditions for the next agent, until a reboot. It is in memory, so it does not hang with a disk. */
+  readonly runDirectory: string;
   readonly onChange: () => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -41,12 +44,17 @@ interface TestState {
 export class ConditionMonitor {
   readonly #options: ConditionMonitorOptions;
   readonly #rounds: Reconciler;
-  #states = new Map<string, TestState>();
+  readonly #file: string;
+  #states: Map<string, TestState>;
   #isStopped = false;
 
   constructor(options: ConditionMonitorOptions) {
     const { clock, log } = options;
     this.#options = options;
+    this.#file = join(options.runDirectory, 'conditions.json');
+    // A test that hangs has no verdict before its deadline, so the previous agent's verdict holds until the test passes once.
+    const inherited = readJsonIfValid<[string, Fault[]][]>(this.#file) ?? [];
+    this.#states = new Map(inherited.map(([key, conditions]) => [key, { conditions, passes: passesMin - 1 }]));
     this.#rounds = new Reconciler({
       reconcile: () => this.#startRound(),
       onError: (err) => log.warn({ err }, 'cannot test the host'),
@@ -62,7 +70,9 @@ export class ConditionMonitor {
   /** Runs the tests now, and from then on periodically. Resolves when `conditions` has the verdicts of all but the slow ones. */
   async check(): Promise<void> {
     await this.#rounds.run().catch(() => undefined);
-    const undecided = [...this.#states.values()].filter(({ conditions }) => conditions.length === 0);
+    const undecided = [...this.#states.values()].filter(
+      ({ conditions, passes }) => conditions.length === 0 || passes === passesMin - 1,
+    );
     await settlesWithin(this.#options.clock, Promise.all(undecided.map(async ({ running }) => running)), checkMsMax);
   }
 
@@ -83,7 +93,7 @@ export class ConditionMonitor {
         .finally(() => (state.running = undefined));
     }
     this.#states = states;
-    if (this.conditions.length !== before) this.#options.onChange();
+    if (this.conditions.length !== before) this.#publish();
     return this.conditions.length > 0 ? periodMs.sick : undefined;
   }
 
@@ -105,7 +115,7 @@ export class ConditionMonitor {
     if (state.conditions.length === 0 || state.passes < passesMin || this.#isStopped) return;
     this.#options.log.info({ test: test.key }, 'a test of the host passes again');
     state.conditions = [];
-    this.#options.onChange();
+    this.#publish();
   }
 
   #fail(test: HostTest, state: TestState, error: string): void {
@@ -113,8 +123,18 @@ export class ConditionMonitor {
     if (state.conditions.length > 0 || this.#isStopped) return;
     state.conditions = test.conditionsFor(error);
     this.#options.log.warn({ reason: state.conditions.map(describeFault).join('; ') }, 'this node takes no new tasks');
-    this.#options.onChange();
+    this.#publish();
     // Test everything again, because disks often fail together.
     this.#rounds.markDirty();
+  }
+
+  #publish(): void {
+    const failed = [...this.#states].filter(([, { conditions }]) => conditions.length > 0);
+    try {
+      replaceFileSync(this.#file, JSON.stringify(failed.map(([key, { conditions }]) => [key, conditions])));
+    } catch (err) {
+      this.#options.log.warn({ err }, 'cannot save the conditions for the next agent');
+    }
+    this.#options.onChange();
   }
 }
