@@ -26,18 +26,19 @@ async function start(t: TestContext) {
     await runOrThrow('umount', ['--lazy', root]);
     rmSync(root, { recursive: true });
   });
+  const sockets = new Set([socket]);
   const tests = hostTestsOf({
     stateDirectory: root,
     runDirectory: join(root, 'run'),
     pool: { snapshotRoot: join(root, 'volumes/.pool/snapshots') },
     programs: [program],
-    sockets: () => [socket],
+    sockets: () => [...sockets],
   });
   const found = async (): Promise<string[]> => {
     const results = tests().map(({ run, conditionsFor }) => run().then((error) => (error ? conditionsFor(error) : [])));
     return (await Promise.all(results)).flat().map((fault) => describeFault(fault).replaceAll(root, 'STATE'));
   };
-  return { sh, tests, found };
+  return { sh, tests, found, sockets };
 }
 
 test('each file system is written once, and a read-only one is named', async (t) => {
@@ -102,4 +103,14 @@ test('a runtime that fails or is missing, and a socket that was deleted, are fou
     'the container runtime does not work: cannot start STATE/crun: no such file or directory (ENOENT)',
     'the socket STATE/run/agent.sock accepts no connections: its file was deleted',
   ]);
+});
+
+test('the socket of a manager that exits during the test is no condition', async (t) => {
+  const { sh, tests, sockets } = await start(t);
+  const { run } = tests().find(({ key }) => sockets.has(key)) ?? assert.fail();
+  await sh('rm run/agent.sock');
+  assert.equal(await run(), 'its file was deleted');
+  const verdict = run();
+  sockets.clear();
+  assert.equal(await verdict, undefined);
 });

@@ -13,7 +13,11 @@ function newDirectory(t: TestContext): string {
 }
 
 /** Starts a monitor of two tests, of which the first behaves as `run` does. `reports` has the errors after each change. */
-function start(t: TestContext, run: (clock: VirtualClock) => ReturnType<HostTest['run']>, runDirectory = newDirectory(t)) {
+function start(
+  t: TestContext,
+  run: (clock: VirtualClock) => ReturnType<HostTest['run']>,
+  runDirectory = newDirectory(t),
+) {
   const clock = new VirtualClock();
   const runs = { first: 0, second: 0 };
   const reports: string[][] = [];

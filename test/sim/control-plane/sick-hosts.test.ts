@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { groupOf } from '../../../manager/volumes/replication/group.ts';
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import { attachCli } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
@@ -81,14 +82,17 @@ test('a host that can open no file still reports its condition', async (t) => {
   await notified.expectListed(15_000, []);
 });
 
-test('a condition outlasts a restart of the agent without a gap', async (t) => {
-  const cluster = await DataCluster.start(t);
-  const notified = await watch(t, cluster);
-  cluster.agent(1).faults.break('disk', readOnly);
-  await notified.expectListed(16_000, ['host-sick node1']);
-  cluster.agent(1).restart(100);
-  for (let step = 0; step < 50; step += 1) await notified.expectListed(100, ['host-sick node1']);
-});
+for (const fault of ['is read-only', 'hangs']) {
+  test(`the condition of a disk that ${fault} outlasts a restart of the agent without a gap`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    const notified = await watch(t, cluster);
+    if (fault === 'hangs') cluster.agent(1).faults.hang('disk');
+    else cluster.agent(1).faults.break('disk', readOnly);
+    await notified.expectListed(fault === 'hangs' ? 47_000 : 16_000, ['host-sick node1']);
+    cluster.agent(1).restart(100);
+    for (let step = 0; step < 50; step += 1) await notified.expectListed(100, ['host-sick node1']);
+  });
+}
 
 test('while the store cannot keep conditions, failures on a sick host keep their restart delay', async (t) => {
   const cluster = await DataCluster.start(t, 'mixed');
@@ -138,6 +142,23 @@ test('a database stays on a sick host while it runs, and then leaves with all it
   crashTasksOn(cluster, 1);
   await untilOn(cluster, 2, 40);
   assert.deepEqual([cluster.rows(2), cluster.record().lastFailover?.lostMs], [['a', 'late'], 0]);
+});
+
+test('a sick owner that lacks its data sends no snapshots', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  cluster.agent(1).faults.break('runtime', 'crun is missing');
+  crashTasksOn(cluster, 1);
+  await cluster.wait(20);
+  const problemOf = (): string | undefined => groupOf('data', cluster.sim.store.view())?.problem;
+  assert.equal(problemOf(), 'sick');
+  cluster.agent(1).disk.states.delete('data');
+  cluster.agent(1).reportDisk();
+  await cluster.wait(1);
+  const steps: string[] = [];
+  cluster.sim.replicas.beforeStep = ({ type }, host) => void (host === cluster.agent(1) && steps.push(type));
+  await cluster.changeLeader();
+  await cluster.wait(300);
+  assert.deepEqual([problemOf(), steps, cluster.pool(2).snapshotsOf('data')], ['missing', [], [['a']]]);
 });
 
 for (const part of ['runtime', 'disk'] as const) {
