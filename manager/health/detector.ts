@@ -20,6 +20,7 @@ import { acknowledge, problemsMax, recordFindings, recordListings, type Listing 
 import type { Probes } from './remedies/index.ts';
 import { RepositoryProbe } from './repository-probe.ts';
 import { audienceOf } from './message-queue.ts';
+import { WakeTimers } from './wake-timers.ts';
 
 export interface DetectorOptions {
   readonly store: Store;
@@ -81,7 +82,7 @@ export class Detector {
   readonly #reporters = new Set<string>();
   /** The problems to judge again. `#dirty`, `#timers` and `#pending` are all keyed by problem ID. */
   readonly #dirty = new Set<string>();
-  readonly #timers = new Map<string, () => void>();
+  readonly #timers: WakeTimers;
   /** The verdicts that are waiting out their notification delay. They are not stored, so the delay starts again under a new leader. */
   readonly #pending = new Map<string, { readonly state: Verdict['state'] | 'outlasted'; readonly sinceMs: number }>();
   /** The trees of causes as of the last pass, by the ID of each of their entries. */
@@ -121,6 +122,7 @@ export class Detector {
     const { requests, raft } = options;
     this.#checks = createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft });
     this.#checksByKind = new Map(this.#checks.map((check) => [check.kind, check]));
+    this.#timers = new WakeTimers(clock, (id) => this.#markId(id));
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,
@@ -182,7 +184,7 @@ export class Detector {
 
   async stop(): Promise<void> {
     await this.#reconciler.stop();
-    for (const cancel of this.#timers.values()) cancel();
+    this.#timers.stop();
   }
 
   judgeAll(): void {
@@ -218,7 +220,7 @@ export class Detector {
     let room = problemsMax - view.count('PROBLEM');
     const findings = due.filter(({ id }) => {
       const fits = view.get('PROBLEM', id) !== undefined || room-- > 0;
-      if (!fits) this.#wakeAt(id, clock.now() + roomRetryMs);
+      if (!fits) this.#timers.set(id, clock.now() + roomRetryMs);
       return fits;
     });
     if (findings.length + listings.length === 0) return;
@@ -275,7 +277,7 @@ export class Detector {
       // A relapse that is too short to be listed must not restart the delay of the end, because only the targets would see it.
       const isRelapse = state === 'failing' && stored !== undefined && this.#list.hasLeft(stored, nowMs);
       if (!isRelapse || this.#pending.get(id)?.state !== 'ok') this.#pending.delete(id);
-      this.#wakeAt(id, Math.min(expiresAtMs, isRelapse ? this.#list.dueAtMs(id, nowMs) : Infinity));
+      this.#timers.set(id, Math.min(expiresAtMs, isRelapse ? this.#list.dueAtMs(id, nowMs) : Infinity));
       return undefined;
     }
     const pending = this.#pending.get(id);
@@ -285,7 +287,7 @@ export class Detector {
     const dueMs = sinceMs + (isOutlasted(news) ? recoveryMs : delayMsOf(view, check, verdict));
     // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
     if (nowMs >= dueMs || (news.type === 'join' && this.#list.has(id, nowMs))) return { ...finding, sinceMs };
-    this.#wakeAt(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));
+    this.#timers.set(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));
     return undefined;
   }
 
@@ -298,15 +300,6 @@ export class Detector {
       const unchecked = `the check ${check.kind} failed: ${toAppError(error).message}`;
       return { state: 'unknown', unchecked, expiresAtMs: context.nowMs + errorRetryMs };
     }
-  }
-
-  #wakeAt(id: string, atMs: number): void {
-    const { clock } = this.#options;
-    this.#timers.get(id)?.();
-    this.#timers.delete(id);
-    if (atMs === Infinity) return;
-    const cancel = clock.after(atMs - clock.now(), () => this.#markId(id));
-    this.#timers.set(id, cancel);
   }
 }
 

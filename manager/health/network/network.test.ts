@@ -422,7 +422,8 @@ test('an unfinished promotion or upgrade, and encryption that is not in effect, 
       const description = { hostname: id, version, capabilities };
       tx.put('NODE', { id, description, spec: { role: 'MANAGER' }, manager: { voter }, status: { state: 'READY' } });
     });
-  const risks = (): string[] => notified.risks().flatMap(({ kind }) => (/^(versions|upgrade|network)-/.test(kind) ? kind : []));
+  const risks = (): string[] =>
+    notified.risks().flatMap(({ kind }) => (/^(versions|upgrade|network)-/.test(kind) ? kind : []));
   await put('a', '0.4.0', true);
   await put('b', '0.3.0', false);
   await notified.expectListed(100_000, []);
