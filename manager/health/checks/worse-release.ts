@@ -1,16 +1,16 @@
 /** Goes on comparing a service's release with the previous one after the update has completed. */
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { measures, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { judge } from '../../../proto/model/health/verdict.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
-import { mayHaveChangedData } from '../../deployments/index.ts';
 import { compare, versionsOf, visitsPerMs, type Comparison } from '../../orchestrator/index.ts';
 import { countOfRelease, detailMs, pastMs, recoveryMs, type RequestHistory } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { flapMs, need, suggest, unknown, type Check, type Description } from '../check.ts';
+import { flapMs, need, unknown, type Check, type Description } from '../check.ts';
+import { withStep } from '../remedies/ways.ts';
 import { allServices, serviceRemoved } from './services.ts';
 
 /** How long after its update a release can be found worse. An entry that has begun may last for `pastMs`. */
@@ -50,17 +50,18 @@ export function releaseWorse(history: RequestHistory): Check {
 function ageMsOf(service: Service | undefined, nowMs: number): number {
   if (service?.lastBaseline === undefined || service.stopped || domainOf(service) === undefined) return Infinity;
   const { update, lastBaseline } = service;
-  const isCompared = update.state === 'UPDATE_COMPLETED' && lastBaseline.switchedAtMs >= update.startedAtMs;
+  // A change that replaces no task, such as one of labels, resets the update's state and leaves the release as it is.
+  const isCompared = update.state === 'UPDATE_COMPLETED' || update.state === 'UPDATE_NONE';
   return isCompared ? Math.abs(nowMs - lastBaseline.switchedAtMs) : Infinity;
 }
 
 function findWorse(
   view: View,
-  { id, spec, update, lastBaseline }: Service,
+  { id, spec, lastBaseline }: Service,
   history: RequestHistory,
   { nowMs, isOpen }: { readonly nowMs: number; readonly isOpen: boolean },
 ): string | undefined {
-  const [baseline] = lastBaseline?.releases ?? [];
+  const { releases: [baseline] = [], switchedAtMs = 0 } = { ...lastBaseline };
   if (baseline === undefined) return undefined;
   const [buckets, versions] = [history.buckets(id), versionsOf(spec.task, view.tasksOfService(id))];
   const count = (fromMs: number, untilMs = Infinity): RequestCounts =>
@@ -68,15 +69,15 @@ function findWorse(
       buckets.filter(({ atMs }) => atMs >= fromMs && atMs < untilMs),
       versions,
     );
-  const settledAtMs = update.completedAtMs + recoveryMs;
-  const [start, settled] = [count(update.startedAtMs, settledAtMs), count(settledAtMs)];
-  const [late, latest] = [count(Math.max(settledAtMs, (update.completedAtMs + nowMs) / 2)), count(nowMs - latestMs)];
-  const rate = visitsPerMs(buckets, Math.max(update.startedAtMs, nowMs - comparedMs), nowMs);
+  const settledAtMs = switchedAtMs + recoveryMs;
+  const [start, settled] = [count(0, settledAtMs), count(settledAtMs)];
+  const [late, latest] = [count(Math.max(settledAtMs, (switchedAtMs + nowMs) / 2)), count(nowMs - latestMs)];
+  const rate = visitsPerMs(buckets, Math.max(switchedAtMs, nowMs - comparedMs), nowMs);
   const standard = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
   const of = (measure: Measure, next: RequestCounts): Comparison => compare(measure, { next }, standard);
   // A release that served well at first is an unlikely cause of later errors. `requests-failing` reports those.
   const begins = (measure: Measure): boolean =>
-    of(measure, count(update.startedAtMs)).verdict === 'fail' &&
+    of(measure, count(0)).verdict === 'fail' &&
     of(measure, settled).verdict === 'fail' &&
     judge(measure.count(settled), measure.count(start), measure.worseBy) !== 'fail';
   const lasts = (measure: Measure): boolean => of(measure, late).isDoubtful && of(measure, latest).verdict !== 'pass';
@@ -87,16 +88,15 @@ function findWorse(
 }
 
 function describe(view: View, service: Service, cause: string): Description {
-  const { id, spec, previousSpec } = service;
+  const { id, spec } = service;
   const entry = {
     object: spec.name,
     title: `the new release of service ${spec.name} is worse`,
+    cause,
+    remedy: logsRemedy(spec.name),
     serviceIds: [id],
     logSource: id,
     needs: [need('tasks', id)],
   };
-  if (previousSpec !== undefined && !mayHaveChangedData(view, service, previousSpec.task.container))
-    return { ...entry, cause, remedy: suggest('service rollback', spec.name) };
-  const remedy = suggest('service logs', '--tail', '50', spec.name);
-  return { ...entry, cause: `${cause}; ${describeRollbackHazard(spec.name)}`, remedy };
+  return withStep(entry, { kind: 'requests-failed', params: { detail: cause } }, { view, service });
 }

@@ -24,11 +24,15 @@ import type { Advice, Present, Remedies } from './advice.ts';
 import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
 import { causeOf, culpritOf, evidenceOfDeployment, evidenceOfUpdate } from './evidence.ts';
 import { restoreObstacleOf } from './lost-data.ts';
+import { ofCompletedUpdate } from './worse-release.ts';
 
 export const releaseRemedies: Remedies = {
   'tasks-failed': ofRelease,
   'not-converged': ofRelease,
-  'requests-failed': ofRelease,
+  'requests-failed': (fault, present) =>
+    present.deployment === undefined && present.service !== undefined && updateFaultOf(present.service.update) === undefined
+      ? ofCompletedUpdate(present.view, present.service)
+      : ofRelease(fault, present),
   'route-down': ofRelease,
   'step-failed': ofRelease,
 };

@@ -53,12 +53,29 @@ test('--rollback-on-failure watches for longer', async (t) => {
   await cluster.deploy(shop('v2'), { flags: '--rollback-on-failure', code: 6 });
 });
 
-test('the status finds a worse release after its deploy, and names the rollback', async (t) => {
+const update = 'service update --no-resolve-image --image v2 shop_web';
+
+for (const [name, release, remedy] of [
+  ['a deploy', (cluster: Installation) => cluster.deploy(shop('v2')), 'stack rollback'],
+  ['an update', (cluster: Installation) => cluster.tsctl(update), 'service rollback'],
+] as const)
+  test(`the status finds a worse release after ${name} and scaling, and names the rollback`, async (t) => {
+    const cluster = await start(t);
+    cluster.programs.set('v2', flaky(10_000));
+    await release(cluster);
+    await cluster.tsctl('service scale shop_web=2');
+    await followRemedy(cluster, 'release-worse', remedy, { ends: true });
+    assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+  });
+
+test('the status names no rollback that would undo only a later change of labels', async (t) => {
   const cluster = await start(t);
   cluster.programs.set('v2', flaky(10_000));
   await cluster.deploy(shop('v2'));
-  await followRemedy(cluster, 'release-worse', 'service rollback', { ends: true });
-  assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+  await cluster.tsctl('service update --label-add team=shop shop_web');
+  const check = async (): Promise<void> =>
+    assert.match(await cluster.tsctl('status', { code: 1 }), /deploy\s+the\s+previous\s+release\s+again/);
+  await followRemedy(cluster, 'release-worse', 'service logs', { check });
 });
 
 test('errors that begin long after a deploy are not put down to its release', async (t) => {

@@ -1,0 +1,45 @@
+/** The way back from a release that was found worse only after its update had completed. */
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import { suggest } from '../../../proto/model/health/remedy.ts';
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
+import { optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
+import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
+import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
+import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { dataChanger, lastRelease, mayHaveChangedData, needsCheckpoint } from '../../deployments/index.ts';
+import type { View } from '../../store/index.ts';
+import type { Advice } from './advice.ts';
+import { toCheckpoint } from './earlier-data.ts';
+
+export function ofCompletedUpdate(view: View, service: Service): Advice[] {
+  const { spec, previousSpec } = service;
+  const inspect = (hint: string): Advice[] => [{ remedy: logsRemedy(spec.name), hint }];
+  const deploy = deployOf(view, service);
+  if (deploy !== undefined) {
+    const { deployment, target } = deploy;
+    if (needsCheckpoint(view, deployment, target)) return [toCheckpoint(view, target)];
+    const hazard = dataChanger(view, deployment, target);
+    if (hazard !== undefined) return inspect(describeRollbackHazard(hazard.spec.name));
+    return [{ remedy: suggest('stack rollback', target.stack, String(target.summary.revision)) }];
+  }
+  if (previousSpec === undefined || hasSameRuntime(previousSpec.task, spec.task))
+    return inspect('a rollback would undo only a later change, so deploy the previous release again');
+  if (mayHaveChangedData(view, service, previousSpec.task.container)) return inspect(describeRollbackHazard(spec.name));
+  return [{ remedy: suggest('service rollback', spec.name) }];
+}
+
+/** The deploy that caused the service's update, and the working revision before it. Undefined if the stack has changed since. */
+function deployOf(view: View, { spec, update }: Service): { deployment: Deployment; target: Revision } | undefined {
+  const stack = stackOf(spec) ?? '';
+  const deployment = lastRelease(view, stack);
+  if (deployment === undefined || update.specVersion <= deployment.startVersion) return undefined;
+  // Each run of a scheduled job has a spec version of its own.
+  const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
+  if (view.lookup('SERVICE', 'stack', stack).some(isChanged)) return undefined;
+  const earlier = view.lookup('REVISION', 'stack', stack).slice(0, -1);
+  const working = lastWorking(earlier.map(({ summary }) => summary));
+  const target = earlier.find(({ summary }) => summary === working);
+  const before = target?.services.find(({ name }) => name === spec.name);
+  return target && before && !hasSameRuntime(before.task, spec.task) ? { deployment, target } : undefined;
+}
