@@ -30,7 +30,9 @@ export const releaseRemedies: Remedies = {
   'tasks-failed': ofRelease,
   'not-converged': ofRelease,
   'requests-failed': (fault, present) =>
-    present.deployment === undefined && present.service !== undefined && updateFaultOf(present.service.update) === undefined
+    present.deployment === undefined &&
+    present.service !== undefined &&
+    updateFaultOf(present.service.update) === undefined
       ? ofCompletedUpdate(present.view, present.service)
       : ofRelease(fault, present),
   'route-down': ofRelease,

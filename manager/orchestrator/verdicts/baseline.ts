@@ -3,7 +3,7 @@ import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBase
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { addCounts } from '../../../proto/model/health/request-health.ts';
+import { addCounts, noRequests } from '../../../proto/model/health/request-health.ts';
 import { countVisits, lenientAlarms, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
@@ -13,7 +13,7 @@ import { countOfRelease, type Bucket, type RequestHistory } from '../../routes/i
 
 export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies'>;
 
-/** The ages at which a release's past is cut into periods, each of which `withEarlier` accepts or leaves out. */
+/** The ages at which a release's past is cut into periods, for `sumWhileAlike`. */
 const agesMs = [0, 15_000, 30_000, 60_000, 120_000, 300_000, 900_000, 3600_000, Infinity];
 /** The present request rate and number of open requests are those of this last period. */
 const presentMs = 120_000;
@@ -30,9 +30,10 @@ export function requestsOfPrevious(
   const buckets = history.buckets(id);
   const versions = previousSpec && versionsOf(previousSpec.task, tasks);
   const periods = Map.groupBy(buckets, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
-  const requests = agesMs
-    .map((_, at) => countOfRelease(periods.get(at) ?? [], versions))
-    .reduce((later, earlier) => withEarlier(later, earlier, Object.values(measures)));
+  const requests = sumWhileAlike(
+    agesMs.map((_, at) => countOfRelease(periods.get(at) ?? [], versions)),
+    Object.values(measures),
+  );
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
   // Open requests are not counted by release, so those from before the last update are left out.
   const alone = history.reports(id, Math.max(nowMs - presentMs, update.completedAtMs));
@@ -59,16 +60,18 @@ export function visitsPerMs(buckets: readonly Bucket[], sinceMs: number, nowMs: 
 }
 
 /**
- * Adds earlier requests to later ones, unless one of the measures shows a change in between. A past outage thus excuses no release, and a
- * present one is not blamed on it. The second needs less evidence, so that a mistake errs in the release's favour.
+ * Adds up successive periods, newest first, as far as the measures show no change. A past outage thus excuses no release, and a present
+ * one is not blamed on it. The second needs less evidence, so that a mistake errs in the release's favour.
  */
-export function withEarlier(later: RequestCounts, earlier: RequestCounts, by: readonly Measure[]): RequestCounts {
-  const hasChanged = by.some(
-    ({ count, worseBy }) =>
-      judge(count(earlier), count(later), worseBy) === 'fail' ||
-      judge(count(later), count(earlier), worseBy, lenientAlarms) === 'fail',
-  );
-  return hasChanged ? later : addCounts(later, earlier);
+export function sumWhileAlike(periods: readonly RequestCounts[], by: readonly Measure[]): RequestCounts {
+  const isWorse = (a: RequestCounts, b: RequestCounts, falseAlarms?: number): boolean =>
+    by.some(({ count, worseBy }) => judge(count(a), count(b), worseBy, falseAlarms) === 'fail');
+  let sum = noRequests;
+  for (const [at, period] of periods.entries()) {
+    if (isWorse(sum, addCounts(...periods.slice(at)), lenientAlarms)) break;
+    if (!isWorse(period, sum)) sum = addCounts(sum, period);
+  }
+  return sum;
 }
 
 /**

@@ -4,7 +4,7 @@ import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts
 import { noRequests, orFlawless } from '../../../proto/model/health/request-health.ts';
 import { countVisits, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { judge, raisesDoubt, type Verdict } from '../../../proto/model/health/verdict.ts';
-import { withEarlier } from './baseline.ts';
+import { sumWhileAlike } from './baseline.ts';
 
 /** What is known of the previous release, and of the service's present traffic. */
 export interface Standard {
@@ -35,11 +35,15 @@ export function compare(
   const { requests, outage, openRequests = 0 } = standard.baseline;
   const usualPerMs = usualVisitsPerMs(standard.baseline);
   const rise = usualPerMs > 0 ? standard.visitsPerMs / usualPerMs : 1;
-  // The previous release's long polls and downloads move to the new tasks, and their number grows with the traffic.
-  const opened = Math.min(next.opened ?? 0, Math.floor(standard.open - openRequests * Math.max(1, rise)));
+  // The previous release's long polls and downloads move to the new tasks, and their number grows with the traffic. It
+  // varies by about its square root.
+  const usualOpen = openRequests * Math.max(1, rise);
+  const opened = Math.min(next.opened ?? 0, Math.floor(standard.open - usualOpen - Math.sqrt(usualOpen)));
   const candidate = measure.count({ ...next, opened });
-  // Old tasks that fail at the same time, as they do without their database, become the reference.
-  const seen = measure.count(withEarlier(old, (measure === measures.errors && outage) || requests, [measure]));
+  // Old tasks that fail at the same time, as they do without their database, become the reference. The requests that end as they stop do
+  // not make up for those that the previous release had left open.
+  const present = { ...old, opened: Math.max(0, old.opened ?? 0) };
+  const seen = measure.count(sumWhileAlike([present, (measure === measures.errors && outage) || requests], [measure]));
   // Long polls go on when visitors leave, and then make up a larger share.
   const errors = measure === measures.unanswered && rise > 0 ? seen.errors / Math.min(1, rise) : seen.errors;
   const reference = orFlawless({ requests: seen.requests, errors: Math.min(errors, seen.requests) });

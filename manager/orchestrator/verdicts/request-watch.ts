@@ -130,8 +130,10 @@ function periodsOf(reports: readonly Report[], middleMs: number, context: WatchC
   const next = tasks.filter((task) => !isDirty(task) && task.status.goodSinceMs > 0);
   // The tasks of a release that has failed since the baseline was taken belong to neither side.
   const old = tasks.filter((task) => isDirty(task) && task.specVersion < baseline.specVersion);
+  // Once the old tasks are gone, their last requests stand for what they would do now.
+  const lastOldMs = reports.findLast((report) => old.some(({ id }) => report.tasks[id]?.requests))?.atMs ?? Infinity;
   const since = (sinceMsOf: (task: Task) => number): Period => {
-    const firstMs = next.reduce((first, task) => Math.min(first, sinceMsOf(task)), Infinity);
+    const firstMs = next.reduce((first, task) => Math.min(first, sinceMsOf(task)), lastOldMs);
     return { next: count(next, sinceMsOf), old: count(old, () => firstMs) };
   };
   return {

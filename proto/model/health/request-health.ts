@@ -34,7 +34,7 @@ export function failsMore(sample: Sample, reference: Sample, worseBy = errorMarg
 }
 
 /** A reference without a bad request counts as at least this many requests, so that a short past does not excuse everything. */
-const flawlessMin = 40;
+const flawlessMin = 50;
 
 export function orFlawless(reference: Sample): Sample {
   return reference.errors === 0 && reference.requests < flawlessMin ? { requests: flawlessMin, errors: 0 } : reference;

@@ -28,7 +28,7 @@ export function comparing(what: string): Measure['describe'] {
 }
 
 /** The rule's `falseAlarms` for a side question, whose answer cannot fail a release by itself. */
-export const lenientAlarms = 1 / 50;
+export const lenientAlarms = 1 / 30;
 
 /** The margin of the measures that clients can influence, by sending bad requests or long polls. */
 const clientMargin = 0.05;

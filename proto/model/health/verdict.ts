@@ -46,9 +46,10 @@ function oddsOfWorse(candidate: Sample, reference: Sample, worseBy: number): num
   const ifWorse = logLikelihood(candidate, worse) + logLikelihood(trusted, usual);
   const [own, other] = errorShare(candidate) < usual ? [errorShare(candidate), usual] : [shared, shared];
   const ifNoWorse = logLikelihood(candidate, own) + logLikelihood(trusted, other);
-  // "Worse" may choose the share that fits the candidate best. The square root pays for that choice, as in Schwarz's criterion. Without
-  // it, repeated looks would sooner or later find a difference by chance.
-  return Math.exp(ifWorse - ifNoWorse) / Math.sqrt(candidate.requests + 1);
+  // "Worse" may choose the share that fits the candidate best. The root of the comparison's size pays for that choice, as in Schwarz's
+  // criterion. Without it, repeated looks would sooner or later find a difference by chance.
+  const size = 1 / (1 / candidate.requests + 1 / requests);
+  return Math.exp(ifWorse - ifNoWorse) / Math.sqrt(size + 1);
 }
 
 /** The lowest share of bad requests that counts as worse than the reference's. */
