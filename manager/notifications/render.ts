@@ -104,9 +104,11 @@ function headline({ name }: Sender, message: Notification): string {
 }
 
 function details(message: Notification): string {
-  const advice = message.wait === undefined ? 'Run' : `Wait: ${message.wait}\nWatch`;
+  const lead = message.wait === undefined ? 'Run' : `Wait: ${message.wait}\nWatch`;
+  // The command was derived for the fault. Once that is over it may do harm, as a rollback would.
+  const advice = message.event === 'ended' ? '' : `\n${lead}: ${message.command}`;
   const root = message.causedBy === undefined ? '' : `\nCaused by: ${message.causedBy.title}`;
   const titles = oneLine(message.effects.map(({ title }) => title).join('; '), effectsLengthMax);
   const effects = titles && `\nBecause of that: ${titles}`;
-  return `${message.cause}${root}${effects}\n${advice}: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
+  return `${message.cause}${root}${effects}${advice}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
 }

@@ -81,7 +81,7 @@ test('Slack gets plain text, in which nothing mentions anyone or links anywhere'
   });
   assert.deepEqual(end, {
     ...flags,
-    text: '[shop] Resolved after 3m 20s: node h2 is down\nit is ready\nRun: tsctl node ps h2\n2026-01-02T10:03:20Z, ID ID-ended',
+    text: '[shop] Resolved after 3m 20s: node h2 is down\nit is ready\n2026-01-02T10:03:20Z, ID ID-ended',
   });
 });
 
