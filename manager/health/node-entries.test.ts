@@ -32,6 +32,7 @@ test('the faulty links of one node are one incident, for as long as there are se
   await cut('ab');
   const [first, second] = notified.problems();
   assert.deepEqual([first?.causedBy, second?.causedBy], [undefined, 'link-down/a/c']);
+  assert.equal(first?.title, 'the network of node c is down towards 2 nodes');
   assert.match(first?.cause ?? '', /2 links of c have this fault/);
   await cut('b');
   const [left, ...others] = notified.problems();

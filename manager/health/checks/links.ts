@@ -78,9 +78,16 @@ export class LinkCheck implements Check {
     const { description } = verdict;
     const name = nameOf(hub.node);
     const finding = `; ${hub.links.size} links of ${name} have this fault, so check the firewall and the network of ${name}`;
-    const cause = description.cause + (hub.links.size === peer?.links.size ? '' : finding);
-    const needs = oldest === subject ? [] : [need('link', oldest)];
-    return { ...verdict, description: { ...description, cause, needs } };
+    const hasHub = hub.links.size !== peer?.links.size;
+    const cause = description.cause + (hasHub ? finding : '');
+    if (oldest !== subject) return { ...verdict, description: { ...description, cause, needs: [need('link', oldest)] } };
+    // One link does not break another, so the entry above the others is named after what they have in common.
+    const state = this.kind === 'link-down' ? 'down' : 'degraded';
+    const title = hasHub
+      ? `the network of node ${name} is ${state} towards ${hub.links.size} nodes`
+      : `the network between several nodes is ${state}`;
+    const ofLink = `${description.title}: ${cause}`;
+    return { ...verdict, description: { ...description, title, cause: ofLink, needs: [] } };
   }
 
   #judgeLink(view: View, subject: string, { nowMs, isOpen }: { nowMs: number; isOpen: boolean }): Verdict {
