@@ -231,7 +231,9 @@ export class Detector {
       recordFindings(tx, findings);
     });
     for (const { id } of findings) this.#pending.delete(id);
-    // The entries that are waiting out their delay may belong to an incident that has just begun.
+    // The consequences, and the entries that are waiting out their delay, may belong to an incident that has just begun.
+    for (const tree of new Set(findings.map((finding) => finding.tree)))
+      for (const { id } of tree?.effects ?? []) this.#dirty.add(id);
     if (findings.length > 0) for (const id of this.#pending.keys()) this.#dirty.add(id);
     this.#reconciler.markDirty();
   }

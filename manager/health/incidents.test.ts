@@ -98,6 +98,24 @@ test('a second node is announced, although its consequence belongs to the incide
   assert.ok(isPaired());
 });
 
+test('a consequence that has got another cause does not hold back the ending of the first', async (t) => {
+  const { notified, setTask, isPaired } = await start(t);
+  await setNode(notified, 'a', 'DOWN');
+  await setTask('db', 'a', false);
+  await notified.expect(2 * minuteMs, ['started node-down a']);
+  await setNode(notified, 'a', 'READY');
+  await notified.expect(35_000, []);
+  await setNode(notified, 'c', 'DOWN');
+  await setTask('db', 'c', false);
+  await notified.expect(minuteMs, ['started node-down c', 'ended node-down a']);
+  assert.match(notified.last.cause, /what still fails has another cause/);
+  await setNode(notified, 'c', 'READY');
+  await notified.expect(2 * minuteMs, []);
+  await setTask('db', 'c', true);
+  await notified.expect(minuteMs, ['ended node-down c']);
+  assert.ok(isPaired());
+});
+
 test('a consequence that does not recover becomes a problem of its own', async (t) => {
   const { notified, setTask, isPaired } = await start(t);
   await setNode(notified, 'a', 'DOWN');

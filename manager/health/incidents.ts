@@ -90,10 +90,19 @@ function newsOfProblem(problems: Problems, finding: FailingFinding): News | unde
  * common, or the failure of a second node could go unannounced.
  */
 function incidentOf(problems: Problems, finding: FailingFinding): Problem | undefined {
-  return relativesOf(problems, finding)
-    .filter(({ occurrence, start }) => occurrence === '' && start.isRisk !== true)
-    .map((stored) => (stored.hasEnded ? membersOf(problems, stored).find(({ hasEnded }) => !hasEnded) : stored))
+  const closest = relativesOf(problems, finding)
+    .map((stored) => carrierOf(problems, stored))
     .find((carrier) => carrier !== undefined);
+  const rootId = finding.tree?.root.id ?? finding.id;
+  if (closest === undefined || rootId === finding.id || isNamedBy(closest, finding)) return closest;
+  // A consequence follows its present cause, so that it does not keep the incident of an earlier cause open.
+  const root = problems.get(rootId);
+  return (root && carrierOf(problems, root)) ?? closest;
+}
+
+function carrierOf(problems: Problems, stored: Problem): Problem | undefined {
+  if (stored.occurrence !== '' || stored.start.isRisk === true) return undefined;
+  return stored.hasEnded ? membersOf(problems, stored).find(({ hasEnded }) => !hasEnded) : stored;
 }
 
 /** The stored problems whose incident an entry may belong to, closest first. Most entries need only the first, which costs no search. */

@@ -28,6 +28,7 @@ const endings = {
   eased: { cause: 'only a risk remains' },
   worse: { cause: 'it has become worse', hasWorsened: true },
   outlasted: { cause: 'it is over, but one of its effects remains', hasNewCause: true },
+  superseded: { cause: 'it is over, and what still fails has another cause', hasNewCause: true },
 } as const;
 
 /** Stores the problems and queues their messages in one transaction, so each is queued once, whichever manager leads. */
@@ -105,7 +106,7 @@ class Recorder {
     // From now on, the incident is as severe as its worst remaining part.
     const [heir] = membersOf(this.#problems, stored).toSorted((a, b) => storedLevelOf(b) - storedLevelOf(a) || 0);
     if (heir === undefined) {
-      const isOfEffect = !id.startsWith(`${start.kind}/`) && ending.hasWorsened !== true;
+      const isOfEffect = !id.startsWith(`${start.kind}/`) && ending.hasWorsened !== true && ending.hasNewCause !== true;
       return this.#end(stored, isOfEffect ? { cause: 'it is over, and so are its effects' } : ending);
     }
     const age = clusterVersion(this.#tx.view) >= 5 && { returnedAtMs: heir.returnedAtMs ?? heir.start.startedAtMs };
@@ -121,6 +122,7 @@ class Recorder {
 
   #join(finding: FailingFinding, { start: { problemId } }: Problem): void {
     const stored = this.#problems.get(finding.id);
+    if (stored !== undefined && stored.start.problemId !== problemId) this.#release(finding.id, endings.superseded);
     const level = levelFields(levelOf(finding.verdict.description), clusterVersion(this.#tx.view));
     const member = stored ?? problemOf(finding, startOf(this.#tx, finding));
     this.#put({ ...member, start: { ...member.start, problemId }, hasEnded: true, ...level });
