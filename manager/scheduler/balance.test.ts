@@ -50,6 +50,19 @@ test('an empty node gets its share, and nothing else moves', async () => {
   assert.deepEqual(await plan(await build([[0, 1, 2], [0, 1], [2]], 3)), []);
 });
 
+test('failures on a node keep away only the tasks that have the spec which failed', async () => {
+  for (const [image, moves] of Object.entries({ right: 0, wrong: 1 })) {
+    const store = await build([[0, 0]], 2, { spec: { container: { image: 'right' } } });
+    await store.update((tx) => {
+      for (let atMs = 1; atMs <= 5; atMs += 1) {
+        const failed = { id: `f${atMs}`, serviceId: 'a', nodeId: 'n1', spec: { container: { image } } };
+        tx.create('TASK', { ...failed, desiredState: 'SHUTDOWN', status: { state: 'REJECTED', atMs } });
+      }
+    });
+    assert.equal((await plan(store)).length, moves, image);
+  }
+});
+
 test('a task that keeps data on its host stays, and is told', async () => {
   const mounts = [{ type: 'VOLUME' as const, source: 'db', target: '/data' }];
   const moves = await plan(await build([[0, 0, 0]], 2, { spec: { container: { mounts } } }));

@@ -102,7 +102,7 @@ class Balance {
       load.node !== undefined &&
       permanentRejection(load.node, requirements) === undefined &&
       temporaryRejection(load, load.node, requirements) === undefined &&
-      this.#model.failuresOf(task.serviceId, load.node.id, this.#nowMs) < failuresMax;
+      this.#model.failuresOf(task, load.node.id, this.#nowMs) < failuresMax;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { isSpecChanged } from '../../proto/model/services/up-to-date.ts';
+import { hasSameRuntime, isSpecChanged } from '../../proto/model/services/up-to-date.ts';
 import { runAtOnce, type Steps } from '../../proto/base/sliced-work.ts';
 import { isWanted, occupiesNode, type Task } from '../../proto/model/index.ts';
 import { SlotClaims, type ChangeEvent, type DataRules, type Model, type View } from '../store/index.ts';
@@ -25,8 +25,8 @@ export class SchedulerModel implements Model {
   /** A counter that increases with every change that may make a node suitable for a pending task. */
   revision = 1;
   readonly #placed = new Map<string, { readonly nodeId: string; readonly task: Task }>();
-  /** The times of recent task failures, by service ID and then by node ID. */
-  readonly #failures = new Map<string, Map<string, readonly number[]>>();
+  /** The tasks that have failed lately, by service ID and then by node ID. */
+  readonly #failures = new Map<string, Map<string, readonly Task[]>>();
 
   /** The placement rules for volumes. Dry runs have none, because they only count load. */
   readonly data: DataRules | undefined;
@@ -96,9 +96,10 @@ export class SchedulerModel implements Model {
     return this.#placed.get(id)?.task;
   }
 
-  failuresOf(serviceId: string, nodeId: string, nowMs: number): number {
-    const times = this.#failures.get(serviceId)?.get(nodeId);
-    return times?.filter((atMs) => atMs > nowMs - failureMemoryMs).length ?? 0;
+  /** Counts a node's recent failures of tasks like this one. Those of another spec, such as a wrong image, say nothing about it. */
+  failuresOf({ serviceId, spec }: Task, nodeId: string, nowMs: number): number {
+    const failed = this.#failures.get(serviceId)?.get(nodeId);
+    return failed?.filter((one) => one.status.atMs > nowMs - failureMemoryMs && hasSameRuntime(one.spec, spec)).length ?? 0;
   }
 
   #load(nodeId: string): NodeLoad {
@@ -144,12 +145,13 @@ export class SchedulerModel implements Model {
     if (group?.tasks.delete(task.id) === true && group.tasks.size === 0) this.groups.delete(key);
   }
 
-  #noteFailure({ serviceId, nodeId, status }: Task): void {
-    const byNode = this.#failures.get(serviceId) ?? new Map<string, readonly number[]>();
-    const times = byNode.get(nodeId) ?? [];
-    if (times.includes(status.atMs)) return;
-    const recent = times.filter((atMs) => atMs > status.atMs - failureMemoryMs);
-    this.#failures.set(serviceId, byNode.set(nodeId, [...recent, status.atMs]));
+  #noteFailure(task: Task): void {
+    const { serviceId, nodeId, status } = task;
+    const byNode = this.#failures.get(serviceId) ?? new Map<string, readonly Task[]>();
+    const failed = byNode.get(nodeId) ?? [];
+    if (failed.some((one) => one.status.atMs === status.atMs)) return;
+    const recent = failed.filter((one) => one.status.atMs > status.atMs - failureMemoryMs);
+    this.#failures.set(serviceId, byNode.set(nodeId, [...recent, task]));
   }
 }
 

@@ -76,7 +76,7 @@ export class ConstrainedPlacer {
     if (preferences.length === 0 && group.length === 0) return nodes;
     const filters = [
       (node: Node) => this.#fits(node),
-      (node: Node) => model.failuresOf(this.#service.id, node.id, nowMs) < failuresMax,
+      (node: Node) => model.failuresOf(this.#requirements.task, node.id, nowMs) < failuresMax,
       (node: Node) => this.#hasRoomFor(group, node),
       ...preferences.map((nodeIds) => new Set(nodeIds)).map((nodeIds) => (node: Node) => nodeIds.has(node.id)),
     ];
