@@ -87,6 +87,8 @@ export class Detector {
   readonly #pending = new Map<string, { readonly state: Verdict['state'] | 'outlasted'; readonly sinceMs: number }>();
   /** The trees of causes as of the last pass, by the ID of each of their entries. */
   #trees = new Map<string, Tree>();
+  /** The entries whose object a problem needed in the last pass. */
+  #needed = new Set<string>();
 
   constructor(options: DetectorOptions) {
     const { store, clock, log, reports, stats, proxies } = options;
@@ -215,7 +217,9 @@ export class Detector {
     const due = judged.flatMap((one) => this.#findingOf(view, problems, one, clock.now()) ?? []);
     const listings = this.#listingsOf(view, clock.now());
     this.#dirty.clear();
-    for (const id of moved) this.#markId(id);
+    const needed = this.#list.needed(clock.now());
+    for (const id of [...moved, ...needed.symmetricDifference(this.#needed)]) this.#markId(id);
+    this.#needed = needed;
     this.#list.endPass();
     let room = problemsMax - view.count('PROBLEM');
     const findings = due.filter(({ id }) => {
@@ -262,7 +266,7 @@ export class Detector {
     const wasListed = this.#list.has(id, nowMs);
     const isOpen = wasListed || (stored !== undefined && !(check.hasHysteresis === true && hasLeft()));
     if (wasListed && this.#pending.get(id)?.state === 'ok') this.#pending.delete(id);
-    const verdict = this.#verdictOf(check, view, id, { nowMs, isOpen });
+    const verdict = this.#verdictOf(check, view, id, { nowMs, isOpen, isNeeded: this.#needed.has(id) });
     this.#list.record(view, { id, check, verdict }, nowMs);
     return { id, check, verdict };
   }
@@ -294,7 +298,7 @@ export class Detector {
   }
 
   /** Runs a check. An error in it makes only that subject unknown, so that the other checks still run. */
-  #verdictOf(check: Check, view: View, id: string, context: { nowMs: number; isOpen: boolean }): Verdict {
+  #verdictOf(check: Check, view: View, id: string, context: Parameters<Check['judge']>[2]): Verdict {
     try {
       return unlessRehearsed(view, check.judge(view, id.slice(check.kind.length + 1), context), context.nowMs);
     } catch (error) {

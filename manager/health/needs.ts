@@ -42,6 +42,7 @@ const breakages: Partial<Record<ProblemKind, Breakage>> = {
   'crash-loop': { breaks: 'tasks' },
   restarting: { breaks: 'tasks', lagMs: soonMs },
   'tasks-failing': { breaks: 'tasks', lagMs: 2 * minuteMs, isBearable: true },
+  'service-stopped': { breaks: 'tasks' },
   'job-late': { breaks: 'runs', lagMs: Infinity },
   'connections-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
   'lookups-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },

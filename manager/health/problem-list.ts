@@ -7,6 +7,7 @@ import { asText, delayMsOf, durationText, severityOf, type Check, type Descripti
 import { volumesOn, writesTo } from './disks.ts';
 import { isAcknowledged, type FailingFinding, type Tree } from './incidents.ts';
 import { logScopeOf } from './log-scope.ts';
+import { brokenBy, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
 
@@ -252,6 +253,15 @@ export class ProblemList {
       trees.set(rootId, tree).set(id, tree);
     }
     return trees;
+  }
+
+  /** The IDs of the entries about an object that a listed problem needs. */
+  needed(nowMs: number): Set<string> {
+    const needs = new Set<Need | undefined>();
+    for (const [id, { verdict }] of this.#entries)
+      if (verdict.description.isRisk !== true && this.has(id, nowMs))
+        for (const object of verdict.description.needs ?? []) if (object !== brokenBy(id)) needs.add(object);
+    return new Set(needs.size === 0 ? [] : this.#entries.keys().filter((id) => needs.has(brokenBy(id))));
   }
 
   #failuresOf(entries: ReadonlyMap<string, Entry>, nowMs: number): Failure[] {

@@ -7,7 +7,7 @@ import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
-import { nameOf, need, type Need, type Remedy } from '../check.ts';
+import { nameOf, need, tsctl, type Need, type Remedy } from '../check.ts';
 import type { Connection, Traffic } from '../network/traffic.ts';
 import { startRemedy } from './start-advice.ts';
 
@@ -15,6 +15,8 @@ export interface Dependency {
   readonly service: Service;
   /** The connections to the service that have been seen lately. */
   readonly connections: readonly Connection[];
+  /** A task that gets connections, but whose processes do not run. */
+  readonly frozen?: Task | undefined;
 }
 
 /** Why a dependency explains the failure of its client. */
@@ -53,11 +55,15 @@ export function usedServices(view: View, client: Service, traffic: Traffic, sinc
   return [...new Set(names)]
     .flatMap((name) => view.byName('SERVICE', name) ?? [])
     .filter(({ id, spec }) => id !== client.id && !isJob(spec.mode))
-    .map((service) => ({ service, connections: calls.filter(({ host }) => host === service.spec.name) }));
+    .map((service) => ({
+      service,
+      connections: calls.filter(({ host }) => host === service.spec.name),
+      frozen: view.tasksOfService(service.id).find((task) => isServing(task) && traffic.frozen.has(task)),
+    }));
 }
 
 /** Returns undefined if nothing is known to be wrong with the dependency. */
-export function explain(view: View, { service, connections }: Dependency, nowMs: number): Explanation | undefined {
+export function explain(view: View, { service, connections, frozen }: Dependency, nowMs: number): Explanation | undefined {
   const serving = view.tasksOfService(service.id).filter(isServing);
   if (serving.length === 0) return explainOutage(view, service);
   const failed = connections.find(({ streak }) => streak.isFailing({ nowMs, isOpen: true }))?.failed;
@@ -74,7 +80,13 @@ export function explain(view: View, { service, connections }: Dependency, nowMs:
     if (node?.description.diskPressure)
       return { finding: `whose node ${nameOf(node)} is low on disk space`, needs: [need('disk', node.id)] };
   }
-  return undefined;
+  if (frozen === undefined) return undefined;
+  const replica = replicaOf(frozen, view.get('NODE', frozen.nodeId));
+  const restart = tsctl('service', 'update', '--force', service.spec.name);
+  return {
+    finding: `whose replica ${replica} is frozen: it gets connections, but uses no CPU time; if it stays so, replace it with \`${restart}\``,
+    needs: [need('tasks', service.id)],
+  };
 }
 
 function explainOutage(view: View, service: Service): Explanation {

@@ -2,6 +2,7 @@ import type { DnsFailure, Flow, NodeReport } from '../../../proto/model/health/t
 import type { Service } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { FailureStreak } from './failure-streak.ts';
+import { FrozenTasks } from './frozen-tasks.ts';
 
 /** A service's connections to one port of a service, node or external address. */
 export interface Connection {
@@ -56,6 +57,7 @@ const answerBytesMin = 100;
 
 /** The recent past of each service's outbound connections and failed lookups. It is kept only in the leader's memory. */
 export class Traffic {
+  readonly frozen = new FrozenTasks();
   readonly #clients = new Map<string, Client>();
 
   /** The traffic of the service to which a subject belongs. */
@@ -69,6 +71,7 @@ export class Traffic {
 
   /** Records a report's flows, and returns the subjects that have failed lately. */
   addFlows(view: View, { flows }: Pick<NodeReport, 'flows'>, nowMs: number): string[] {
+    this.frozen.addFlows({ flows }, nowMs);
     return flows.flatMap((flow) => {
       // Without a denial, only TCP shows whether an attempt failed. Many UDP protocols never reply.
       const counts = flow.denial === undefined ? flow.protocol === 'tcp' : !flow.denial.audit;

@@ -27,7 +27,7 @@ export const serviceStopped: Check = {
     if (kind !== 'SERVICE') return [];
     return [object.id, ...(object.stopped === previous?.stopped ? [] : idsOf(stackOf(object.spec)))];
   },
-  judge(view, id) {
+  judge(view, id, { isNeeded }) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
     const { name, mode, replicas } = service.spec;
@@ -43,13 +43,15 @@ export const serviceStopped: Check = {
       return { state: 'removed', cause: 'the service is not meant to run' };
     const start = startRemedy(view, service);
     if (start === undefined || hasRoutedTraffic(view, service)) return covered;
-    return risk({
+    const description = {
       object: name,
       title: `service ${name} is ${isStopped ? 'stopped' : 'scaled to 0'}`,
       cause: `it does no work until you start it${isStopped ? ', although the rest of its stack runs' : ''}`,
       remedy: start,
       serviceIds: [id],
-    });
+    };
+    // It is no longer a mere risk once another service fails without it.
+    return isNeeded === true ? { state: 'failing', description } : risk(description);
   },
 };
 

@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { FlowInput } from '../../proto/gen/tallship/v1/Flow.ts';
+import type { NodeReport, NodeReportInput } from '../../proto/gen/tallship/v1/NodeReport.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { startWithNodes } from '../notifications/testing/nodes.ts';
+
+const parse = (report: NodeReportInput): NodeReport => decode('NodeReport', encode('NodeReport', report));
+
+function callOf(service: string): FlowInput {
+  const destination = { kind: 'container', name: 'db.1.db', service: 'db', nodeId: 'b' };
+  return { source: { service }, destination, protocol: 'tcp', port: 6379, connections: 5, bytesReceived: 800 };
+}
+
+/** The services `web`, `worker` and `db`, each with one task on node `b`. */
+async function start(t: TestContext) {
+  const notified = await startWithNodes(t);
+  await notified.store.update((tx) => {
+    tx.patch('CLUSTER', 'c', { formatVersion: 6 });
+    for (const id of ['web', 'worker', 'db']) {
+      tx.create('SERVICE', { id, spec: { name: id, replicas: 1 }, previousSpec: { name: id, replicas: 1 } });
+      const status = { state: 'RUNNING', healthy: true } as const;
+      tx.create('TASK', { id, serviceId: id, serviceName: id, slot: 1, nodeId: 'b', desiredState: 'RUNNING', status });
+    }
+  });
+  /** Repeats a report of the flows, and of the CPU usage of `db`. */
+  const report = async (seconds: number, flows: FlowInput[], cpuCores = 0.001): Promise<void> => {
+    for (let at = 0; at < seconds; at += 5) {
+      notified.stats.notify(parse({ nodeId: 'b', containers: [{ taskId: 'db', service: 'db', cpuCores }] }));
+      notified.reports.notify(parse({ nodeId: 'b', flows }));
+      await notified.clock.advance(5000);
+    }
+  };
+  return { notified, report };
+}
+
+test('a failing service names a store that gets connections but does not run, and no idle one', async (t) => {
+  const { notified, report } = await start(t);
+  const cause = (): string => notified.problems().find(({ object }) => object === 'web')?.cause ?? assert.fail();
+  await notified.store.update((tx) => tx.patch('TASK', 'web', { status: { state: 'RUNNING', error: 'unhealthy' } }));
+  await report(15, [callOf('web')]);
+  await report(30, [], 0);
+  await report(5, [callOf('web')], 0);
+  await report(10, [callOf('web')]);
+  assert.doesNotMatch(cause(), /it needs/);
+  await report(30, [callOf('web')], 0);
+  assert.match(cause(), /it needs db, whose replica db.1 on b is frozen/);
+  await report(5, [callOf('web')]);
+  assert.doesNotMatch(cause(), /it needs/);
+});
+
+test('a stopped service is the one incident of the clients that fail without it', async (t) => {
+  const { notified, report } = await start(t);
+  const calls = [callOf('web'), callOf('worker')];
+  await report(10, calls);
+  await notified.store.update((tx) => {
+    tx.patch('SERVICE', 'db', { spec: { name: 'db', replicas: 0 } });
+    tx.remove('TASK', 'db');
+  });
+  const refused = calls.map((call) => ({ ...call, refused: 5 }));
+  await report(30, refused);
+  assert.deepEqual([notified.problems(), notified.risks().some(({ object }) => object === 'db')], [[], true]);
+  await report(90, refused);
+  assert.deepEqual(
+    notified.problems().map(({ object, causedBy }) => `${object} ${causedBy}`),
+    ['web service-stopped/db', 'worker service-stopped/db', 'db undefined'],
+  );
+  await notified.expect(0, ['started service-stopped db']);
+  await notified.store.update((tx) => {
+    tx.patch('SERVICE', 'db', { spec: { name: 'db', replicas: 1 } });
+    const status = { state: 'RUNNING', healthy: true } as const;
+    tx.create('TASK', { serviceId: 'db', slot: 1, nodeId: 'b', desiredState: 'RUNNING', status });
+  });
+  await report(70, calls);
+  await notified.expect(0, ['ended service-stopped db']);
+});
