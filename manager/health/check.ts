@@ -132,7 +132,11 @@ export interface Check {
   /** Returns the subjects whose verdict a change in the status of a node's proxy can affect. */
   readonly observeProxy?: (view: View, nodeId: string) => readonly string[];
   /** `isNeeded` is set if a listed problem needs the object that the subject's entry says is broken. */
-  readonly judge: (view: View, subject: string, context: { nowMs: number; isOpen: boolean; isNeeded?: boolean }) => Verdict;
+  readonly judge: (
+    view: View,
+    subject: string,
+    context: { nowMs: number; isOpen: boolean; isNeeded?: boolean },
+  ) => Verdict;
 }
 
 export function delayMsOf(view: View, check: Check, verdict: Verdict): number {

@@ -37,7 +37,9 @@ async function start(t: TestContext) {
 test('a failing service names a store that gets connections but does not run, and no idle one', async (t) => {
   const { notified, report } = await start(t);
   const cause = (): string => notified.problems().find(({ object }) => object === 'web')?.cause ?? assert.fail();
-  await notified.store.update((tx) => tx.patch('TASK', 'web', { status: { state: 'RUNNING', error: 'unhealthy' } }));
+  await notified.store.update((tx) =>
+    tx.put('TASK', { ...tx.get('TASK', 'web'), id: 'web', status: { state: 'RUNNING', error: 'unhealthy' } }),
+  );
   await report(15, [callOf('web')]);
   await report(30, [], 0);
   await report(5, [callOf('web')], 0);
@@ -54,7 +56,7 @@ test('a stopped service is the one incident of the clients that fail without it'
   const calls = [callOf('web'), callOf('worker')];
   await report(10, calls);
   await notified.store.update((tx) => {
-    tx.patch('SERVICE', 'db', { spec: { name: 'db', replicas: 0 } });
+    tx.put('SERVICE', { ...tx.get('SERVICE', 'db'), id: 'db', spec: { name: 'db', replicas: 0 } });
     tx.remove('TASK', 'db');
   });
   const refused = calls.map((call) => ({ ...call, refused: 5 }));
@@ -67,7 +69,7 @@ test('a stopped service is the one incident of the clients that fail without it'
   );
   await notified.expect(0, ['started service-stopped db']);
   await notified.store.update((tx) => {
-    tx.patch('SERVICE', 'db', { spec: { name: 'db', replicas: 1 } });
+    tx.put('SERVICE', { ...tx.get('SERVICE', 'db'), id: 'db', spec: { name: 'db', replicas: 1 } });
     const status = { state: 'RUNNING', healthy: true } as const;
     tx.create('TASK', { serviceId: 'db', slot: 1, nodeId: 'b', desiredState: 'RUNNING', status });
   });

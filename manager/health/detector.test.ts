@@ -199,12 +199,13 @@ test('a lost volume names the command, and each failover is reported once with w
   await notified.expect(0, ['started failover data']);
   assert.match(
     notified.last.cause,
-    /^manual failover; the writes after \S+Z, 21s before a failed, are missing; .* failure was noticed; .* data-a$/,
+    /^manual failover; the writes after \S+Z, 21s before the failure of a was noticed, are missing; .* data-a$/,
   );
   await notified.elect();
   await notified.expect(30_000, ['ended volume-unavailable data']);
   await replicate(notified, { ...copyAt(clock.now(), 2), lastFailover: first });
   await notified.expect(0, ['ended failover data']);
+  assert.match(notified.last.cause, /2 copies again, but still lacks the writes after/);
   assert.equal('wait' in notified.last, false);
   await notified.elect();
   await notified.expect(1000, []);

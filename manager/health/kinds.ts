@@ -66,7 +66,8 @@ export const riskKinds = {
   'credential-expiring': 'A credential expires within a week, or has just expired.',
   'ca-expiring': "The root certificate of the cluster's certificate authority expires within 90 days.",
   'node-certificate-expiring': 'A node has failed to renew its certificate.',
-  'service-stopped': 'A service is stopped while the rest of its stack runs, or was scaled to 0 after its deploy. It is a problem if another service fails without it.',
+  'service-stopped':
+    'A service is stopped while the rest of its stack runs, or was scaled to 0 after its deploy. It is a problem if another service fails without it.',
   'deploy-stuck': 'A deploy, a rollback or an update makes no progress.',
   'node-drained': 'A node is up, but drained or paused.',
   'single-host': 'All replicas of a service run on one node, and `tsctl service rebalance` could spread them.',

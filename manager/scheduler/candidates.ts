@@ -64,7 +64,8 @@ export function findCandidates(
       continue;
     }
     loads.push(load);
-    if (model.failuresOf(requirements.task, load.node.id, nowMs) >= failuresMax) penalties.set(load, countRange * countRange);
+    if (model.failuresOf(requirements.task, load.node.id, nowMs) >= failuresMax)
+      penalties.set(load, countRange * countRange);
   }
   const source = spreadOver(loads, {
     serviceId,

@@ -99,7 +99,9 @@ export class SchedulerModel implements Model {
   /** Counts a node's recent failures of tasks like this one. Those of another spec, such as a wrong image, say nothing about it. */
   failuresOf({ serviceId, spec }: Task, nodeId: string, nowMs: number): number {
     const failed = this.#failures.get(serviceId)?.get(nodeId);
-    return failed?.filter((one) => one.status.atMs > nowMs - failureMemoryMs && hasSameRuntime(one.spec, spec)).length ?? 0;
+    return (
+      failed?.filter((one) => one.status.atMs > nowMs - failureMemoryMs && hasSameRuntime(one.spec, spec)).length ?? 0
+    );
   }
 
   #load(nodeId: string): NodeLoad {

@@ -63,7 +63,11 @@ export function usedServices(view: View, client: Service, traffic: Traffic, sinc
 }
 
 /** Returns undefined if nothing is known to be wrong with the dependency. */
-export function explain(view: View, { service, connections, frozen }: Dependency, nowMs: number): Explanation | undefined {
+export function explain(
+  view: View,
+  { service, connections, frozen }: Dependency,
+  nowMs: number,
+): Explanation | undefined {
   const serving = view.tasksOfService(service.id).filter(isServing);
   if (serving.length === 0) return explainOutage(view, service);
   const failed = connections.find(({ streak }) => streak.isFailing({ nowMs, isOpen: true }))?.failed;

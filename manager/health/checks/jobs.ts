@@ -65,7 +65,7 @@ function judgeLateness(job: Job, view: View): Verdict {
   const runs = runsOf(job.tasks);
   const current = runs.find(({ state }) => state === 'active');
   const completed = runs.filter(({ state }) => state === 'completed');
-  const usualMs = completed.length === 0 ? undefined : Math.max(...completed.map((run) => run.endMs - run.startMs));
+  const usualMs = usualMsOf(runs);
   if (current === undefined) return judgePace(job, completed);
   const hungAtMs = hungTime(job.schedule, current.startMs, usualMs);
   const previous = runs[runs.indexOf(current) - 1];
@@ -85,6 +85,11 @@ function runsOf(tasks: readonly Task[]): Run[] {
       endMs: Math.max(...own.map(({ status }) => status.atMs)),
     };
   });
+}
+
+function usualMsOf(runs: readonly Run[]): number | undefined {
+  const completed = runs.filter(({ state }) => state === 'completed');
+  return completed.length === 0 ? undefined : Math.max(...completed.map((run) => run.endMs - run.startMs));
 }
 
 /** The time from which a run counts as hung. `usualMs` is the duration of the longest completed run, if there is one. */
@@ -161,6 +166,11 @@ export const judgeFailedRuns = ofScheduledJob((job, view) => {
   const failure = failures.find(({ untilMs }) => untilMs === undefined) ?? failures[0];
   if (failure === undefined) return { state: 'ok', cause: 'its runs succeed again' };
   const { task, untilMs } = failure;
+  const runs = runsOf(job.tasks);
+  const later = runs.find(({ state, startMs }) => state === 'active' && startMs > task.createdAtMs);
+  const hungAtMs = later === undefined ? Infinity : hungTime(job.schedule, later.startMs, usualMsOf(runs));
+  // The job's present fault is then the run that hangs, which `job-late` reports.
+  if (job.nowMs >= hungAtMs) return covered;
   const { id, spec, waits } = job.service;
   const run = suggest('service run', spec.name);
   const reason = `a run failed at ${timeText(task.status.atMs)}: ${task.status.error || task.status.message}`;
@@ -169,13 +179,14 @@ export const judgeFailedRuns = ofScheduledJob((job, view) => {
     ? 'the job has been changed since'
     : `once that is corrected, repeat it with \`${commandOf(run)}\``;
   const cause = isIdle ? `${reason}; ${next}` : reason;
+  const expiresAtMs = Math.min(untilMs ?? Infinity, hungAtMs);
   const description = {
     object: spec.name,
     title: `job ${spec.name} ${untilMs === undefined ? 'has failed' : 'fails in some of its runs'}`,
     ...(isIdle && waits ? { cause, remedy: run } : taskStep(cause, { view, service: job.service, task })),
     serviceIds: [id],
   };
-  return { state: 'failing', description, ...(untilMs !== undefined && { expiresAtMs: untilMs }) };
+  return { state: 'failing', description, ...(expiresAtMs < Infinity && { expiresAtMs }) };
 });
 
 /** A slot's last failure, if it still counts. `untilMs` is set if a run has succeeded since. */

@@ -80,7 +80,8 @@ export class LinkCheck implements Check {
     const finding = `; ${hub.links.size} links of ${name} have this fault, so check the firewall and the network of ${name}`;
     const hasHub = hub.links.size !== peer?.links.size;
     const cause = description.cause + (hasHub ? finding : '');
-    if (oldest !== subject) return { ...verdict, description: { ...description, cause, needs: [need('link', oldest)] } };
+    if (oldest !== subject)
+      return { ...verdict, description: { ...description, cause, needs: [need('link', oldest)] } };
     // One link does not break another, so the entry above the others is named after what they have in common.
     const state = this.kind === 'link-down' ? 'down' : 'degraded';
     const title = hasHub

@@ -301,7 +301,7 @@ function calmAdvice(
   { spec }: Service,
   finding = 'the latest requests were answered as usual',
 ): Pick<Description, 'remedy' | 'wait'> {
-  const wait = `${finding}; the entry ends if that lasts`;
+  const wait = `${finding}; the entry ends unless the fault returns`;
   return { remedy: suggest('service stats', '--since', '1h', spec.name), wait };
 }
 

@@ -137,8 +137,11 @@ export const failover: Check = {
     if (last === undefined) return { state: 'removed', cause: notReplicated };
     const { copies } = optionsOf(view, name);
     const current = standbys.filter(({ snapshot }) => snapshot !== undefined && snapshot.generation >= last.generation);
-    const restored = current.length + 1 >= copies ? `the volume has ${copies} copies again` : undefined;
-    const lost = `the writes after ${timeText(last.snapshotAtMs)}, ${durationText(last.lostMs)} before ${last.from} failed, are missing; that span is counted until the failure was noticed`;
+    const restored =
+      current.length + 1 >= copies
+        ? `the volume has ${copies} copies again, but still lacks the writes after ${timeText(last.snapshotAtMs)}`
+        : undefined;
+    const lost = `the writes after ${timeText(last.snapshotAtMs)}, ${durationText(last.lostMs)} before the failure of ${last.from} was noticed, are missing`;
     const kept = last.divergedVolume && `; if ${last.from} returns, its data is kept as volume ${last.divergedVolume}`;
     const end = copies === 1 ? notReplicated : restored;
     const description = {

@@ -32,7 +32,8 @@ export class FrozenTasks {
 
   addFlows({ flows }: Pick<NodeReport, 'flows'>, nowMs: number): void {
     for (const { destination, protocol, via, connections, refused, unanswered, bytesReceived } of flows) {
-      if (protocol !== 'tcp' || via === 'routed' || bytesReceived === 0 || connections <= refused + unanswered) continue;
+      if (protocol !== 'tcp' || via === 'routed' || bytesReceived === 0 || connections <= refused + unanswered)
+        continue;
       const { nodeId, name } = destination;
       const activity = this.#nodes.get(nodeId)?.get(name.slice(name.lastIndexOf('.') + 1));
       if (activity !== undefined && nowMs > activity.ranAtMs + reportLagMs) activity.calledAtMs ??= nowMs;

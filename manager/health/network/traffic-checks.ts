@@ -147,7 +147,7 @@ function failing(
   if (target !== undefined && !view.tasksOfService(target.id).some(isServing))
     return { state: 'failing', description, expiresAtMs: endsAtMs };
   const finding = streak.hasRecovered ? 'the latest connections were answered' : 'no recent attempt has failed';
-  const calm = { wait: `${finding}; the entry ends if that lasts`, remedy: failedFlowsRemedy(source) };
+  const calm = { wait: `${finding}; the entry ends unless the fault returns`, remedy: failedFlowsRemedy(source) };
   return { state: 'failing', description: { ...description, ...calm }, delayMs: calmDelayMs, expiresAtMs: endsAtMs };
 }
 

@@ -51,7 +51,7 @@ export function recoveryUnderway({ source, nodeId }: Place, { view }: Present): 
   if (!isLost || !isAutomatic || !isPossible || isStopped(view, nodeId)) return undefined;
   return {
     remedy: listCopies,
-    wait: 'the automatic failover starts once the lost node can no longer write to the volume',
+    wait: 'the automatic failover starts once the failed node can no longer write to the volume',
     manual: 'wait for the automatic failover',
   };
 }

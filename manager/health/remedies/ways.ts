@@ -31,13 +31,21 @@ function entryFields(cause: string, { remedy, hint, wait, logSource, insteadOfLo
   };
 }
 
+/** A process that one of these signals ends has no chance to log why. */
+const signalsByExitCode: Partial<Record<string, string>> = {
+  132: 'an instruction that the CPU lacks (SIGILL)',
+  137: 'that the process was killed (SIGKILL)',
+  139: 'a segmentation fault (SIGSEGV)',
+};
+
 /** The cause and the step of an entry about a task that has failed or is not ready. A task without a known fault has only its log. */
 export function taskStep(cause: string, present: Present & { readonly service: Service }): EntryFields {
   const { service, task } = present;
   const fault = task && taskFaultOf(task.status);
   const log = { remedy: logsRemedy(service.spec.name), ...(task && { logSource: task.id }) };
   const [step = log] = fault === undefined ? [] : remediesOf(fault, present);
-  return entryFields(cause, step);
+  const signal = fault?.kind === 'exited' ? signalsByExitCode[fault.params.code] : undefined;
+  return entryFields(signal === undefined ? cause : `${cause}; that code usually means ${signal}`, step);
 }
 
 /** The lines with which a client ends a deployment that has failed. */

@@ -45,7 +45,7 @@ export function lostWrites(): Check {
         ...entry,
         title: `${hostname} may have writes that volume ${source} lacks`,
         cause: `the volume failed over without ${writes}`,
-        wait: `when ${hostname} is back, it keeps them as a diverged volume`,
+        wait: `when ${hostname} works again, it keeps them as a diverged volume`,
         remedy: suggest('volume ls', '--cluster'),
         needs,
       });

@@ -108,7 +108,8 @@ function fillingCheck({ kind, what, usageOf, diskOf, isLow }: Space): Check {
     },
     judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
-      if (history === undefined) return { state: 'removed', cause: `the node reports no ${what}` };
+      if (history === undefined)
+        return { state: 'removed', cause: `the node no longer measures the ${what}, which may still be full` };
       const { last } = history;
       const share = last.usedBytes / last.totalBytes;
       // An open risk goes by the average rate and by two days, so that it does not end whenever the writes pause.

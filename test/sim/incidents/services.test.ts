@@ -1,5 +1,6 @@
+import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { followRemedy } from '../../remedies/follow-remedy.ts';
+import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
 import { on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 
@@ -64,6 +65,21 @@ test('a run of a scheduled job that hangs', async (t) => {
     step: (run) => [...runs.add(run.task.id)].indexOf(run.task.id) !== 1 && run.exit(0),
   });
   await followRemedy(cluster, 'job-late', 'service run', { ends: true });
+});
+
+test('a run that hangs after one that failed', async (t) => {
+  const cluster = await start(t, report('report'));
+  const listed = async (): Promise<string[]> => (await listEntries(cluster)).map(({ title }) => title);
+  cluster.programs.set('report', { step: (run) => run.exit(1) });
+  await cluster.eventually(async () => assert.deepEqual(await listed(), ['job shop_report has failed']));
+  cluster.programs.delete('report');
+  await cluster.eventually(async () => assert.deepEqual(await listed(), ['job shop_report hangs']));
+});
+
+test('a program that is killed again and again', async (t) => {
+  const cluster = await start(t, web);
+  cluster.programs.set('web', { step: (run) => run.exit(137) });
+  await cluster.eventually(async () => assert.match((await listEntries(cluster))[0]?.cause ?? '', /137.*SIGKILL/));
 });
 
 test('a site whose program answers with errors', async (t) => {
