@@ -29,7 +29,7 @@ function site(image: string, release: number): object {
   };
   const client = {
     image,
-    command: untilStopped('while sleep 1; do wget -qO- -T2 http://web/ http://store/; done'),
+    command: untilStopped('while sleep 1; do timeout 2 wget -qO- http://web/ http://store/; done'),
     deploy: { mode: 'global' },
   };
   return { services: { web, store, client }, volumes: { data: {} } };
@@ -38,7 +38,7 @@ function site(image: string, release: number): object {
 /** A stack whose names never return, which shows what is kept for each name. Its config fills a segment of the Raft log in a few rounds. */
 function preview(image: string): object {
   const app = { image, command: webServer, volumes: ['files:/www'], configs: ['settings'] };
-  const worker = { image, command: untilStopped('while sleep 1; do wget -qO- -T2 http://app/; done'), scale: 4 };
+  const worker = { image, command: untilStopped('while sleep 1; do timeout 2 wget -qO- http://app/; done'), scale: 4 };
   return {
     services: { app, worker },
     volumes: { files: {} },
