@@ -27,7 +27,7 @@ it('unhealthy tasks get traffic by port and by name until one is healthy', async
   const client = { image: cluster.image, healthcheck: { test: ['CMD', 'absent'], interval: '1s', retries: 1 } };
   await assert.rejects(
     deploy(cluster, 'health', { services: { web, client } }),
-    /absent.*not found.*tsctl stack deploy/,
+    /absent.*not found.*\nfix the image or its health check in the project, and deploy/,
   );
   const tasks = async () => (await listTasks(cluster)).filter(({ serviceName }) => serviceName === 'health_web');
   await eventually('all fail their check', async () =>
