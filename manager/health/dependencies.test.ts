@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { FlowInput } from '../../proto/gen/tallship/v1/Flow.ts';
 import type { NodeReport, NodeReportInput } from '../../proto/gen/tallship/v1/NodeReport.ts';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { startWithNodes } from '../notifications/testing/nodes.ts';
+import { setNode, startWithNodes } from '../notifications/testing/nodes.ts';
 
 const parse = (report: NodeReportInput): NodeReport => decode('NodeReport', encode('NodeReport', report));
 
@@ -49,6 +50,27 @@ test('a failing service names a store that gets connections but does not run, an
   assert.match(cause(), /it needs db, whose replica db.1 on b is frozen/);
   await report(5, [callOf('web')]);
   assert.doesNotMatch(cause(), /it needs/);
+});
+
+test('a store that has left a dead node is not said to refuse connections once it answers again', async (t) => {
+  const { notified, report } = await start(t);
+  await setNode(notified, 'a', 'DOWN');
+  await notified.store.update((tx) => {
+    tx.create('TASK', {
+      serviceId: 'db',
+      slot: 1,
+      nodeId: 'a',
+      desiredState: 'SHUTDOWN',
+      status: { state: 'RUNNING' },
+    });
+    tx.put('TASK', { ...tx.get('TASK', 'web'), id: 'web', status: { state: 'RUNNING', error: 'unhealthy' } });
+  });
+  const entry = (): OpenProblem => notified.problems().find(({ object }) => object === 'web') ?? assert.fail();
+  await report(30, [{ ...callOf('web'), refused: 5 }]);
+  assert.match(entry().cause, /refuses connections/);
+  await report(10, [callOf('web')]);
+  assert.match(entry().cause, /it needs db, which failed until a moment ago/);
+  assert.equal(entry().causedBy, 'node-down/a');
 });
 
 test('a stopped service is the one incident of the clients that fail without it', async (t) => {

@@ -2,7 +2,7 @@
 import type { FlowPeer } from '../../../proto/gen/tallship/v1/FlowPeer.ts';
 import { writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { hasBadDisk } from '../../../proto/model/health/conditions.ts';
-import { isJob, type Node, type Service, type Task } from '../../../proto/model/index.ts';
+import { isFinal, isJob, isWanted, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -70,7 +70,8 @@ export function explain(
 ): Explanation | undefined {
   const serving = view.tasksOfService(service.id).filter(isServing);
   if (serving.length === 0) return explainOutage(view, service);
-  const failed = connections.find(({ streak }) => streak.isFailing({ nowMs, isOpen: true }))?.failed;
+  const troubled = connections.filter(({ streak }) => streak.isFailing({ nowMs, isOpen: true }));
+  const failed = troubled.find(({ streak }) => !streak.hasRecovered)?.failed;
   if (failed !== undefined) {
     const outcome = failed.refused > 0 ? 'refuses connections' : 'does not answer';
     const needs = [need('node', failed.destination.nodeId), need('tasks', service.id)];
@@ -84,12 +85,21 @@ export function explain(
     if (node?.description.diskPressure)
       return { finding: `whose node ${nameOf(node)} is low on disk space`, needs: [need('disk', node.id)] };
   }
-  if (frozen === undefined) return undefined;
+  if (frozen === undefined) return troubled.length > 0 ? explainRecovery(view, service) : undefined;
   const replica = replicaOf(frozen, view.get('NODE', frozen.nodeId));
   const restart = tsctl('service', 'update', '--force', service.spec.name);
   return {
     finding: `whose replica ${replica} is frozen: it gets connections, but uses no CPU time; if it stays so, replace it with \`${restart}\``,
     needs: [need('tasks', service.id)],
+  };
+}
+
+/** A client's entry outlasts the outage of its dependency, and stays under the node that the dependency has had to leave. */
+function explainRecovery(view: View, { id }: Service): Explanation {
+  const left = view.tasksOfService(id).filter((task) => !isWanted(task) && !isFinal(task.status.state));
+  return {
+    finding: 'which failed until a moment ago, and answers again',
+    needs: [...left.map(({ nodeId }) => need('node', nodeId)), need('tasks', id)],
   };
 }
 
