@@ -1,4 +1,5 @@
 export { durationText, timeText } from './check.ts';
+export { configuredServices } from './checks/dependencies.ts';
 export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export type { Finding } from './incidents.ts';

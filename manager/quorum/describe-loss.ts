@@ -5,8 +5,9 @@ import { quorumAdvice, quorumLostKind } from '../../proto/model/health/quorum.ts
 import { commandOf } from '../../proto/model/health/remedy.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { isGlobal, isJob, type Service, type Task } from '../../proto/model/index.ts';
+import { hostsOf } from '../../proto/model/routes/routes.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
-import { durationText } from '../health/index.ts';
+import { configuredServices, durationText } from '../health/index.ts';
 import type { View } from '../store/index.ts';
 import type { QuorumLoss } from './quorum-monitor.ts';
 
@@ -125,6 +126,11 @@ function effectsOf(
   const hit = rows.filter(({ lost }) => lost > 0).toSorted((a, b) => b.lost / b.all - a.lost / a.all);
   const fenced = rows.filter(({ isFenced }) => isFenced);
   const stranded = services.filter((one) => !tasksByService.has(one.id) && needsLostData(view, one, lostIds));
+  const downIds = new Set([...hit.filter(({ lost, all }) => lost === all), ...stranded, ...fenced].map(({ id }) => id));
+  const domains = services
+    .filter((one) => hostsOf(one).length > 0 && one.stopped !== true)
+    .filter((one) => [one, ...configuredServices(view, one)].some(({ id }) => downIds.has(id)))
+    .flatMap((one) => hostsOf(one));
   const counts = hit.map(({ name, lost, all }) => `${name} (${lost} of ${all})`);
   return {
     serviceIds: [...new Set([...hit, ...stranded, ...fenced].map(({ id }) => id))],
@@ -133,7 +139,10 @@ function effectsOf(
       stranded.length > 0
         ? `Already down, with data on those hosts: ${listText(stranded.map(({ spec }) => spec.name))}`
         : '',
-      fenced.length > 0 ? `Stopped because they are fenced: ${listText(fenced.map(({ name }) => name))}` : '',
+      fenced.length > 0
+        ? `Stopped once their lease expires, because they are fenced: ${listText(fenced.map(({ name }) => name))}`
+        : '',
+      domains.length > 0 ? `Probably down as a result: ${listText([...new Set(domains)])}` : '',
     ],
   };
 }

@@ -167,6 +167,20 @@ test('the entry names a service that was already waiting for its data on a lost 
   assert.ok(serviceIds.includes('crm_db'));
 });
 
+test('the entry names the domains of a service that needs a fenced one, and no others', async () => {
+  const store = await createStore();
+  await store.update((tx) => {
+    for (const [name, env] of Object.entries({ store: ['DB=shop_db'], help: [] })) {
+      const labels = { [stackLabel]: 'shop', 'tallship.domain': `${name}.test`, 'tallship.domain.port': '80' };
+      tx.create('SERVICE', { id: name, spec: { name: `shop_${name}`, labels, task: { container: { env } } } });
+    }
+  });
+  const context = { ownNodeId: 'h1', nowMs: 100_000, reports: [], stack: '', isVisible: () => true };
+  const loss = { sinceMs: 10_000, voterIds: ids, silentIds: ['h2', 'h3'] };
+  const { cause = '' } = describeLoss(store.view(), loss, context).problems?.[0] ?? assert.fail();
+  assert.match(cause, /Probably down as a result: store.test\. /);
+});
+
 test('the entry names only the services that the caller asks for and may see', async () => {
   for (const given of [
     { stack: 'shop' },
@@ -235,5 +249,6 @@ for (const [name, [own, peers, told]] of Object.entries(outages)) {
       told ? ['started', 'ended'] : [],
     );
     for (const { title, cause } of queue) assert.match(`${title}: ${cause}`, told ?? assert.fail());
+    if (told) assert.match(queue.at(-1)?.cause ?? '', /services may still be recovering$/);
   });
 }

@@ -63,6 +63,7 @@ function findOutage(
   const cause = `from ${timeText(atMs)} to ${timeText(endMs)}, ${who}; in that time, the cluster repaired nothing and sent no alerts`;
   const title = `the managers had no quorum for ${durationText(durationMs)}`;
   const description = { object: 'cluster', title, cause, remedy: suggest('status'), isCritical: true };
-  const verdict = { state: 'failing', description, occurrence: { id: String(atMs), atMs, end: cause } } as const;
+  const end = `${cause}; the managers have a leader again, but services may still be recovering`;
+  const verdict = { state: 'failing', description, occurrence: { id: String(atMs), atMs, end } } as const;
   return { id: `${quorumLostKind}/cluster`, kind: quorumLostKind, verdict, sinceMs: atMs };
 }
