@@ -166,10 +166,10 @@ export const judgeFailedRuns = ofScheduledJob((job, view) => {
   const failure = failures.find(({ untilMs }) => untilMs === undefined) ?? failures[0];
   if (failure === undefined) return { state: 'ok', cause: 'its runs succeed again' };
   const { task, untilMs } = failure;
-  const runs = runsOf(job.tasks);
-  const later = runs.find(({ state, startMs }) => state === 'active' && startMs > task.createdAtMs);
-  const hungAtMs = later === undefined ? Infinity : hungTime(job.schedule, later.startMs, usualMsOf(runs));
-  // The job's present fault is then the run that hangs, which `job-late` reports.
+  const later = job.tasks.find((one) => isActive(one) && one.createdAtMs > task.createdAtMs);
+  const hungAtMs =
+    later === undefined ? Infinity : hungTime(job.schedule, later.createdAtMs, usualMsOf(runsOf(job.tasks)));
+  // The job's present fault is then the attempt that hangs, which `job-late` reports.
   if (job.nowMs >= hungAtMs) return covered;
   const { id, spec, waits } = job.service;
   const run = suggest('service run', spec.name);

@@ -176,7 +176,8 @@ test('a service that fails without its database points to the database', async (
     serviceName === 'web' && status.state === 'RUNNING' && !tasksOf('db').some(isServing) ? 'FAILED' : 'RUNNING';
   await type('stack stop -p s db');
   await exit('web', 0, 1);
-  await notified.expectListed(40_000, ['crash-loop web']);
+  await notified.expectListed(40_000, ['crash-loop web', 'service-stopped db']);
+  assert.equal(entry('crash-loop').causedBy, entry('service-stopped').id);
   assert.match(entry('crash-loop').cause, /it needs db, which is stopped$/);
   await type(entry('crash-loop').command);
   await notified.expectListed(120_000, []);
