@@ -4,7 +4,7 @@ import type { Service } from '../objects.ts';
 
 /** The setting of a new cluster. It brings one report from each proxy, and overlaps the default monitor period. */
 export const releaseWatchMsDefault = 5000;
-/** The setting of a cluster from an earlier release, and the least for a deploy with `--rollback-on-failure`. */
+/** The setting of a cluster from an earlier release, and the least for a deploy with `--rollback-on-failure` and for a retry. */
 export const thoroughWatchMs = 60_000;
 /** The limit while the requests raise a doubt, which is also the highest setting. */
 export const doubtMsMax = 180_000;
@@ -12,7 +12,12 @@ export const doubtMsMax = 180_000;
 /** How long an update may wait while its requests raise no doubt. With 0, they are not judged at all. */
 export function releaseWatchMsOf(cluster: ClusterSpec | undefined, rollsBackOnFailure = false): number {
   const watchMs = cluster?.releaseWatchMs ?? thoroughWatchMs;
-  return rollsBackOnFailure && watchMs > 0 ? Math.max(watchMs, thoroughWatchMs) : watchMs;
+  return rollsBackOnFailure ? thorough(watchMs) : watchMs;
+}
+
+/** Extends a brief watch. One that is turned off stays off. */
+export function thorough(watchMs: number): number {
+  return watchMs > 0 ? Math.max(watchMs, thoroughWatchMs) : 0;
 }
 
 /** Whether a service's update waits only for more requests. The timeout of whoever waits for that update starts anew afterwards. */
