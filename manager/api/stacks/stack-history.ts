@@ -10,6 +10,7 @@ import { isInCrashLoop } from '../../../proto/model/services/crash-loop.ts';
 import { crashesSinceRelease } from '../../../proto/model/services/release-crashes.ts';
 import { passwordSecretsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { isEqual, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackLabel, stackOf, withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -59,7 +60,7 @@ export function listRevisions(
     const namesOf = (kind: 'secrets' | 'configs'): string[] =>
       services.flatMap(({ task }) => task.container[kind].map(({ source }) => source));
     const passwords = services.flatMap(({ labels }) => passwordSecretsOf(labels));
-    const current = matches(record, live);
+    const current = matches(record, live) || matches(asScaled(record), live);
     return {
       ...record.summary,
       ...(current && disproof(view, record, running)),
@@ -343,6 +344,11 @@ function liveSpecs(view: View, stack: string, ownSpecs: readonly ServiceSpec[] =
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {
   return a.name < b.name ? -1 : 1;
+}
+
+/** A revision with the replica counts that a rollback restores. */
+function asScaled(record: Revision): Revision {
+  return { ...record, services: record.services.map((spec) => restoredSpec(spec, record, undefined)) };
 }
 
 /** Whether a revision has the current service specs. Registry credentials are ignored, so that renewing them creates no revision. */
