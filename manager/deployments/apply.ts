@@ -38,7 +38,7 @@ import { changesOfStep, completeStep, exitedTasks, isRunningCheck, rollbackSteps
 import { namesIn, storedStack } from './stored-stack.ts';
 import { ended, recovering, rollingBack, withFailure, withWayBack, type Ending } from './transitions.ts';
 import {
-  isBackAt,
+  hasUndoneItself,
   lastWorkingOf,
   needsCheckpoint,
   revisionAfterRollback,
@@ -453,11 +453,11 @@ export class DeploymentUpdate {
     const rollsBack = options.rollbackOnFailure && !hasReplacedData;
     const upgraded = working === undefined || rollsBack || hasReplacedData ? [] : upgradedDatabases(view, working);
     this.#warn(upgraded.map(describeRollbackHazard));
-    const isPlain =
-      working !== undefined &&
-      upgraded.length === 0 &&
-      !hasReplacedData &&
-      !isBackAt(this.#tx, this.#deployment, working);
+    // The view lacks the rollbacks of this transaction, but a deploy directly after a revision has started from its specs.
+    const isBackAt = (one: Revision): boolean =>
+      hasUndoneItself(this.#tx, this.#deployment) &&
+      (this.#deployment.status.revision === one.summary.revision + 1 || this.#writer.isCurrent(view, one));
+    const isPlain = working !== undefined && upgraded.length === 0 && !hasReplacedData && !isBackAt(working);
     if (isPlain) this.#setStatus(withWayBack(this.#deployment, { revision: working.summary.revision }));
     if (options.rollbackOnFailure && hasReplacedData)
       this.#warn([`stack ${status.stack} is not rolled back, because that would discard the writes to its new data`]);

@@ -95,19 +95,15 @@ export function upgradedDatabases(view: View, working: Revision): string[] {
   });
 }
 
-/**
- * Whether the stack is already back at the `working` revision: the deploy came directly after it, and changed only services that have
- * rolled themselves back.
- */
-export function isBackAt(source: Pick<View, 'get'>, { status, services }: Deployment, working: Revision): boolean {
+/** Whether a deploy has changed only services that have rolled themselves back. */
+export function hasUndoneItself(source: Pick<View, 'get'>, { status, services }: Deployment): boolean {
   const isUndone = ({ kind, name }: DeploymentStatus['changes'][number]): boolean => {
     const expected = kind === 'service' ? services.find((one) => one.name === name) : undefined;
     if (expected === undefined) return false;
     const service = source.get('SERVICE', expected.id);
     return service !== undefined && isRolledBack(service, expected.specVersion);
   };
-  const { revision, changes } = status;
-  return revision === working.summary.revision + 1 && changes.length > 0 && changes.every(isUndone);
+  return status.changes.length > 0 && status.changes.every(isUndone);
 }
 
 export function lastWorkingOf(history: readonly Revision[]): Revision | undefined {

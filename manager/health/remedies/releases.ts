@@ -110,11 +110,25 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   if (deferred) return [{ remedy: inspect, ...deferred }, ...(retry ? [retry] : [])];
   // An entry shows only the first remedy, and a retry fails again until the cause is repaired.
   if (retry) return [{ remedy: inspect, hint: `to ${retry.purpose}, run \`${commandOf(plain)}\`` }, retry];
-  if (target === undefined) return [];
+  if (target === undefined) return withoutWorkingRevision(view, deployment);
   const hazard = dataChanger(view, deployment, target);
-  return hazard === undefined
-    ? [{ remedy: plain, purpose: 'roll back' }]
-    : [{ remedy: inspect, hint: describeRollbackHazard(hazard.spec.name) }, ...risky];
+  if (hazard === undefined) return [{ remedy: plain, purpose: 'roll back' }];
+  const hint = `${describeRollbackHazard(hazard.spec.name)}; if it can, run \`${commandOf(plain)}\``;
+  return [{ remedy: inspect, hint }, ...risky];
+}
+
+/** No revision of the stack has worked as a whole, but the previous release of a service whose update is paused may have served visitors. */
+function withoutWorkingRevision(view: View, deployment: Deployment): Advice[] {
+  const history = view.lookup('REVISION', 'stack', deployment.status.stack);
+  const before = history.at(-2);
+  if (before === undefined || lastWorking(history.map(({ summary }) => summary)) !== undefined) return [];
+  if (deployment.hasReplacedData === true || dataChanger(view, deployment, before) !== undefined) return [];
+  return deployment.blamedServices.flatMap((name) => {
+    const service = view.byName('SERVICE', name);
+    if (service?.update.state !== 'UPDATE_PAUSED' || !service.baseline?.workingRoutes.length) return [];
+    const remedy = ofUpdate(view, service)[0]?.remedy;
+    return remedy?.kind === 'service rollback' ? { remedy, purpose: `roll back ${name}` } : [];
+  });
 }
 
 /** For a deploy that has been rolled back. `hasLog` says whether only the failed version's log says why it failed. */
