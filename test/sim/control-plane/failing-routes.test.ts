@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { ProxyFeed } from '../../../manager/dispatcher/routes/proxy-feed.ts';
+import { nextStepsOf } from '../../../manager/health/index.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { setMaintenance, ingressOverview } from '../../../manager/routes/index.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
@@ -116,6 +117,18 @@ test('a wrong port fails the deploy and its repetition, and no rollback chooses 
   assert.deepEqual([back.state, back.rollback?.revision], ['DEPLOYMENT_SUCCEEDED', 1]);
   const forced = await stack.ended(await stack.submit({ rollbackTo: 2 }));
   assert.equal(forced.rollback?.error?.message, `web: shop.test is down: ${refused}`);
+});
+
+test('the alert and the last lines of a deploy with a wrong port name the right one', async (t) => {
+  const { stack, cluster } = await start(t);
+  const notified = await Notified.start(t, cluster.store, cluster.clock);
+  await stack.deploy(site('v1', { 'tallship.domain.port': '8080' }));
+  await cluster.clock.advance(5000);
+  assert.match(notified.last.cause, /its tasks listen on port 80,/);
+  assert.equal(notified.last.command, 'tsctl stack rollback s 1');
+  const view = cluster.store.view();
+  const lines = nextStepsOf(view.get('DEPLOYMENT', 's/2') ?? assert.fail(), { view, probes: notified.probes });
+  assert.match(lines.join(), /its tasks listen on port 80,/);
 });
 
 test('a second broken release fails like the first, also after a restart', async (t) => {
