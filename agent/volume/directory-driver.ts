@@ -46,6 +46,8 @@ export const directoryDriver: StorageDriver = {
   measure,
   spaceOf,
   create(directory, mode) {
+    // Look first, because `mkdir` waits for a frozen file system even if the directory exists, and would block the event loop.
+    if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true) return;
     if (fs.mkdirSync(directory, { recursive: true, mode }) !== undefined) fs.chmodSync(directory, mode);
   },
   remove,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -59,6 +60,20 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     await node.volumes.remove('data');
     await clock.advance(61_000);
     await until(() => !existsSync(file));
+  });
+
+  test('a frozen pool does not block the agent where it only needs an existing directory', { skip }, async (t) => {
+    const host = makeHost(t);
+    const pool = join(host.path, 'volumes/.pool');
+    const node = await host.start();
+    await node.create();
+    execFileSync('fsfreeze', ['--freeze', pool]);
+    // Only another process can release a blocked event loop. Its exit code says whether it had to.
+    const rescue = spawn('sh', ['-c', 'timeout 10 cat; code=$?; fsfreeze --unfreeze "$0"; exit $code', pool]);
+    const exited = once(rescue, 'exit');
+    node.volumes.driver.create(join(pool, 'snapshots'), 0o700);
+    rescue.stdin.end();
+    assert.deepEqual(await exited, [0, null]);
   });
 
   test(
