@@ -174,7 +174,7 @@ test('lost writes are listed from the failover until their diverged volume is de
   await cluster.wait(10);
   await cluster.promote({ isConfirmed: true });
   await cluster.wait(20);
-  assert.match(entry('lost-writes').wait ?? '', /when node1 is back/);
+  assert.match(entry('lost-writes').wait ?? '', /when node1 works again/);
   await cluster.power(1, 'on');
   await notified.elect();
   const name = cluster.record().lastFailover?.divergedVolume;
