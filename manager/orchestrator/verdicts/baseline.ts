@@ -29,11 +29,7 @@ export function requestsOfPrevious(
 ): Requests {
   const buckets = history.buckets(id);
   const versions = previousSpec && versionsOf(previousSpec.task, tasks);
-  const periods = Map.groupBy(buckets, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
-  const requests = sumWhileAlike(
-    agesMs.map((_, at) => countOfRelease(periods.get(at) ?? [], versions)),
-    Object.values(measures),
-  );
+  const requests = latestRequests(buckets, versions, nowMs);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
   // Open requests are not counted by release, so those from before the last update are left out.
   const alone = history.reports(id, Math.max(nowMs - presentMs, update.completedAtMs));
@@ -43,6 +39,19 @@ export function requestsOfPrevious(
     openRequests: Math.max(history.openRequests(id), ...alone.map(({ open }) => open)),
     latencies: buckets.reduce<number[]>((sum, { latencies }) => addLatencies(sum, latencies), []),
   };
+}
+
+/** The requests to a release, as far back as they show no change. */
+export function latestRequests(
+  buckets: readonly Bucket[],
+  versions: ReadonlySet<number> | undefined,
+  nowMs: number,
+): RequestCounts {
+  const periods = Map.groupBy(buckets, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
+  return sumWhileAlike(
+    agesMs.map((_, at) => countOfRelease(periods.get(at) ?? [], versions)),
+    Object.values(measures),
+  );
 }
 
 /** The values of `specVersion` under which a release has run. A rollback, for example, gives it another. */

@@ -4,7 +4,7 @@ import { optionsOf, type Service, type Task } from '../../../proto/model/index.t
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
-import { thorough, thoroughWatchMs } from '../../../proto/model/services/release-watch.ts';
+import { thoroughWatchMs } from '../../../proto/model/services/release-watch.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   awaitsVerdict,
@@ -108,12 +108,8 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
       ? 0
       : task.status.goodSinceMs +
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
-  const { watchMs: usualMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
+  const { watchMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
   const tasks = slots.flatMap((slot) => slot.tasks);
-  // Only this update's requests are counted, so a release that an earlier update did not accept must not pass for lack of them.
-  const wasTried = (task: Task): boolean =>
-    !isDirty(task) && task.createdAtMs < startedAtMs && task.specVersion >= (service.baseline?.specVersion ?? Infinity);
-  const watchMs = tasks.some(wasTried) ? thorough(usualMs) : usualMs;
   const watched = { service, update, tasks, isDirty, startEndOf, watchMs, nowMs };
   const watch: Watch =
     service.baseline === undefined || requests === undefined || watchMs === 0

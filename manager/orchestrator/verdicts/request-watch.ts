@@ -3,12 +3,14 @@ import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBase
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { countVisits, lenientAlarms, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { raisesDoubt } from '../../../proto/model/health/verdict.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { doubtMsMax } from '../../../proto/model/services/release-watch.ts';
+import { doubtMsMax, thorough } from '../../../proto/model/services/release-watch.ts';
 import { countOfTasks, type Report, type RequestHistory } from '../../routes/index.ts';
 import type { IsDirty } from '../dirty.ts';
 import { isGood } from '../slot.ts';
+import { latestRequests, versionsOf } from './baseline.ts';
 import { compare, usualVisitsPerMs, type Period, type Standard } from './comparison.ts';
 import { adviseOnLogs, warningsOf } from './warnings.ts';
 
@@ -53,7 +55,9 @@ interface Finding {
 const recentMs = 30_000;
 
 export function watchRequests(context: WatchContext): Watch {
-  const { service, baseline, update, requests, watchMs, nowMs } = context;
+  const { service, baseline, update, requests, nowMs } = context;
+  const isRetry = wasTried(context);
+  const watchMs = isRetry ? thorough(context.watchMs) : context.watchMs;
   const reports = requests.reports(service.id, update.startedAtMs);
   const sinceMs = countedSinceMs(context);
   const periods = periodsOf(reports, (sinceMs + nowMs) / 2, context);
@@ -74,6 +78,8 @@ export function watchRequests(context: WatchContext): Watch {
     const reason = doubt && { doubt: `watching the requests, because more of them ${doubt.measure.symptom}` };
     return { state: 'waiting', untilMs, ...reason };
   }
+  const standing = isRetry ? standingFailure(findings, periods.whole, standard, context) : undefined;
+  if (standing !== undefined) return { state: 'failed', cause: causeOf(standing, context) };
   const text = doubt?.describe();
   return { state: 'accepted', doubt: text, warnings: warningsOf({ ...context, ...periods, reports, doubt: text }) };
 }
@@ -89,6 +95,34 @@ function findingOf(measure: Measure, periods: Periods, standard: Standard, lowes
   if (verdict === 'pass' || compare(measure, late, standard).verdict === 'pass')
     return { measure, describe, state: 'passed' };
   return { measure, describe, state: isDoubtful ? 'doubtful' : 'open' };
+}
+
+/** Whether the release has tasks from an earlier update, which did not accept it. */
+function wasTried({ baseline, update, tasks, isDirty }: WatchContext): boolean {
+  return tasks.some(
+    (task) => !isDirty(task) && task.createdAtMs < update.startedAtMs && task.specVersion >= baseline.specVersion,
+  );
+}
+
+/** A failure that the release's earlier requests prove. It stands unless those of this try, which are in `fresh`, have gone better. */
+function standingFailure(
+  findings: readonly Finding[],
+  fresh: Period,
+  standard: Standard,
+  { service: { id, spec, previousSpec }, tasks, requests, nowMs }: WatchContext,
+): Finding | undefined {
+  const of = ({ task }: Service['spec']): Period['next'] =>
+    latestRequests(requests.buckets(id), versionsOf(task, tasks), nowMs);
+  const known = { next: of(spec), ...(previousSpec && { old: of(previousSpec) }) };
+  for (const { measure } of findings.filter(({ state }) => state !== 'passed')) {
+    const { verdict, describe } = compare(measure, known, standard);
+    const now = measure.count(fresh.next);
+    if (verdict !== 'fail' || (now.requests > 0 && raisesDoubt(measure.count(known.next), now, measure.worseBy)))
+      continue;
+    const advice = 'this counts the earlier try too; if the cause is gone, deploy again while the site has visitors';
+    return { measure, state: 'failed', describe: () => `${describe()}; ${advice}` };
+  }
+  return undefined;
 }
 
 function causeOf({ measure, describe }: Finding, { service, update }: WatchContext): string {

@@ -42,6 +42,15 @@ test('a rejected release that is deployed again replaces no further task', async
   assert.match(await running(cluster), /\bv1\b/);
 });
 
+test('a rejected release does not pass for lack of visitors', async (t) => {
+  const cluster = await start(t);
+  await fail(cluster, bad);
+  cluster.visited.clear();
+  await cluster.wait(60_000);
+  assert.match(await fail(cluster, bad), /failed on the new version.*this counts the earlier try too/);
+  assert.match(await running(cluster), /\bv1\b/);
+});
+
 test('a rejected release passes once its cause is gone', async (t) => {
   const cluster = await start(t);
   await fail(cluster, bad);
