@@ -158,9 +158,13 @@ export class NamespaceReconciler {
     return this.#queue.run(() => readNamespace(this.#sockets, this.#options.scope));
   }
 
+  /**
+   * Stops reconciling, and closes the socket after the work that is already queued. An overlay can be removed as soon as the last record
+   * of an endpoint is gone, while the removal of that endpoint's port still waits in the queue.
+   */
   stop(): void {
     void this.#reconciler.stop();
-    this.#sockets.netlink.close();
+    void this.#queue.run(() => this.#sockets.netlink.close());
   }
 
   /**
@@ -227,7 +231,7 @@ export class NamespaceReconciler {
         return true;
       }
       if (this.#hasDrifted(desired, observed)) repairCounts[this.path === '' ? 'host' : 'overlay']++;
-      errors = await this.#apply(steps, desired);
+      errors = await this.#apply(steps, desired, signal);
     }
     if (errors[0] !== undefined) throw new RejectedSteps(errors[0].message);
     return false;
@@ -252,10 +256,11 @@ export class NamespaceReconciler {
    * Applies the steps and returns their errors. If no step failed and no link was created or removed, the kernel is known to have the
    * desired state and need not be read again.
    */
-  async #apply(steps: readonly Step[], desired: NamespaceState): Promise<readonly Error[]> {
+  async #apply(steps: readonly Step[], desired: NamespaceState, signal: AbortSignal): Promise<readonly Error[]> {
     this.#known = this.#settled = undefined;
     if (steps.some((step) => step.do === 'create link' && step.link.kind === 'vxlan'))
       await this.#context.beforeVxlan();
+    signal.throwIfAborted();
     const errors = await applySteps(this.#sockets, steps);
     const changesLinks = steps.some((step) => step.do === 'create link' || step.do === 'remove link');
     if (errors.length === 0 && !changesLinks) this.#known = desired;
