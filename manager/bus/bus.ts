@@ -9,6 +9,7 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 import type { Batch, Store } from '../store/index.ts';
+import { awaitGreeting } from './greeting.ts';
 import { History } from './history.ts';
 import { LogWriter } from './log-writer.ts';
 import { withDiskNotices } from './log-notices.ts';
@@ -24,6 +25,8 @@ const defaultPorts: BusPorts = { client: 4222, route: 6222, leaf: 4223, history:
  * of nodes, so nodes that join during the pause share one reload.
  */
 const reloadPauseMsPerNode = 5;
+/** How often each server is checked. A check of the server that agents connect to costs a TLS handshake. */
+const checkPeriodMs = { server: 10_000, history: 2000 };
 
 export interface BusOptions {
   readonly store: Store;
@@ -59,13 +62,7 @@ export class Bus {
     const { ports = defaultPorts } = options;
     const files = { ...options.files, rootFile: join(options.directory, 'roots.pem') };
     this.#plan = { ...options, files, ports, password: randomBytes(16).toString('hex') };
-    this.#history = new History({
-      ...this.#plan,
-      port: ports.history,
-      restartServer: () => this.#servers.at(-1)?.restart(),
-      clock,
-      log,
-    });
+    this.#history = new History({ ...this.#plan, port: ports.history, clock, log });
     this.#writer = new LogWriter(this.#history, (id) => store.view().get('TASK', id) !== undefined);
     this.telemetry = new Telemetry(this.#history, options);
     let isDue = true;
@@ -161,7 +158,24 @@ export class Bus {
   #start(files: { readonly server: string; readonly history: string }): void {
     const { clock, log } = this.#options;
     this.#writeRoots();
-    this.#servers = [files.server, files.history].map((configFile) => new ServerProcess({ configFile, clock, log }));
+    const { ports, listenHost } = this.#plan;
+    const checks = {
+      server: () => awaitGreeting(localAddressOf(listenHost), ports.client, this.#plan.files),
+      history: async () => {
+        await awaitGreeting('127.0.0.1', ports.history);
+        await this.#history.check();
+      },
+    };
+    this.#servers = (['server', 'history'] as const).map(
+      (name) =>
+        new ServerProcess({
+          configFile: files[name],
+          check: checks[name],
+          checkPeriodMs: checkPeriodMs[name],
+          clock,
+          log,
+        }),
+    );
   }
 
   /** Writes the copy of the cluster's roots that the NATS server trusts; see `trustAnchorsOf`. */
@@ -189,6 +203,12 @@ function concernsServers(batch: Batch): boolean {
         object.spec.role !== previous?.spec.role ||
         object.manager?.address !== previous?.manager?.address),
   );
+}
+
+/** The address at which this host reaches a server that listens on `listenHost`. A NATS wildcard address of either family includes IPv4. */
+function localAddressOf(listenHost: string): string {
+  const host = listenHost.replace(/^\[(.*)\]$/, '$1');
+  return ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host;
 }
 
 /** Replaces a configuration file atomically. Only the owner may read the file, because it contains the NATS servers' password. */

@@ -22,7 +22,6 @@ export interface HistoryOptions {
   readonly directory: string;
   readonly port: number;
   readonly password: string;
-  readonly restartServer: () => void;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -39,8 +38,7 @@ const readerPauseMsMax = 3600_000;
 const openTimeoutMs = 5000;
 /** The backoff for reading a published message back to confirm that it was stored: twelve reads over about four seconds. */
 const readBack = { firstMs: 1, maxMs: 2048, attempts: 12 };
-const checkPeriodMs = 2000;
-const failedChecksMax = 3;
+const retryMs = 2000;
 /**
  * The free disk space required to store logs. With less, logs stay on their nodes, because a failed write would also make the stored logs
  * unreadable.
@@ -67,7 +65,6 @@ export class History {
   /** The JetStream management client. It is set only while the server is connected and its streams exist. */
   #manager: JetStreamManager | undefined;
   #connected = new AbortController();
-  #failedChecks = 0;
   /** The streams whose latest message the server has not stored, although it kept answering. */
   readonly #refusingStreams = new Set<StreamName>();
   #closed = false;
@@ -75,10 +72,9 @@ export class History {
   constructor(options: HistoryOptions) {
     this.#options = options;
     this.#reconciler = new Reconciler({
-      reconcile: () => this.#check(),
+      reconcile: () => this.#reconcile(),
       clock: options.clock,
-      periodMs: checkPeriodMs,
-      backoff: { firstMs: checkPeriodMs, maxMs: checkPeriodMs },
+      backoff: { firstMs: retryMs, maxMs: retryMs },
       onError: (error) => options.log.warn({ err: error }, 'log and event history is unavailable'),
     });
     this.#open().catch((error: unknown) => {
@@ -123,6 +119,18 @@ export class History {
     } catch (error) {
       if (error instanceof NatsError && error.api_error?.err_code === noMessageFound) return undefined;
       throw unavailable(error);
+    }
+  }
+
+  /**
+   * Throws if JetStream does not work although the disk has space. Only a restart recovers from a write that has found the disk full: older
+   * servers then disable JetStream, and newer ones refuse further writes to that stream.
+   */
+  async check(): Promise<void> {
+    try {
+      await this.#reconciler.run();
+    } catch (error) {
+      if (await this.hasSpace()) throw error;
     }
   }
 
@@ -227,7 +235,6 @@ export class History {
         this.#connected.abort();
       } else if (type === Events.Reconnect) {
         this.#connected = new AbortController();
-        this.#failedChecks = 0;
         this.#refusingStreams.clear();
         this.epoch = newId();
         this.#reconciler.markDirty();
@@ -235,23 +242,13 @@ export class History {
     }
   }
 
-  /**
-   * Checks that JetStream works, and restarts the server after repeated failures once the disk has space. Only a restart recovers from a
-   * write that has found the disk full: older servers then disable JetStream, and newer ones refuse further writes to that stream.
-   */
-  async #check(): Promise<void> {
+  /** Creates the streams if they are missing, and throws unless JetStream answers and stores messages. */
+  async #reconcile(): Promise<void> {
     if (this.#connection === undefined || this.#connected.signal.aborted) return;
-    try {
-      if (this.#manager === undefined) this.#manager = await this.#createStreams(this.#connection);
-      else await this.#manager.getAccountInfo();
-      if (this.#refusingStreams.size > 0)
-        throw new AppError('unavailable', `nats-server stores nothing in ${[...this.#refusingStreams].join(', ')}`);
-      this.#failedChecks = 0;
-    } catch (error) {
-      this.#failedChecks += 1;
-      if (this.#failedChecks >= failedChecksMax && (await this.hasSpace())) this.#options.restartServer();
-      throw error;
-    }
+    if (this.#manager === undefined) this.#manager = await this.#createStreams(this.#connection);
+    else await this.#manager.getAccountInfo();
+    if (this.#refusingStreams.size > 0)
+      throw new AppError('unavailable', `nats-server stores nothing in ${[...this.#refusingStreams].join(', ')}`);
   }
 
   /**

@@ -1,9 +1,13 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { Backoff, type Clock, type Log } from '../../proto/base/index.ts';
+import { Backoff, Reconciler, type Clock, type Log } from '../../proto/base/index.ts';
 
 export interface ServerProcessOptions {
   readonly configFile: string;
+  /** Rejects if the server needs a restart, for example because it does not answer. It must have a timeout of its own. */
+  readonly check: () => Promise<void>;
+  /** The pause after a check that has passed. */
+  readonly checkPeriodMs: number;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -13,11 +17,15 @@ const healthyMs = 10_000;
 const stopGraceMs = 3000;
 /** How long after its start nats-server is assumed to have installed its signal handlers. */
 const settleMs = 5000;
+const recheckMs = 2000;
+const failedChecksMax = 3;
 
-/** Keeps one nats-server running until it is stopped. It is restarted after any failure. */
+/** Keeps one nats-server running until it is stopped. It is restarted when it exits, and when it fails several checks in a row. */
 export class ServerProcess {
   readonly #options: ServerProcessOptions;
   readonly #backoff = new Backoff({ firstMs: 200, maxMs: 10_000 });
+  readonly #checks: Reconciler;
+  #failedChecks = 0;
   #child: ChildProcess | undefined;
   #cancelRestart: () => void = () => undefined;
   #cancelReload: () => void = () => undefined;
@@ -26,7 +34,17 @@ export class ServerProcess {
 
   constructor(options: ServerProcessOptions) {
     this.#options = options;
+    const { clock, log, configFile } = options;
+    this.#checks = new Reconciler({
+      reconcile: () => this.#check(),
+      clock,
+      periodMs: options.checkPeriodMs,
+      backoff: { firstMs: recheckMs, maxMs: recheckMs },
+      onError: (error) =>
+        log.warn({ err: error, configFile }, 'nats-server fails its check; restarting it if that lasts'),
+    });
     this.#launch();
+    this.#checks.markDirty();
   }
 
   /** Makes the server reread its configuration and certificates. Connections stay open. */
@@ -52,6 +70,8 @@ export class ServerProcess {
 
   async stop(): Promise<void> {
     this.#stopped = true;
+    // Do not wait for the checks to stop, because one may be blocked on the server.
+    void this.#checks.stop();
     this.#cancelRestart();
     this.#cancelReload();
     // With `#stopped` set, `restart` only terminates the server and does not launch it again.
@@ -59,10 +79,26 @@ export class ServerProcess {
     if (this.#child !== undefined) await once(this.#child, 'exit');
   }
 
+  async #check(): Promise<void> {
+    const child = this.#child;
+    if (child === undefined) return;
+    try {
+      await this.#options.check();
+      this.#failedChecks = 0;
+    } catch (error) {
+      // A check that began before a restart says nothing about the new process.
+      if (this.#child !== child) return;
+      this.#failedChecks += 1;
+      if (this.#failedChecks >= failedChecksMax) this.restart();
+      throw error;
+    }
+  }
+
   #launch(): void {
     const { configFile, clock, log } = this.#options;
     const startedMs = clock.now();
     this.#startedMs = startedMs;
+    this.#failedChecks = 0;
     // `setpriv --pdeathsig` ends the server with this process, so that the next tsmanager finds its ports free. `nohup` keeps a reload's
     // SIGHUP from killing the server while it starts.
     const command = ['--pdeathsig', 'TERM', 'nohup', 'nats-server', '-c', configFile];

@@ -44,8 +44,14 @@ before(async () => {
   const configFile = join(directory, 'history.conf');
   const plan = { nodeId: 'm1', directory, password: 'secret', ports: { client: 0, route: 0, leaf, history: port } };
   await writeFile(configFile, renderHistory(plan));
-  server = new ServerProcess({ configFile, clock: systemClock, log });
-  history = new History({ ...plan, port, restartServer: () => undefined, clock: systemClock, log });
+  history = new History({ ...plan, port, clock: systemClock, log });
+  server = new ServerProcess({
+    configFile,
+    check: () => history.check(),
+    checkPeriodMs: 2000,
+    clock: systemClock,
+    log,
+  });
   archive = new Archive(history, systemClock, log);
   await drained();
 });

@@ -1,0 +1,41 @@
+import { readFileSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { AppError, serverName } from '../../proto/rpc/index.ts';
+import type { BusFiles } from './server-config.ts';
+
+const silenceMsMax = 5000;
+
+/**
+ * Connects to a nats-server on this host, and rejects if the server does not send its greeting. The kernel accepts connections for a frozen
+ * process, so only silence is a failure. A server that refuses the connection is still starting, which takes long with a large history.
+ * Pass `files` if the port uses TLS.
+ */
+export function awaitGreeting(host: string, port: number, files?: BusFiles): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host, port, timeout: silenceMsMax }).unref();
+    socket.on('error', () => resolve());
+    socket.once('close', () => resolve());
+    socket.once('timeout', () => {
+      reject(new AppError('timeout', `nats-server does not answer on port ${port}`));
+      socket.destroy();
+    });
+    socket.once('data', () => {
+      resolve();
+      if (files === undefined) socket.destroy();
+      else closeAfterHandshake(socket, files);
+    });
+  });
+}
+
+/** Completes the TLS handshake before closing, because the server logs an error for each connection that ends without one. */
+function closeAfterHandshake(socket: Socket, { certificateFile, keyFile, rootFile }: BusFiles): void {
+  try {
+    const [cert, key, ca] = [certificateFile, keyFile, rootFile].map((path) => readFileSync(path));
+    const secure = connectTls({ socket, cert, key, ca, servername: serverName }, () => secure.end());
+    secure.on('error', () => socket.destroy()).resume();
+  } catch {
+    // The server has answered, so unusable certificate files do not fail the check.
+    socket.destroy();
+  }
+}
