@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ import {
 } from '../../proto/rpc/tls/certificates.ts';
 import { decode, encode, serverName } from '../../proto/rpc/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
+import { awaitGreeting } from './greeting.ts';
 import { Bus } from './index.ts';
 import { findFreePorts } from './testing/free-ports.ts';
 import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
@@ -244,6 +246,35 @@ describe('bus', () => {
     await back.promise;
     assert.notEqual(await serverPid(folder), pid);
     await agent.close();
+  });
+
+  it('replaces both servers when they are frozen, and receives statistics again', { timeout: 120_000 }, async () => {
+    const files = ['server.log', 'history.log'];
+    const frozen = await Promise.all(files.map((file) => serverPid(folder, file)));
+    for (const pid of frozen) process.kill(pid, 'SIGSTOP');
+    while (frozen.some((pid) => existsSync(`/proc/${pid}`))) await sleep(200);
+    const agent = await connectAs('w1');
+    const report = { nodeId: 'w1', runId: 'r1', sequence: 1, oldestSequence: 1, endMs: Date.now() };
+    const request = decode('ReadReportsRequest', encode('ReadReportsRequest', {}));
+    const hasArrived = async (): Promise<boolean> => {
+      const batches = await Array.fromAsync(bus.telemetry.stat.read(request, abort.signal)).catch(() => []);
+      return batches.some(({ reports }) => reports.some(({ runId }) => runId === 'r1'));
+    };
+    while (!(await hasArrived())) {
+      agent.publish('ts.stat.w1', encode('NodeReport', report));
+      await sleep(100);
+    }
+    await agent.close();
+  });
+
+  it('checks a healthy server without adding to its log', async () => {
+    const read = (): Promise<string> => readFile(join(folder, 'bus', 'server.log'), 'utf8');
+    const start = (await read()).length;
+    const [certificateFile, keyFile] = [join(folder, 'crt'), join(folder, 'key')];
+    await awaitGreeting('127.0.0.1', port, { certificateFile, keyFile, rootFile: join(folder, 'bus', 'roots.pem') });
+    // The server's timeouts for the handshake and for authentication have passed after this pause.
+    await sleep(3500);
+    assert.doesNotMatch((await read()).slice(start), /cid:/);
   });
 });
 
