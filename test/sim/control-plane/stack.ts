@@ -109,7 +109,8 @@ export class Stack {
 
   async ended(number: number): Promise<DeploymentStatus> {
     await this.until(() => this.status(number).state !== 'DEPLOYMENT_RUNNING');
-    const stored = this.cluster.store.view().get('DEPLOYMENT', `s/${number}`) ?? assert.fail();
+    const stored =
+      this.cluster.store.view().get('DEPLOYMENT', `${this.status(number).stack}/${number}`) ?? assert.fail();
     // Released programs must read the same from the fields that they know.
     assert.deepEqual(
       [legacyKind(stored), legacyPhase(stored.status), legacyOutcome(stored)],
