@@ -53,7 +53,9 @@ it('a floating IP whose hook fails', async () => {
   for (const host of cluster.hosts)
     await shell(host, `mkdir -p /etc/tallship/hooks; printf '#!/bin/sh\\nexit 3\\n' >${hook}; chmod 755 ${hook}`);
   await tryTsctl(cluster, ['ingress', 'ip', 'add', '--hook', 'provider', floatingIp]);
-  await followRemedy(onCall, 'floating-ip-down', 'ingress ip ls', { check: ({ stderr }) => assert.match(stderr, /exited with code 3/) });
+  await followRemedy(onCall, 'floating-ip-down', 'ingress ip ls', {
+    check: ({ stderr }) => assert.match(stderr, /exited with code 3/),
+  });
 });
 
 it('a full conntrack table', () =>
@@ -66,7 +68,11 @@ it('connections that a policy denies', () =>
   followRemedy(onCall, 'connections-failing', 'network flows', { object: 'n_denied', shows: /allow-to/ }));
 
 it('lookups of a service on another network', () =>
-  followRemedy(onCall, 'lookups-failing', 'network trace', { object: 'n_lost', code: 3, check: ({ stderr }) => assert.match(stderr, /hidden/) }));
+  followRemedy(onCall, 'lookups-failing', 'network trace', {
+    object: 'n_lost',
+    code: 3,
+    check: ({ stderr }) => assert.match(stderr, /hidden/),
+  }));
 
 it('a program that never opens its published port', () =>
   followRemedy(onCall, 'port-closed', 'service logs', { object: 'n_closed', shows: /cannot read app.conf/ }));

@@ -55,7 +55,10 @@ describe('a fault', { concurrency: 2 }, () => {
       const { notified, deploy, stored } = await start(t, version);
       await deploy({ image: 'web' }, 0);
       const said = await deploy({ image: 'web', mem_limit: '16m' }, 1);
-      assert.match(said, /out of memory .* raise the memory limit in the Compose file .* run: tsctl stack rollback s 1/);
+      assert.match(
+        said,
+        /out of memory .* raise the memory limit in the Compose file .* run: tsctl stack rollback s 1/,
+      );
       assert.doesNotMatch(said, /service update/);
       const { task, releases, text } = stored();
       assert.doesNotMatch(text, /tsctl|raise/);
