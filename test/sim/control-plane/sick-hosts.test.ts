@@ -155,7 +155,9 @@ test('a sick owner that lacks its data sends no snapshots', async (t) => {
   cluster.agent(1).reportDisk();
   await cluster.wait(1);
   const steps: string[] = [];
-  cluster.sim.replicas.beforeStep = ({ type }, host) => void (host === cluster.agent(1) && steps.push(type));
+  cluster.sim.replicas.beforeStep = ({ type }, host) => {
+    if (host === cluster.agent(1)) steps.push(type);
+  };
   await cluster.changeLeader();
   await cluster.wait(300);
   assert.deepEqual([problemOf(), steps, cluster.pool(2).snapshotsOf('data')], ['missing', [], [['a']]]);
