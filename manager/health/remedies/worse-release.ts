@@ -5,6 +5,7 @@ import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
 import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
+import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dataChanger, lastRelease, mayHaveChangedData, needsCheckpoint } from '../../deployments/index.ts';
@@ -18,10 +19,11 @@ export function ofCompletedUpdate(view: View, service: Service): Advice[] {
   const deploy = deployOf(view, service);
   if (deploy !== undefined) {
     const { deployment, target } = deploy;
-    if (needsCheckpoint(view, deployment, target)) return [toCheckpoint(view, target)];
+    const isLatest = isLatestChange(view, deployment);
+    if (isLatest && needsCheckpoint(view, deployment, target)) return [toCheckpoint(view, target)];
     const hazard = dataChanger(view, deployment, target);
     if (hazard !== undefined) return inspect(describeRollbackHazard(hazard.spec.name));
-    return [{ remedy: suggest('stack rollback', target.stack, String(target.summary.revision)) }];
+    if (isLatest) return [{ remedy: suggest('stack rollback', target.stack, String(target.summary.revision)) }];
   }
   if (previousSpec === undefined || hasSameRuntime(previousSpec.task, spec.task))
     return inspect('a rollback would undo only a later change, so deploy the previous release again');
@@ -29,17 +31,25 @@ export function ofCompletedUpdate(view: View, service: Service): Advice[] {
   return [{ remedy: suggest('service rollback', spec.name) }];
 }
 
-/** The deploy that caused the service's update, and the working revision before it. Undefined if the stack has changed since. */
+/** The deploy that caused the service's update, and the working revision before it. */
 function deployOf(view: View, { spec, update }: Service): { deployment: Deployment; target: Revision } | undefined {
   const stack = stackOf(spec) ?? '';
-  const deployment = lastRelease(view, stack);
-  if (deployment === undefined || update.specVersion <= deployment.startVersion) return undefined;
-  // Each run of a scheduled job has a spec version of its own.
-  const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
-  if (view.lookup('SERVICE', 'stack', stack).some(isChanged)) return undefined;
-  const earlier = view.lookup('REVISION', 'stack', stack).slice(0, -1);
+  const deployment = view
+    .lookup('DEPLOYMENT', 'stack', stack)
+    .findLast((one) => isRelease(one) && update.specVersion > one.startVersion && update.specVersion <= one.version);
+  if (deployment === undefined) return undefined;
+  const earlier = view
+    .lookup('REVISION', 'stack', stack)
+    .filter(({ summary }) => summary.revision < deployment.status.revision);
   const working = lastWorking(earlier.map(({ summary }) => summary));
   const target = earlier.find(({ summary }) => summary === working);
   const before = target?.services.find(({ name }) => name === spec.name);
   return target && before && !hasSameRuntime(before.task, spec.task) ? { deployment, target } : undefined;
+}
+
+/** Whether the stack is as the deployment has left it, so that rolling the stack back would undo nothing else. */
+function isLatestChange(view: View, { id, version, status: { stack } }: Deployment): boolean {
+  // Each run of a scheduled job has a spec version of its own.
+  const isChanged = (one: Service): boolean => one.specVersion > version && !optionsOf(one).schedule;
+  return lastRelease(view, stack)?.id === id && !view.lookup('SERVICE', 'stack', stack).some(isChanged);
 }

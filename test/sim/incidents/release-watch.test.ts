@@ -78,6 +78,20 @@ test('the status names no rollback that would undo only a later change of labels
   await followRemedy(cluster, 'release-worse', 'service logs', { check });
 });
 
+test('the status names no rollback onto data that the deploy may have changed, even after a later change', async (t) => {
+  const withStore = (web: string, store: string): object => ({
+    services: { web: site(web), store: { image: store, volumes: ['data:/data'] } },
+    volumes: { data: {} },
+  });
+  const cluster = await start(t);
+  await cluster.deploy(withStore('v1', 'store1'));
+  cluster.programs.set('v2', flaky(20_000));
+  await cluster.deploy(withStore('v2', 'store2'));
+  await cluster.tsctl('service update --env-add LEVEL=debug shop_store');
+  const check = async (): Promise<void> => assert.match(await cluster.tsctl('status', { code: 1 }), /shop_store/);
+  await followRemedy(cluster, 'release-worse', 'service logs', { check });
+});
+
 test('errors that begin long after a deploy are not put down to its release', async (t) => {
   const cluster = await start(t);
   cluster.programs.set('v2', flaky(120_000));
