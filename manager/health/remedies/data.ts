@@ -3,7 +3,7 @@ import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { sharingAdvice } from '../../../proto/model/data/data-access.ts';
 import { backupTimesOf, hasReplicaCopies, promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { hasSuitableNode, releaseOf } from '../../../proto/model/data/restore-steps.ts';
-import { isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
 import type { Place } from '../../../proto/model/health/faults/data.ts';
 import { suggest, suggestOn } from '../../../proto/model/health/remedy.ts';
 import { lackingPlacement, type Node } from '../../../proto/model/index.ts';
@@ -60,7 +60,8 @@ function whileClosed({ source }: Place, node: Node, { view }: Present): Advice[]
     .list('NODE')
     .filter((one) => acceptsTasks(one))
     .find((one) => users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined));
-  const away = move(source, target && nameOf(target));
+  // A move from a node with a bad disk is refused.
+  const away = hasBadDisk(node) ? [] : move(source, target && nameOf(target));
   if (isSick(node)) return [{ remedy: suggest('doctor', nameOf(node)), purpose: 'find out what it lacks' }, ...away];
   if (node.spec.availability === 'ACTIVE') return [];
   return [
