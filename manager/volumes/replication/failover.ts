@@ -2,7 +2,8 @@
 import { pastTime } from '../../../proto/base/index.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
-import type { Replication } from '../../../proto/model/index.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
+import { isFinal, type Replication } from '../../../proto/model/index.ts';
 import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -12,7 +13,16 @@ import { describeAll, describeData } from '../inventory/node-inventory.ts';
 import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
-import { canSend, explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, tasksOf, type Group } from './group.ts';
+import {
+  canSend,
+  explainBusy,
+  groupOf,
+  isMeantToRun,
+  obstacleOn,
+  startedTasksOf,
+  stopTasks,
+  type Group,
+} from './group.ts';
 import { standbysOf } from './standbys.ts';
 import {
   activePromotion,
@@ -99,9 +109,21 @@ export function explainNoPromotion(group: Group): string | undefined {
  * The period of writes that promoting a snapshot would lose: from the snapshot to the last moment at which any of the volumes could be
  * written. If the owner node is up with outdated data, that moment is now, because its tasks keep running.
  */
-export function lostMsOf({ records }: Pick<Group, 'records'>, takenAtMs: number, nowMs: number): number {
-  const ends = records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
-  return Math.max(0, Math.max(...ends) - takenAtMs);
+export function lostMsOf(group: Group | Pick<Group, 'records'>, takenAtMs: number, nowMs: number): number {
+  const ends = group.records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
+  return Math.max(0, Math.max(...ends, 'view' in group ? lastSickWriteMs(group, nowMs) : 0) - takenAtMs);
+}
+
+/**
+ * Until when the tasks of a sick owner may have written, or 0. They keep their leases, and a slow disk may still accept their writes. As for
+ * a silent owner, the length of one lease is not counted.
+ */
+function lastSickWriteMs(group: Group, nowMs: number): number {
+  const { view, ownerId } = group;
+  const owner = view.get('NODE', ownerId);
+  if (owner === undefined || !isSick(owner)) return 0;
+  const ends = startedTasksOf(group).map(({ status }) => (isFinal(status.state) ? status.atMs : nowMs));
+  return Math.max(0, ...ends) - outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
 }
 
 export type FailoverDecision =
@@ -133,12 +155,7 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
   const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
-  // A lease ends the writes of a silent owner, but a sick owner's tasks keep theirs, and a slow disk may still accept their writes.
-  const mayWrite = problem === 'sick' && tasksOf(group).some(({ status }) => status.state === 'RUNNING');
-  const lostMs = Math.max(
-    lostMsOf(group, target.takenAtMs, nowMs),
-    mayWrite ? nowMs - fenceLeaseMs - target.takenAtMs : 0,
-  );
+  const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
   if (lostMs > maxAgeMs) {
     const age = `${Math.ceil(lostMs / 1000)}s old at the time of the failure`;
     return refuse(

@@ -131,6 +131,13 @@ export function tasksOf(group: Group): Task[] {
   return unfinishedTasks(group.ownerId, group.view).filter((task) => hasMember({ members: [...group.members] }, task));
 }
 
+/** The owner's tasks that use the group's volumes and have had a container, including those that have ended. */
+export function startedTasksOf({ ownerId, view, members }: Group): Task[] {
+  return view
+    .tasksOfNode(ownerId)
+    .filter((task) => task.status.containerId !== '' && hasMember({ members: [...members] }, task));
+}
+
 export function stopTasks(tx: Transaction, group: Group): void {
   stopUsers(tx, group.sources, tasksOf(group));
 }

@@ -101,7 +101,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   if (promotion?.id !== id) return undefined;
   const { snapshotAtMs, error, generation } = promotion;
   const step = generation === 0 ? 'PROMOTION_FENCING' : 'PROMOTION_ACTIVATING';
-  const lostMs = lostMsOf({ records: [record] }, snapshotAtMs, nowMs);
+  const lostMs = lostMsOf(groupOf(record.id, view) ?? { records: [record] }, snapshotAtMs, nowMs);
   return {
     ...status,
     ...ends(promotion),

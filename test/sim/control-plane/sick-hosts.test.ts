@@ -188,6 +188,11 @@ test('a database that still runs on a bad pool does not fail over to a copy that
   await cluster.wait(90);
   assert.deepEqual(cluster.nodesOf('db'), [1]);
   assert.match(cluster.record().failoverError, /max-age/);
+  // The end of the task does not make the copy any newer.
+  crashTasksOn(cluster, 1);
+  await cluster.wait(90);
+  assert.deepEqual([cluster.record().promotion, cluster.record().lastFailover], [undefined, undefined]);
+  assert.match(cluster.record().failoverError, /max-age/);
 });
 
 test('a volume stays if its disk recovers in time, or if all hosts are sick', async (t) => {
