@@ -48,6 +48,10 @@ test('a failing service names a store that gets connections but does not run, an
   assert.doesNotMatch(cause(), /it needs/);
   await report(30, [callOf('web')], 0);
   assert.match(cause(), /it needs db, whose replica db.1 on b is frozen/);
+  assert.deepEqual(
+    notified.problems().map(({ object, causedBy }) => `${object} ${causedBy}`),
+    ['web tasks-failing/db', 'db undefined'],
+  );
   await report(5, [callOf('web')]);
   assert.doesNotMatch(cause(), /it needs/);
 });

@@ -7,7 +7,7 @@ import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
-import { nameOf, need, tsctl, type Need, type Remedy } from '../check.ts';
+import { nameOf, need, type Need, type Remedy } from '../check.ts';
 import type { Connection, Traffic } from '../network/traffic.ts';
 import { startRemedy } from './start-advice.ts';
 
@@ -87,11 +87,7 @@ export function explain(
   }
   if (frozen === undefined) return troubled.length > 0 ? explainRecovery(view, service) : undefined;
   const replica = replicaOf(frozen, view.get('NODE', frozen.nodeId));
-  const restart = tsctl('service', 'update', '--force', service.spec.name);
-  return {
-    finding: `whose replica ${replica} is frozen: it gets connections, but uses no CPU time; if it stays so, replace it with \`${restart}\``,
-    needs: [need('tasks', service.id)],
-  };
+  return { finding: `whose replica ${replica} is frozen`, needs: [need('tasks', service.id)] };
 }
 
 /** A client's entry outlasts the outage of its dependency, and stays under the node that the dependency has had to leave. */
@@ -127,7 +123,7 @@ function replicaClause(view: View, { name }: FlowPeer): string {
   return task === undefined ? 'which' : `whose replica ${replicaOf(task, view.get('NODE', task.nodeId))}`;
 }
 
-function replicaOf({ serviceName, slot, nodeId }: Task, node: Node | undefined): string {
+export function replicaOf({ serviceName, slot, nodeId }: Task, node: Node | undefined): string {
   return `${serviceName}${slot === 0 ? '' : `.${slot}`} on ${node === undefined ? nodeId : nameOf(node)}`;
 }
 

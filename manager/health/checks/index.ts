@@ -70,7 +70,7 @@ export function createChecks({ proxyReports, requests, hostProbes, repositoryPro
     dataMissing(probes),
     importUnfinished,
     dockerCopyRunning(),
-    ...[crashLoop, restarting, tasksFailing(probes), jobLate].map(ofService),
+    ...[crashLoop, restarting, tasksFailing(probes, traffic.frozen), jobLate].map(ofService),
     ofService({
       ...withStaleProxies(throughRestarts(ofDomains), hostProbes),
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),

@@ -1,14 +1,18 @@
-import { isJob, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
-import { covered, flapMs, need, suggest, type Check, type Description, type Need } from '../check.ts';
+import { covered, flapMs, need, suggest, type Check, type Description, type Need, type Verdict } from '../check.ts';
+import type { FrozenTasks } from '../network/frozen-tasks.ts';
 import type { Probes } from '../remedies/index.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
+import { risk, riskDelayMs } from '../risks/risk.ts';
+import { replicaOf } from './dependencies.ts';
 import { downNodeAmong } from './host-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import { allServices, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
@@ -22,7 +26,7 @@ const unreadyListDelayMs = 3000;
  * Detects slots that fail to serve, other than in a crash loop. A task that is only starting is not a fault, so a normal deploy is not
  * reported.
  */
-export const tasksFailing = (probes: Probes): Check => ({
+export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
   kind: 'tasks-failing',
   delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
   subjects: allServices,
@@ -32,6 +36,8 @@ export const tasksFailing = (probes: Probes): Check => ({
       return view.tasksOfNode(object.id).map(({ serviceId }) => serviceId);
     return kind === 'SERVICE' ? [object.id] : [];
   },
+  observeStats: (view, report, nowMs) =>
+    frozen.addStats(report, nowMs).flatMap((id) => view.get('TASK', id)?.serviceId ?? []),
   judge(view, id, context) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
@@ -40,7 +46,10 @@ export const tasksFailing = (probes: Probes): Check => ({
     const fault = faultOf(view, service, context.nowMs);
     if (optionsOf(service).schedule !== undefined && (fault === undefined || fault.kind === 'failed'))
       return judgeFailedRuns(view, id, context);
-    if (fault === undefined) return { state: 'ok', cause: 'its tasks no longer fail' };
+    if (fault === undefined) {
+      const task = view.tasksOfService(id).find((one) => frozen.has(one) && isServing(one));
+      return task ? frozenVerdict(view, task, context.isNeeded) : { state: 'ok', cause: 'its tasks no longer fail' };
+    }
     const wait = waitFaultOf(view, fault.task);
     const { name, mode } = service.spec;
     const { readyTasks, desiredTasks } = countTasks(view, service);
@@ -66,6 +75,20 @@ export const tasksFailing = (probes: Probes): Check => ({
     return { ...verdict, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
   },
 });
+
+/** A frozen task counts as ready, so it is only a risk until another service fails for it. */
+function frozenVerdict(view: View, task: Task, isNeeded = false): Verdict {
+  const { serviceId, serviceName, nodeId } = task;
+  const description = {
+    object: serviceName,
+    title: `service ${serviceName} has a frozen task`,
+    cause: `${replicaOf(task, view.get('NODE', nodeId))} gets connections, but uses no CPU time`,
+    remedy: suggest('service update', '--force', serviceName),
+    serviceIds: [serviceId],
+    suspectTaskIds: [task.id],
+  };
+  return isNeeded ? { state: 'failing', description } : risk(description, { delayMs: riskDelayMs });
+}
 
 function needsOf(view: View, { kind, task }: SlotFault, wait: Fault | undefined): Need[] {
   if (kind === 'node-down') return [need('node', task.nodeId)];

@@ -19,7 +19,8 @@ export class FrozenTasks {
   /** By node ID and task ID. A task is known once it has used CPU time, which shows that its node can measure that. */
   readonly #nodes = new Map<string, Map<string, Activity>>();
 
-  addStats({ nodeId, containers }: Pick<NodeReport, 'nodeId' | 'containers'>, nowMs: number): void {
+  /** Records a node's usage, and returns the IDs of its tasks that are frozen or were until now. */
+  addStats({ nodeId, containers }: Pick<NodeReport, 'nodeId' | 'containers'>, nowMs: number): string[] {
     const [before, tasks] = [this.#nodes.get(nodeId), new Map<string, Activity>()];
     for (const { taskId, cpuCores } of containers) {
       const activity: Activity | undefined = cpuCores > 0 ? { ranAtMs: nowMs } : before?.get(taskId);
@@ -28,6 +29,7 @@ export class FrozenTasks {
       tasks.set(taskId, activity);
     }
     this.#nodes.set(nodeId, tasks);
+    return [...(before ?? [])].flatMap(([id, { isFrozen }]) => (isFrozen === true ? id : []));
   }
 
   addFlows({ flows }: Pick<NodeReport, 'flows'>, nowMs: number): void {

@@ -53,10 +53,6 @@ export function connectionsFailing(traffic: Traffic): Check {
   return {
     ...trafficCheck(traffic, 'connections', judge),
     observeFlows: (view, report, nowMs) => traffic.addFlows(view, report, nowMs),
-    observeStats(_, report, nowMs) {
-      traffic.frozen.addStats(report, nowMs);
-      return [];
-    },
   };
 }
 

@@ -5,9 +5,13 @@ export const minuteMs = 60_000;
 export const dayMs = 24 * 60 * minuteMs;
 
 /** A risk is sent after five minutes, so that nobody is told of one that a deploy or a reboot brings about and ends. */
-export const riskDelays: Pick<Check, 'delayMs'> = { delayMs: (_, state) => (state === 'ok' ? flapMs : 5 * minuteMs) };
+export const riskDelayMs = 5 * minuteMs;
+export const riskDelays: Pick<Check, 'delayMs'> = { delayMs: (_, state) => (state === 'ok' ? flapMs : riskDelayMs) };
 
-export function risk(description: Description, timing: { listDelayMs?: number; expiresAtMs?: number } = {}): Verdict {
+export function risk(
+  description: Description,
+  timing: { delayMs?: number; listDelayMs?: number; expiresAtMs?: number } = {},
+): Verdict {
   return { state: 'failing', description: { ...description, isRisk: true }, ...timing };
 }
 

@@ -1,9 +1,12 @@
 /** Tables and stacks show their own share of the list of problems. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { backupItem } from '../../../proto/model/backups/backups.ts';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
 import { RestoreCluster } from './restore-cluster.ts';
@@ -130,4 +133,54 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
   assert.match(out, /^valid.test +web +healthy/m);
   assert.match(out, /^other.test +web +healthy/m);
   assert.doesNotMatch((await cli.tsctl('ingress ls -o json')).out, /degraded/);
+});
+
+test('stack status shows a frozen store once another service fails for it', async (t) => {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+  const { store, clock } = cluster;
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  const notified = await Notified.start(t, store, clock);
+  const { tsctl, stop } = await attachCli(cluster, {
+    Notifications: notificationsService(store, () => notified.detector),
+  });
+  t.after(() => stop().then(() => cluster.stop()));
+  await tsctl('stack deploy --no-resolve-image -c - shop', {
+    services: { web: { image: 'web' }, db: { image: 'db' } },
+  });
+  const report = async (seconds: number, cpuCores: number): Promise<void> => {
+    for (let at = 0; at < seconds; at += 5) {
+      const task = store
+        .view()
+        .list('TASK')
+        .find((one) => one.serviceName === 'shop_db' && isServing(one));
+      const { id: taskId, nodeId } = task ?? assert.fail();
+      const destination = { kind: 'container', name: `shop_db.1.${taskId}`, service: 'shop_db', nodeId };
+      const flow = {
+        source: { service: 'shop_web' },
+        destination,
+        protocol: 'tcp',
+        connections: 5,
+        bytesReceived: 800,
+      };
+      const input = { nodeId, containers: [{ taskId, cpuCores }], flows: [flow] };
+      for (const kind of ['stats', 'reports'] as const)
+        notified[kind].notify(decode('NodeReport', encode('NodeReport', input)));
+      await clock.advance(5000);
+    }
+  };
+  const rowOfStore = async (): Promise<Record<string, string>> =>
+    JSON.parse((await tsctl('stack status -o json shop')).out).find(({ name }: { name: string }) => name === 'db');
+  await report(15, 0.001);
+  await report(45, 0);
+  assert.deepEqual([notified.problems(), (await rowOfStore())['health']], [[], 'running']);
+  assert.ok(notified.risks().some(({ title }) => title === 'service shop_db has a frozen task'));
+  cluster.fate = ({ serviceName }) => (serviceName === 'shop_web' ? 'FAILED' : 'RUNNING');
+  await tsctl('service update --detach --force shop_web');
+  await report(45, 0);
+  const { health, cause = '', next = '' } = await rowOfStore();
+  assert.deepEqual([health, next], ['degraded', 'tsctl service update --force shop_db']);
+  assert.match(cause, /has a frozen task/);
+  assert.equal((await tsctl(next.replace('tsctl ', ''))).code, 0);
+  await report(5, 0.001);
+  assert.equal((await rowOfStore())['health'], 'running');
 });
