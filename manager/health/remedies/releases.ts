@@ -12,18 +12,13 @@ import { isPaused } from '../../../proto/model/services/update-state.ts';
 import { isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import {
-  dataChanger,
-  lastRelease,
-  mayHaveChangedData,
-  needsCheckpoint,
-  rollbackWithData,
-} from '../../deployments/index.ts';
+import { dataChanger, lastRelease, needsCheckpoint, rollbackWithData } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
 import { causeOf, culpritOf, evidenceOfDeployment, evidenceOfUpdate } from './evidence.ts';
 import { restoreObstacleOf } from './lost-data.ts';
+import { toPreviousSpec, undoRotation } from './previous-spec.ts';
 import { ofCompletedUpdate } from './worse-release.ts';
 
 export const releaseRemedies: Remedies = {
@@ -203,30 +198,10 @@ function lateJob(view: View, deployment: Deployment): Service | undefined {
 function ofUpdate(view: View, service: Service): Advice[] {
   const { spec, previousSpec, update } = service;
   const inspect = tasksRemedy(spec.name);
-  const undo = undoRotation(view, service);
+  const undo = undoRotation(view, update.state === 'UPDATE_PAUSED' ? previousSpec : spec);
   if (undo !== undefined) return [{ remedy: undo }];
   const saved = checkpointBefore(view, service);
   if (saved !== undefined) return [toCheckpoint(view, saved)];
   if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined) return [{ remedy: inspect }];
-  return mayHaveChangedData(view, service, previousSpec.task.container)
-    ? [{ remedy: inspect, hint: describeRollbackHazard(spec.name) }]
-    : [{ remedy: suggest('service rollback', spec.name) }];
-}
-
-/**
- * The command that undoes the rotation on which a service's update has failed, if there is one. A rollback of the service would leave the
- * new content under the name, where the next deploy would find it.
- */
-function undoRotation(view: View, { spec, previousSpec, update }: Service): Remedy | undefined {
-  const working = update.state === 'UPDATE_PAUSED' ? previousSpec : spec;
-  for (const [kind, noun] of [
-    ['SECRET', 'secret'],
-    ['CONFIG', 'config'],
-  ] as const)
-    for (const { source } of working?.task.container[`${noun}s`] ?? []) {
-      const rotation = view.get(kind, source)?.rotation;
-      if (rotation !== undefined && view.byName(kind, rotation.name)?.rotation?.number === rotation.number + 1)
-        return suggest(`${noun} rotate`, '--rollback', rotation.name);
-    }
-  return undefined;
+  return [toPreviousSpec(view, service, previousSpec, inspect)];
 }

@@ -8,10 +8,11 @@ import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dataChanger, lastRelease, mayHaveChangedData, needsCheckpoint } from '../../deployments/index.ts';
+import { dataChanger, lastRelease, needsCheckpoint } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice } from './advice.ts';
 import { toCheckpoint } from './earlier-data.ts';
+import { toPreviousSpec } from './previous-spec.ts';
 
 export function ofCompletedUpdate(view: View, service: Service): Advice[] {
   const { spec, previousSpec } = service;
@@ -27,8 +28,7 @@ export function ofCompletedUpdate(view: View, service: Service): Advice[] {
   }
   if (previousSpec === undefined || hasSameRuntime(previousSpec.task, spec.task))
     return inspect('a rollback would undo only a later change, so deploy the previous release again');
-  if (mayHaveChangedData(view, service, previousSpec.task.container)) return inspect(describeRollbackHazard(spec.name));
-  return [{ remedy: suggest('service rollback', spec.name) }];
+  return [toPreviousSpec(view, service, previousSpec, logsRemedy(spec.name))];
 }
 
 /** The deploy that caused the service's update, and the working revision before it. */
