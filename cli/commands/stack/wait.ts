@@ -6,7 +6,9 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import { getIngress } from '../../client/ingress.ts';
 import type { Context } from '../../context.ts';
+import { problemsIfKnown } from '../shared/problems.ts';
 import { awaitStackProxies, describeDown, isBroken, warnOfDomains } from '../shared/urls.ts';
+import { reportRemainingProblems } from './deploy/remaining-problems.ts';
 import { followDeployment, getDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { addRoutes, reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
@@ -54,6 +56,7 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     if (report.outcome === 'rolled-back') await awaitStackProxies(context, stack);
     throw error;
   }
+  await reportRemainingProblems(context, await problemsIfKnown(context, stack));
   const routes = await warnOfDomains(context, stack);
   addRoutes(report, routes);
   if (!latest.needsWorkingRoutes || !routes.some(isBroken)) return;

@@ -102,3 +102,33 @@ test('errors that begin long after a deploy are not put down to its release', as
     ['requests-failing'],
   );
 });
+
+test('stack wait and stack status name a worse release and its way back, and keep their exit codes', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', flaky(10_000));
+  await cluster.deploy(shop('v2'));
+  await cluster.eventually(async () => assert.match(await cluster.tsctl('status', { code: 1 }), /is worse/));
+  const waited = await cluster.type('tsctl stack wait -o json shop');
+  assert.deepEqual([waited.code, JSON.parse(waited.stdout).outcome], [0, 'deployed']);
+  assert.match(waited.stderr, /shop_web is worse: .*run `tsctl stack rollback shop 1`/);
+  const [row] = JSON.parse(await cluster.tsctl('stack status -o json shop'));
+  assert.deepEqual([row.health, row.next], ['degraded', 'tsctl stack rollback shop 1']);
+});
+
+test('the way back from a rotation that makes a service worse is to undo the rotation', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.tsctl('secret create key -', { stdin: 'good' });
+  const respond = flaky(10_000).respond ?? assert.fail();
+  cluster.programs.set('v1', {
+    respond: (run) =>
+      String(run.container.config.files?.[0]?.content) === 'good' ? { status: 200, durationMs: 5 } : respond(run),
+  });
+  await cluster.deploy({
+    services: { web: site('v1', {}, { secrets: ['key'] }) },
+    secrets: { key: { external: true } },
+  });
+  cluster.visited.add('shop.test');
+  await cluster.wait(60_000);
+  await cluster.tsctl('secret rotate key', { stdin: 'bad' });
+  await followRemedy(cluster, 'release-worse', 'secret rotate', { ends: true });
+});
