@@ -42,6 +42,7 @@ import {
   lastWorkingOf,
   needsCheckpoint,
   revisionAfterRollback,
+  rollsStackBack,
   upgradedDatabases,
   warningsOfPlainRollback,
 } from './way-back.ts';
@@ -359,14 +360,14 @@ export class DeploymentUpdate {
 
   /** Applies the `failure_action` of a service whose new tasks have crashed after the orchestrator had completed its update. */
   #failCompletedUpdate(id: string, error: DeploymentError): void {
-    const { options, startVersion, recorded } = this.#deployment;
+    const { startVersion, recorded } = this.#deployment;
     const service = this.#tx.get('SERVICE', id);
     if (service?.update.state !== 'UPDATE_COMPLETED' || service.specVersion <= startVersion) return;
     // Once the revision is recorded as healthy, the services that the old version needs may be gone.
     if (recorded === 'healthy' || !isRelease(this.#deployment) || isRollback(this.#deployment)) return;
     const { failureAction } = service.spec.update;
     if (failureAction === 'FAILURE_ROLLBACK') return this.#followFailureAction(id, error);
-    if (failureAction === 'FAILURE_CONTINUE' || options.rollbackOnFailure) return;
+    if (failureAction === 'FAILURE_CONTINUE' || rollsStackBack(this.#tx.view, this.#deployment)) return;
     const { succeeded: _succeeded, ...update } = service.update;
     const paused = { message: `update paused: ${error.message}`, fault: deploymentFaultOf(error) };
     this.#tx.patch('SERVICE', id, { update: { ...update, ...paused, state: 'UPDATE_PAUSED', completedAtMs: 0 } });
@@ -377,10 +378,10 @@ export class DeploymentUpdate {
    * old ones. Does nothing if the whole stack will be rolled back.
    */
   #followFailureAction(id: string, error: DeploymentError): void {
-    const { options, status, startVersion } = this.#deployment;
+    const { status, startVersion } = this.#deployment;
     const service = this.#tx.get('SERVICE', id);
     if (service?.spec.update.failureAction !== 'FAILURE_ROLLBACK' || service.specVersion <= startVersion) return;
-    if (options.rollbackOnFailure || isRollback(this.#deployment)) return;
+    if (rollsStackBack(this.#tx.view, this.#deployment) || isRollback(this.#deployment)) return;
     const update = {
       state: 'ROLLING_BACK',
       message: `update failed, rolling back: ${error.message}`,
@@ -404,7 +405,7 @@ export class DeploymentUpdate {
    * updating may roll back after the deployment has ended, when no client is left to print the loss.
    */
   #warnOfRollbacks(reported: readonly string[]): void {
-    const { services, failedServices, options } = this.#deployment;
+    const { services, failedServices } = this.#deployment;
     const { view } = this.#tx;
     for (const { id, name, specVersion } of services) {
       const service = view.get('SERVICE', id);
@@ -413,7 +414,7 @@ export class DeploymentUpdate {
       if (update.failure !== undefined && isRolledBack(service, specVersion))
         this.#warn([`the update of ${name} failed too, and was rolled back (${update.failure})`]);
       const isUpdating = update.state === 'UPDATING' && spec.update.failureAction === 'FAILURE_ROLLBACK';
-      if (!isUpdating || options.rollbackOnFailure) continue;
+      if (!isUpdating || rollsStackBack(view, this.#deployment)) continue;
       const losses = [
         ...protectionLostBy(view, service, previousSpec),
         ...describeVolumeRollback(view, [{ ...service, spec: previousSpec }]),
@@ -467,7 +468,7 @@ export class DeploymentUpdate {
       this.#warn(warningsOfPlainRollback(view, this.#deployment, working));
       return this.beginRollback(working);
     }
-    this.#warn([`stack ${status.stack} has no earlier revision that worked; it is left as it is`]);
+    this.#warn([`stack ${status.stack} is not rolled back, because it has no earlier revision that worked`]);
     this.#end('failed');
   }
 

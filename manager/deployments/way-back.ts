@@ -110,3 +110,10 @@ export function lastWorkingOf(history: readonly Revision[]): Revision | undefine
   const working = lastWorking(history.map(({ summary }) => summary));
   return history.find(({ summary }) => summary === working);
 }
+
+/** Whether `--rollback-on-failure` takes the place of the services' own `failure_action`. It needs an earlier revision that worked. */
+export function rollsStackBack(view: View, { options, recorded, status }: Deployment): boolean {
+  const isOwn = ({ summary }: Revision): boolean => recorded === 'unverified' && summary.revision === status.revision;
+  const earlier = view.lookup('REVISION', 'stack', status.stack).filter((one) => !isOwn(one));
+  return options.rollbackOnFailure && lastWorkingOf(earlier) !== undefined;
+}

@@ -365,6 +365,16 @@ describe('other commands', { concurrency: 4 }, () => {
     assert.equal(proxy.stalePolls, 0);
   });
 
+  it('a service follows its failure_action if the stack has no revision to return to', async (t) => {
+    const { deploy, web } = await start(t);
+    const policy = { deploy: { update_config: { failure_action: 'rollback' } } };
+    await deploy({ web: site('v1', {}, policy), worker: { image: 'bad' } }, '', 1);
+    const { err, report } = await deploy({ web: site('v1', { 'tallship.domain.port': '8080' }, policy) }, strict, 1);
+    assert.equal(report.outcome, 'failed');
+    assert.match(err, /shop_web is being rolled back[^]*stack shop is not rolled back/);
+    assert.doesNotMatch(JSON.stringify(web().spec), /8080/);
+  });
+
   it('a deploy says why it waits for a domain', async (t) => {
     const { deploy } = await start(t);
     await deploy({ web: site('v1') });

@@ -85,6 +85,12 @@ test("without a working revision, the way back is the service's previous release
   await followRemedy(cluster, 'deploy-failed', 'service rollback', { check });
 });
 
+test('without a working revision, --rollback-on-failure leaves the way back to the service', async (t) => {
+  const cluster = await start(t, shop('v1', {}, { worker: { image: 'crash' } }), 1);
+  const text = await fail(cluster, bad, '--rollback-on-failure');
+  assert.match(text, /no earlier revision that worked[^]*run: tsctl service rollback shop_web/);
+});
+
 test('the deploy and the status both name a rollback that may meet changed data', async (t) => {
   const file = (image: string): object => ({
     ...shop(image, { replicas: 1 }, { migrate: { image: `migrate-${image}`, deploy: { mode: 'replicated-job' } } }),
