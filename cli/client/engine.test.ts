@@ -9,11 +9,11 @@ import { Engine } from './engine.ts';
 const lost = new AppError('unavailable', 'lost the connection to node vm2');
 
 /** A tunnel that answers a request with the head of a response, and then stays open. */
-function tunnelWith(head: string): Duplex {
+function tunnelWith(head: string, body = ''): Duplex {
   const tunnel: Duplex = new Duplex({
     read: () => undefined,
     write: (chunk: Buffer, _encoding, done) => {
-      if (chunk.includes('POST')) tunnel.push(`HTTP/1.1 ${head}\r\n\r\n`);
+      if (chunk.includes('POST')) tunnel.push(`HTTP/1.1 ${head}\r\n\r\n${body}`);
       done();
     },
   });
@@ -34,4 +34,14 @@ test('a response whose tunnel drops before it is read fails when it is read', as
   tunnel.destroy(lost);
   await setImmediate();
   await assert.rejects(text(response), { code: 'ECONNRESET' });
+});
+
+test("a manager's error is shown without Docker's prefix", async (t) => {
+  const body = JSON.stringify({ message: 'rpc error: code = InvalidArgument desc = a release watch is too long' });
+  const tunnel = tunnelWith(`400 Bad Request\r\nContent-Length: ${body.length}`, body);
+  const engine = new Engine({ name: 'node vm2', dial: () => tunnel }, t.signal);
+  await assert.rejects(engine.json('POST', '/swarm/update'), {
+    code: 'invalid',
+    message: 'a release watch is too long',
+  });
 });

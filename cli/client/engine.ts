@@ -182,9 +182,11 @@ function queryOf(query: Query = {}): string {
 
 async function errorOf(response: IncomingMessage): Promise<AppError> {
   const text = await textOf(response);
+  // The agent starts a manager's error as Docker does, because Docker's clients match that text.
+  const message = messageOf(text)?.replace(/^rpc error: code = \w+ desc = /, '');
   return new AppError(
     codeOfStatus(response.statusCode ?? 500),
-    messageOf(text) ?? `the agent returned HTTP ${response.statusCode}`,
+    message ?? `the agent returned HTTP ${response.statusCode}`,
   );
 }
 
