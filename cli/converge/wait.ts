@@ -2,7 +2,7 @@
 import type { Clock } from '../../proto/base/clock.ts';
 import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { describeNextSteps, stepForTask } from '../../proto/model/health/task-advice.ts';
-import { isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import { isGlobal, isUpToDate, isWanted, occupiesNode, type Service, type Task } from '../../proto/model/index.ts';
 import {
   hasStoppedByFailure,
   judge,
@@ -62,6 +62,9 @@ export interface WaitOptions {
 
 export const defaultWait: WaitOptions = { settleMs, timeoutMs: defaultTimeoutMs };
 
+/** The nodes are watched only while a service is scaled to 0. */
+type Present = Pick<Live, 'SERVICE' | 'NODE'>;
+
 /** An awaited service. `before` is the service as the command has written it, and `service` is undefined once it has been removed. */
 interface Watched {
   readonly before: Service;
@@ -84,10 +87,12 @@ export async function waitForServices(
   const lines = options.lines ?? ownLines;
   const serviceIds = services.map(({ id }) => id);
   const signal = AbortSignal.any([waiter.ended, io.signal]);
-  let present: Live['SERVICE'] = new Map();
-  for await (const live of watchLive(control, { kinds: ['SERVICE', 'TASK'], serviceIds }, signal)) {
-    present = live.SERVICE;
-    const all = judgeAll(services, present, live.TASK.values(), options);
+  const kinds = ['SERVICE', 'TASK', ...(services.some(isScaledToZero) ? (['NODE'] as const) : [])] as const;
+  let present: Present = { SERVICE: new Map(), NODE: new Map() };
+  let all: readonly Watched[] = [];
+  for await (const live of watchLive(control, { kinds: [...kinds], serviceIds }, signal)) {
+    present = live;
+    all = judgeAll(services, present, live.TASK.values(), options);
     for (const { before, tasks } of all)
       warnOfRestart(
         io,
@@ -100,7 +105,7 @@ export async function waitForServices(
   const { verdict } = waiter;
   if (verdict.type === 'waiting' || (verdict.type === 'converged' && io.signal.aborted))
     throw new AppError('cancelled', 'interrupted; the operation continues in the background, see `tsctl service ls`');
-  if (verdict.type === 'converged') return;
+  if (verdict.type === 'converged') return warnOfLostTasks(io, all, present);
   let culprits = verdict.type === 'failed' ? verdict.culprits.slice(0, 1) : verdict.culprits;
   if (verdict.type !== 'failed' && culprits.some(({ isUnplaced }) => isUnplaced)) {
     // A watch gives only the reason why a task waits. A list adds the present ways out.
@@ -111,7 +116,7 @@ export async function waitForServices(
   const code = verdict.type === 'late' || verdict.type === 'crashing' ? 'timeout' : 'failedPrecondition';
   const { message, task } = describeCulprits(culprits, code);
   const log = task && (await fetchTaskLog(io, control, task));
-  throw new RolloutError(code, message, { log, repairs: repairsOf(task, present.get(task?.serviceId ?? '')) });
+  throw new RolloutError(code, message, { log, repairs: repairsOf(task, present.SERVICE.get(task?.serviceId ?? '')) });
 }
 
 function repairsOf(task: Task | undefined, service: Service | undefined): string[] {
@@ -132,18 +137,45 @@ function warnOfRestart(io: Io, service: Service, tasks: readonly Task[]): void {
 
 function judgeAll(
   services: readonly Service[],
-  present: Live['SERVICE'],
+  present: Present,
   allTasks: Iterable<Task>,
   { jobs, until, isRestart }: WaitOptions,
 ): Watched[] {
   const byService = Map.groupBy(allTasks, ({ serviceId }) => serviceId);
   return services.map((before) => {
-    const [service, tasks] = [present.get(before.id), byService.get(before.id) ?? []];
+    const [service, tasks] = [present.SERVICE.get(before.id), byService.get(before.id) ?? []];
     const goal = jobs?.includes(before.spec.name) ? 'completed' : until;
+    const isStop = service !== undefined && isScaledToZero(before) && isScaledToZero(service);
+    if (isStop) return { before, service, tasks, goal, progress: judgeStop(tasks, present) };
     const progress =
       isRestart && service ? judgeRestart(service, before, tasks) : judgeIn(service, before, tasks, goal);
     return { before, service, tasks, goal, progress };
   });
+}
+
+function isScaledToZero({ spec }: Service): boolean {
+  return spec.replicas === 0 && !isGlobal(spec.mode);
+}
+
+/** A service without replicas is done once its containers have exited, because the next command may read its data. */
+function judgeStop(tasks: readonly Task[], { NODE: nodes }: Present): Progress {
+  const isStopping = (task: Task): boolean =>
+    occupiesNode(task) && (nodes.get(task.nodeId)?.status.state ?? 'DOWN') !== 'DOWN';
+  const running = tasks.filter(isStopping).length;
+  if (running === 0 && !tasks.some(isActive)) return { state: 'done', running, wanted: 0, detail: '' };
+  return { state: 'working', running, wanted: 0, detail: 'stopping' };
+}
+
+/** As in `stack stop`, a task on a node that is down causes only a warning. */
+function warnOfLostTasks(io: Io, all: readonly Watched[], { NODE: nodes }: Present): void {
+  for (const { serviceName, nodeId } of all.flatMap(({ before, tasks }) =>
+    isScaledToZero(before) ? tasks.filter(occupiesNode) : [],
+  )) {
+    const node = nodes.get(nodeId);
+    if (node?.status.state !== 'DOWN') continue;
+    const where = `a task is on node ${node.description.hostname}, which is down`;
+    note(io, `warning: ${serviceName}: ${where}; it may run until the node returns`);
+  }
 }
 
 function judgeRestart(service: Service, before: Service, tasks: readonly Task[]): Progress {

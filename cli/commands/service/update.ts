@@ -190,8 +190,8 @@ export function scaleCommand(context: Context): Command {
       if (remark !== undefined) note(context.io, remark);
     }
     // Do not wait for services whose update is paused. Their tasks do not converge on the current spec until the update is resumed or
-    // rolled back.
-    const paused = services.filter(({ update }) => update.state.endsWith('_PAUSED'));
+    // rolled back. Scaling to 0 stops them all the same.
+    const paused = services.filter(({ spec, update }) => update.state.endsWith('_PAUSED') && spec.replicas > 0);
     for (const { spec, update } of paused) note(context.io, `warning: not waiting for ${spec.name}: ${update.message}`);
     const awaited = services.filter((one) => !paused.includes(one));
     const monitored = grown.map(({ service }) => service).filter((one) => awaited.includes(one));

@@ -125,3 +125,23 @@ test('a label that the ingress constraint needs, and that is taken from its node
   await cluster.tsctl('node update --label-rm edge node2');
   await followRemedy(cluster, 'proxy-failed', 'ingress configure', { shows: /node.labels.edge/ });
 });
+
+test('scaling to 0 returns once the containers have exited, even during a paused update', async (t) => {
+  const cluster = await start(t, web);
+  const running = (): number => cluster.host(1).running().length + cluster.host(2).running().length;
+  await cluster.tsctl('service scale shop_web=0');
+  assert.equal(running(), 0);
+  await cluster.tsctl('service scale shop_web=2');
+  cluster.programs.set('broken', { step: (run) => run.exit(1) });
+  await cluster.tsctl('service update --no-resolve-image --image broken shop_web', { code: 1 });
+  await cluster.tsctl('service scale shop_web=0');
+  assert.equal(running(), 0);
+});
+
+test('scaling to 0 only warns of a task on a node that is down', async (t) => {
+  const cluster = await start(t, { web: { image: 'web', deploy: on('node2') } });
+  cluster.host(2).powerOff();
+  const { code, stderr } = await cluster.type('tsctl service scale shop_web=0');
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, /a task is on node node2, which is down; it may run until the node returns/);
+});
