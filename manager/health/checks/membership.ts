@@ -110,7 +110,7 @@ export const networkUnencrypted: Check = {
       .map(({ id }) => id),
   affected({ kind, object }, view) {
     if (kind === 'CLUSTER') return networkUnencrypted.subjects(view);
-    return kind === 'NETWORK' && hasInactiveEncryption(object) ? [object.id] : [];
+    return kind === 'NETWORK' ? [object.id] : [];
   },
   judge(view, id) {
     const network = view.get('NETWORK', id);

@@ -444,6 +444,9 @@ test('an unfinished promotion or upgrade, and encryption that is not in effect, 
   await notified.store.update((tx) => tx.create('NETWORK', { id: 'n', spec }));
   await notified.expectListed(1000, []);
   assert.deepEqual(risks(), ['network-unencrypted']);
+  await notified.store.update((tx) => tx.patch('NETWORK', 'n', { encrypted: true }));
+  await notified.expectListed(1000, []);
+  assert.deepEqual(risks(), []);
 });
 
 test("a client's failing tasks are shown under its failing connections, and those under their destination's problem", async (t) => {
