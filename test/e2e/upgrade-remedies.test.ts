@@ -13,7 +13,8 @@ const [first, latest] = [releases[0], releases.at(-1) ?? assert.fail()];
 const skipLatest = await skipUpgrade(latest, ['sshd']);
 const skipFirst = await skipUpgrade(first, ['sshd', 'wg', 'wireguard-go']);
 
-const useContext = '$new context create lab ssh://root@h1; $new context use lab';
+/** The suggested commands name no host, so they need a context and each host's recorded login. */
+const useContext = '$new context create lab ssh://root@h1; $new context use lab; $new machine add $machines';
 
 interface Started {
   readonly cluster: Cluster;
