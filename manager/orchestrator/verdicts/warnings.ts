@@ -3,7 +3,7 @@ import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBase
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { countSlow, isFailing, slowMsOf } from '../../../proto/model/health/request-health.ts';
 import { comparing, measures } from '../../../proto/model/health/request-measures.ts';
-import { judge, type Sample } from '../../../proto/model/health/verdict.ts';
+import { errorShare, judge, type Sample } from '../../../proto/model/health/verdict.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
@@ -35,11 +35,12 @@ export function warningsOf(accepted: Accepted): string[] {
   ];
 }
 
-/** Errors that the previous release excuses still harm visitors. */
+/** Errors that the previous release excuses still harm visitors, unless the new release has fewer. */
 function findErrors({ baseline, whole, late }: Accepted): string | undefined {
   const { count, describe } = measures.errors;
   const isHarmful = isFailing(count(whole.next)) && count(late.next).errors > 0;
-  return isHarmful ? describe(count(whole.next), count(baseline.outage ?? baseline.requests)) : undefined;
+  const isBetter = errorShare(count(whole.next)) < errorShare(count(baseline.requests));
+  return isHarmful && !isBetter ? describe(count(whole.next), count(baseline.outage ?? baseline.requests)) : undefined;
 }
 
 /** Compares all 4xx responses, including those to requests that the proxy has never seen succeed. */
