@@ -151,6 +151,12 @@ export class Installation implements OnCall {
     await this.tsctl(`stack deploy --no-resolve-image ${flags} -c - shop`, { stdin: JSON.stringify(file), code });
   }
 
+  /** Changes the cluster's settings. */
+  async configure(settings: Parameters<SimulatedManager['configure']>[0]): Promise<void> {
+    const { process, configure } = this.#manager ?? assert.fail();
+    await this.#world.runUntil(process.run(() => configure(settings)));
+  }
+
   /** Time stands still while real work, such as the signing of a certificate, is under way. */
   wait(durationMs: number): Promise<void> {
     return this.#world.runUntil(sleep(this.clock, durationMs));

@@ -10,6 +10,7 @@ import { createServices } from '../../../manager/services.ts';
 import { openState } from '../../../manager/state.ts';
 import type { Store } from '../../../manager/store/index.ts';
 import { followTerms } from '../../../manager/term.ts';
+import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts';
 import { createLog, Notifier } from '../../../proto/base/index.ts';
 import type { NodeReport, ReportKind } from '../../../proto/model/health/telemetry.ts';
 import type { Implementations } from '../../../proto/rpc/index.ts';
@@ -27,6 +28,8 @@ export interface ManagerOptions {
 }
 
 export interface SimulatedManager {
+  /** Stands in for `tsctl cluster update`, whose route of the Engine API the hosts do not serve. */
+  readonly configure: (settings: Partial<ClusterSpec>) => Promise<unknown>;
   readonly forUsers: Implementations;
   readonly forNodes: Implementations;
   readonly reports: Readonly<Record<ReportKind, Pick<ReportLog, 'receive'>>>;
@@ -82,7 +85,12 @@ export async function startManager({ init, programs }: ManagerOptions): Promise<
     restores: () => term.restores,
     detector: () => term.detector,
   });
-  return { ...services, reports };
+  const configure: SimulatedManager['configure'] = (settings) =>
+    store.update((tx) => {
+      const { id, spec } = tx.view.cluster() ?? assert.fail();
+      tx.patch('CLUSTER', id, { spec: { ...spec, ...settings } });
+    });
+  return { ...services, reports, configure };
 }
 
 function configOf(init: ManagerOptions['init']): ManagerConfig {
