@@ -25,6 +25,7 @@ import {
 } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
 import { withProgress } from './verdicts/baseline.ts';
+import { withRejection } from './verdicts/rejections.ts';
 import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
@@ -106,6 +107,9 @@ export function applyAction(
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
       return;
     }
+    case 'setRejection':
+      tx.update('SERVICE', withRejection(expectSameSpec(tx, planned), action.release, action.rejection));
+      return;
     case 'rollBack':
       rollBack(tx, planned, action.update, nowMs, restoreLabels);
       return failGroup(tx, planned, action.update, nowMs, restoreLabels);

@@ -12,13 +12,19 @@ import { canaryLabel, describeCanary } from '../../proto/model/services/canary.t
 import { isEqual, isFinal, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
-import { expectsUnanswered, noRequests, withoutUnanswered } from '../../proto/model/health/request-health.ts';
+import {
+  addCounts,
+  expectsUnanswered,
+  noRequests,
+  withoutUnanswered,
+} from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
 import { wasInterrupted } from '../../proto/model/services/restart-policy.ts';
 import { countOfTasks, type RequestHistory } from '../routes/index.ts';
 import type { Plan, StartAction } from './action.ts';
-import { judgeCanary } from './verdicts/canary-verdict.ts';
+import { canaryEvidence, judgeCanary } from './verdicts/canary-verdict.ts';
+import { planRejection } from './verdicts/rejections.ts';
 import type { IsDirty } from './dirty.ts';
 import { currentUpdate, faultOfUpdate, slowStartMs, type RegressionCheck } from './rollout.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
@@ -58,6 +64,8 @@ export function planCanary(slots: readonly Slot[], context: CanaryContext): bool
       failedTask === undefined
         ? { kind: 'requests-failed', params: { detail: message } }
         : faultOfUpdate(message, failedTask, context.regression);
+    const evidence = canaryEvidence(canary.canary, canary.previous);
+    if (evidence !== undefined) planRejection(service, evidence, nowMs, plan);
     const failed = { canary, message, failure: message, fault };
     plan.add({ type: 'rollBack', update: { ...update, ...failed, state: 'ROLLING_BACK' } });
     return true;
@@ -125,7 +133,8 @@ function count(
     const ids = new Set(tasks.map(({ id }) => id));
     const all = countOfTasks(reports, (id) => ids.has(id));
     const more = expectsUnanswered(service.spec.labels) ? withoutUnanswered(all) : all;
-    return { requests: before.requests + more.requests, errors: before.errors + more.errors };
+    const { requests: sum, errors, unanswered } = addCounts(before, more);
+    return { requests: sum, errors, ...(unanswered !== undefined && { unanswered }) };
   };
   const old = slots.flatMap(({ tasks }) => tasks.filter((task) => isDirty(task) && !isCanary(task)));
   return { ...status, canary: add(status.canary, canaries), previous: add(status.previous, old), countedAtMs: nowMs };

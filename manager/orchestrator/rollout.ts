@@ -1,9 +1,10 @@
+import type { RequestEvidence } from '../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
 import { releaseFault, taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
-import { isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { isEqual, isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
@@ -38,7 +39,9 @@ interface Regression {
   /** Whether `cause` is what the proxies' probes have found, and not what visitors got. */
   readonly isOfProbe?: boolean;
   /** Why the update waits, if the reason is not that the task may still be starting. */
-  readonly doubt?: string;
+  readonly reason?: string;
+  /** The requests that raise a doubt. */
+  readonly doubt?: RequestEvidence | undefined;
   /** Whether the update waits only for more requests, and those so far raise no doubt. */
   readonly awaitsRequests?: boolean;
   readonly isFinal: boolean;
@@ -55,6 +58,11 @@ export interface Rollout {
    * True while no task of the new spec has passed its monitor period. Until one has, the update does not proceed beyond its first batch.
    */
   readonly isOnTrial?: boolean;
+  /**
+   * A task of the previous release that serves visitors, while the proxies have yet to accept a new task. Until then, the slots that the
+   * update adds count against `allowance` too, or they would bring the new release most of the visitors.
+   */
+  readonly incumbent?: Task | undefined;
   /** The slots that the update does not wait for; see `lacksRoom`. They get the new spec outside of `allowance`. */
   readonly unplaced?: ReadonlySet<Slot>;
 }
@@ -139,7 +147,8 @@ export function assessRollout(
         ? '; the failed replicas use the previous version until the next update or rollback'
         : '';
     const detail = describeFailures(failures, slots.length, regression) + sequel;
-    return fail(service, update, policy, faultOfUpdate(detail, failures[0]?.failure, regression), plan);
+    const fault = faultOfUpdate(detail, failures[0]?.failure, regression);
+    return fail(service, withoutRequestWait(update), policy, fault, plan);
   }
   // An update stays in its first batch (on trial) until a new task has shown that the spec works. A rollback needs no trial, because it
   // restores a spec that has worked.
@@ -171,7 +180,11 @@ export function assessRollout(
   }
   report(withStartWait(withRequestWait(update, slots, regression), slots, regression));
   const allowance = policy.parallelism === 0 ? Infinity : policy.parallelism - busy.length;
-  return { ...base, isOnTrial, unplaced, allowance: Math.max(0, allowance) };
+  const serving = service.baseline === undefined ? [] : slots.flatMap(({ runners }) => runners.filter(isGood));
+  const isAccepted = (task: Task): boolean =>
+    !isDirty(task) && regression(task) === undefined && provesSpec(task, service, timing);
+  const incumbent = update.state === 'UPDATING' && !serving.some(isAccepted) ? serving.find(isDirty) : undefined;
+  return { ...base, isOnTrial, incumbent, unplaced, allowance: Math.max(0, allowance) };
 }
 
 /** Whether an update waits for a verdict on the responses of running tasks. The regression check limits that wait. */
@@ -180,11 +193,16 @@ export function isWatchingRequests(service: Service): boolean {
   return awaitsRequests(service) || (state === 'UPDATING' && canary === undefined && message !== '');
 }
 
-/** Records whether the update waits only for more requests. Timeouts do not run meanwhile. */
+/** Records whether the update waits for requests: with the counts that raise a doubt, or else without letting timeouts run. */
 function withRequestWait(update: UpdateStatus, slots: readonly Slot[], regression: RegressionCheck): UpdateStatus {
-  const { awaitsRequests: before = false, ...rest } = update;
-  const awaits = slots.some(({ runners }) => runners.some((task) => regression(task)?.awaitsRequests));
-  return awaits === before ? update : { ...rest, ...(awaits && { awaitsRequests: true }) };
+  const found = slots.flatMap(({ runners }) => runners.map(regression));
+  const [awaits, doubt] = [found.some((one) => one?.awaitsRequests), found.find((one) => one?.doubt)?.doubt];
+  const next = { ...withoutRequestWait(update), ...(awaits && { awaitsRequests: true }), ...(doubt && { doubt }) };
+  return isEqual(next, update) ? update : next;
+}
+
+function withoutRequestWait({ awaitsRequests: _awaits, doubt: _doubt, ...update }: UpdateStatus): UpdateStatus {
+  return update;
 }
 
 /** Says in the update's message why the update waits for a running task, and clears that message once the reason is gone. */
@@ -193,7 +211,7 @@ function withStartWait(update: UpdateStatus, slots: readonly Slot[], regression:
   if (update.state !== 'UPDATING' || update.canary !== undefined) return update;
   const found = slots.flatMap(({ runners }) => runners.map(regression));
   const cause = found.find((one) => one?.isFinal === false && one.cause !== undefined)?.cause;
-  const message = cause === undefined ? (found.find((one) => one?.doubt)?.doubt ?? '') : startWaitPrefix + cause;
+  const message = cause === undefined ? (found.find((one) => one?.reason)?.reason ?? '') : startWaitPrefix + cause;
   return message === update.message ? update : { ...update, message };
 }
 
@@ -376,7 +394,7 @@ function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatu
   const isRollback = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_PAUSED';
   const message = (isRollback ? 'rollback completed' : 'update completed') + (caveat === '' ? '' : `; ${caveat}`);
   // The fault of a pause ends with the pause. That of an automatic rollback stays, as `failure` does.
-  const { fault, awaitsRequests: _, ...rest } = update;
+  const { fault, ...rest } = withoutRequestWait(update);
   return {
     ...rest,
     ...(fault && !isPaused(update.state) && { fault }),

@@ -38,7 +38,8 @@ function strip(
         previousSpec === undefined
           ? {}
           : { previousSpec: { ...previousSpec, task: withoutCredentials(previousSpec.task) } };
-      return { ...object, options: undefined, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
+      const hidden = { options: undefined, rejections: undefined };
+      return { ...object, ...hidden, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
     }
     case 'NODE':
       return withRaftStatus(withDiskPressure(withoutStorage(object)), raft);

@@ -71,20 +71,26 @@ function findWorse(
     );
   const settledAtMs = switchedAtMs + recoveryMs;
   const [start, settled] = [count(0, settledAtMs), count(settledAtMs)];
-  const [late, latest] = [count(Math.max(settledAtMs, (switchedAtMs + nowMs) / 2)), count(nowMs - latestMs)];
+  const [late, latest] = [count((switchedAtMs + nowMs) / 2), count(nowMs - latestMs)];
   const rate = visitsPerMs(buckets, Math.max(switchedAtMs, nowMs - comparedMs), nowMs);
   const standard = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
   const of = (measure: Measure, next: RequestCounts): Comparison => compare(measure, { next }, standard);
+  // Until there are enough requests from after its start, a release is judged by its first ones.
+  const hasBegunBadly = (measure: Measure): boolean =>
+    nowMs < settledAtMs + latestMs && of(measure, count(0, switchedAtMs + reportPeriodMs)).isDoubtful;
   // A release that served well at first is an unlikely cause of later errors. `requests-failing` reports those.
-  const begins = (measure: Measure): boolean =>
-    of(measure, count(0)).verdict === 'fail' &&
+  const hasSettledBadly = (measure: Measure): boolean =>
     of(measure, settled).verdict === 'fail' &&
     judge(measure.count(settled), measure.count(start), measure.worseBy) !== 'fail';
+  const begins = (measure: Measure): boolean =>
+    of(measure, count(0)).verdict === 'fail' && (hasBegunBadly(measure) || hasSettledBadly(measure));
   const lasts = (measure: Measure): boolean => of(measure, late).isDoubtful && of(measure, latest).verdict !== 'pass';
   const worse = Object.values(measures).find(
     (measure) => !measure.isExpected(spec.labels) && lasts(measure) && (isOpen || begins(measure)),
   );
-  return worse && [of(worse, settled).describe(), worse.advice].filter(Boolean).join('; ');
+  if (worse === undefined) return undefined;
+  const { candidate, reference } = of(worse, hasSettledBadly(worse) ? settled : count(0));
+  return [worse.describe(candidate, reference), worse.advice].filter(Boolean).join('; ');
 }
 
 function describe(view: View, service: Service, cause: string): Description {

@@ -42,7 +42,7 @@ export function requestsOfPrevious(
 }
 
 /** The requests to a release, as far back as they show no change. */
-export function latestRequests(
+function latestRequests(
   buckets: readonly Bucket[],
   versions: ReadonlySet<number> | undefined,
   nowMs: number,

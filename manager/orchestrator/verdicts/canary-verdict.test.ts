@@ -14,6 +14,15 @@ test('a canary fails as soon as it is clearly worse', () => {
   assert.equal(stateOf([4, 4, 0, 36], false), undefined);
 });
 
+test('a canary says whether its requests have failed or hang', () => {
+  const messageOf = (unanswered: number): string =>
+    judgeCanary({ requests: 20, errors: 10, unanswered }, { requests: 99, errors: 0 }, { isOver: false, percent: 10 })
+      ?.message ?? '';
+  assert.match(messageOf(0), /^10 of 20 requests \(50.0%\) failed on the new version/);
+  assert.match(messageOf(4), /\) failed or got no response on the new version/);
+  assert.match(messageOf(10), /\) got no response on the new version/);
+});
+
 test('a canary passes only at its end, with 20 requests for each version', () => {
   assert.equal(stateOf([0, 1000, 0, 9000], false), undefined);
   assert.equal(stateOf([0, 20, 0, 20], true), 'CANARY_PASSED');

@@ -1,6 +1,8 @@
 import type { CanaryStatus } from '../../../proto/gen/tallship/v1/CanaryStatus.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import { errorMargin, failsMore, requestsMin } from '../../../proto/model/health/request-health.ts';
+import { measures } from '../../../proto/model/health/request-measures.ts';
 import { compareErrors } from '../../../proto/model/services/canary.ts';
 
 type Verdict = Pick<CanaryStatus, 'state' | 'message'>;
@@ -38,4 +40,11 @@ export function judgeCanary(canary: RequestCounts, previous: RequestCounts, tria
       ? counts
       : `the new version got ${canary.requests} requests and the previous one ${previous.requests}`;
   return { state: 'CANARY_INCONCLUSIVE', message: `${sample}, but each needs ${requestsMin}` };
+}
+
+/** What to remember of a canary that fails more requests than the previous version: the measure that has most of its errors. */
+export function canaryEvidence(canary: RequestCounts, previous: RequestCounts): RequestEvidence | undefined {
+  if (!failsMore(canary, previous, canaryMargin)) return undefined;
+  const { name, count } = 2 * (canary.unanswered ?? 0) > canary.errors ? measures.unanswered : measures.errors;
+  return { measure: name, candidate: count(canary), reference: count(previous) };
 }

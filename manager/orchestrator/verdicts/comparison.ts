@@ -3,7 +3,7 @@ import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBase
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { noRequests, orFlawless } from '../../../proto/model/health/request-health.ts';
 import { countVisits, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
-import { judge, raisesDoubt, type Verdict } from '../../../proto/model/health/verdict.ts';
+import { judge, raisesDoubt, type Sample, type Verdict } from '../../../proto/model/health/verdict.ts';
 import { sumWhileAlike } from './baseline.ts';
 
 /** What is known of the previous release, and of the service's present traffic. */
@@ -23,7 +23,8 @@ export interface Period {
 export interface Comparison {
   readonly verdict: Verdict;
   readonly isDoubtful: boolean;
-  readonly describe: () => string;
+  readonly candidate: Sample;
+  readonly reference: Sample;
 }
 
 export function compare(
@@ -50,7 +51,8 @@ export function compare(
   return {
     verdict: judge(candidate, reference, measure.worseBy, falseAlarms),
     isDoubtful: raisesDoubt(candidate, reference, measure.worseBy),
-    describe: () => measure.describe(candidate, seen),
+    candidate,
+    reference: seen,
   };
 }
 

@@ -22,12 +22,13 @@ import { outageRequests, requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../dirty.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
+import { planAcceptance, planRejection } from './rejections.ts';
 import { watchRequests, type Watch } from './request-watch.ts';
 
 export interface WatchOptions {
   /** See `releaseWatchMsOf`. */
   readonly watchMs: number;
-  /** Whether the cluster's format version can store `UpdateStatus.awaitsRequests`. */
+  /** Whether the cluster's format version can store `UpdateStatus.awaitsRequests`, `UpdateStatus.doubt` and `Service.rejections`. */
   readonly isStored: boolean;
 }
 
@@ -115,11 +116,14 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
     service.baseline === undefined || requests === undefined || watchMs === 0
       ? { state: 'accepted', warnings: [] }
       : watchRequests({ ...watched, baseline: service.baseline, requests });
+  if (watch.state === 'accepted') planAcceptance(service, plan);
+  else if (isStored && watch.evidence !== undefined) planRejection(service, watch.evidence, nowMs, plan);
   const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
     if (watch.state === 'accepted') return undefined;
     if (watch.state === 'failed')
-      return nowMs >= startEndOf(task) ? { cause: watch.cause, isFinal: true } : { isFinal: false };
-    return { isFinal: false, ...(watch.doubt === undefined ? { awaitsRequests: isStored } : { doubt: watch.doubt }) };
+      return watch.isRepeated || nowMs >= startEndOf(task) ? { cause: watch.cause, isFinal: true } : { isFinal: false };
+    if (watch.reason === undefined) return { isFinal: false, awaitsRequests: isStored };
+    return { isFinal: false, reason: watch.reason, doubt: isStored ? watch.doubt : undefined };
   };
   // The proxies' findings about a task that is older than the update may still be those for the previous labels.
   const isRerouting = (task: Task): boolean =>

@@ -1,12 +1,17 @@
 /** The ways in which a release can serve its visitors badly. Each is a share of requests, to which `verdict.ts` applies. */
 import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
+import type { RequestEvidence } from '../../gen/tallship/v1/RequestEvidence.ts';
 import { label, readLabel } from '../labels/table.ts';
 import type { Labels } from '../labels/types.ts';
 import { compareErrors } from '../services/canary.ts';
 import { errorMargin, expectsUnanswered, timeoutStatus } from './request-health.ts';
 import type { Sample } from './verdict.ts';
 
+type MeasureName = 'errors' | 'rejections' | 'unanswered';
+
 export interface Measure {
+  /** Stored in `Rejection.measure`. */
+  readonly name: MeasureName;
   readonly worseBy: number;
   readonly count: (counts: RequestCounts) => Sample;
   /** Whether a service's labels declare such requests to be normal. */
@@ -33,8 +38,9 @@ export const lenientAlarms = 1 / 30;
 /** The margin of the measures that clients can influence, by sending bad requests or long polls. */
 const clientMargin = 0.05;
 
-export const measures: Readonly<Record<'errors' | 'rejections' | 'unanswered', Measure>> = {
+export const measures: Readonly<Record<MeasureName, Measure>> = {
   errors: {
+    name: 'errors',
     worseBy: errorMargin,
     count: ({ unanswered = 0, ...counts }) => ({
       requests: countVisits(counts) - unanswered,
@@ -45,6 +51,7 @@ export const measures: Readonly<Record<'errors' | 'rejections' | 'unanswered', M
     describe: compareErrors,
   },
   rejections: {
+    name: 'rejections',
     worseBy: clientMargin,
     // A request that failed had no chance to be rejected.
     count: (counts) => ({ requests: countVisits(counts) - counts.errors, errors: counts.rejectedKnown ?? 0 }),
@@ -54,6 +61,7 @@ export const measures: Readonly<Record<'errors' | 'rejections' | 'unanswered', M
     advice: `if their status is intended, name it in the label ${label.expectStatus.key}`,
   },
   unanswered: {
+    name: 'unanswered',
     worseBy: clientMargin,
     // A response that stops after its headers shows only as one more open request. Most other requests that hang are in both counts.
     count: ({ unanswered = 0, opened = 0, ...counts }) => ({
@@ -66,3 +74,8 @@ export const measures: Readonly<Record<'errors' | 'rejections' | 'unanswered', M
     advice: `if these requests are meant to stay open, set the label ${label.expectStatus.key} to ${timeoutStatus}`,
   },
 };
+
+export function describeEvidence({ measure, candidate, reference }: RequestEvidence): string {
+  const { describe } = Object.values(measures).find(({ name }) => name === measure) ?? measures.errors;
+  return describe(candidate, reference);
+}

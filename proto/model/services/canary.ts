@@ -31,7 +31,9 @@ export function describeCanary({ state, message }: CanaryStatus): string {
 export function compareErrors(canary: RequestCounts, previous: RequestCounts): string {
   const describe = ({ requests, errors }: RequestCounts): string =>
     `${errors} of ${requests} requests${errors === 0 ? '' : ` (${((100 * errors) / requests).toFixed(1)}%)`}`;
-  return `${describe(canary)} failed on the new version, and ${describe(previous)} on the previous one`;
+  const { errors, unanswered = 0 } = canary;
+  const what = unanswered === 0 ? 'failed' : `${unanswered < errors ? 'failed or ' : ''}got no response`;
+  return `${describe(canary)} ${what} on the new version, and ${describe(previous)} on the previous one`;
 }
 
 /** The weights, by task ID, that give the canaries among a service's serving tasks their share of the requests. */

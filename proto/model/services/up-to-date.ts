@@ -19,7 +19,7 @@ export function hostPortsOf(service: Pick<Service, 'spec'>): PublishedPort[] {
  * The part of a task spec that cannot change without recreating the container. The restart policy and the placement are left out because
  * they concern only managers, and registry credentials because renewing them says nothing about the image.
  */
-function runtimePart(spec: TaskSpec): unknown {
+export function runtimePart(spec: TaskSpec): unknown {
   const { restart: _restart, placement: _placement, container, ...rest } = withoutVolumeSettings(spec);
   // Leave out `imageContent`, which only says where to get the image. A label holds the image's ID.
   const { registryAuth: _registryAuth, imageContent: _imageContent, ...runtime } = container;

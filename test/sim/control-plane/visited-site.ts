@@ -30,8 +30,8 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
   const numberOf = ({ spec }: Task, kind: string): number =>
     Number(new RegExp(`^${kind}(\\d+)`).exec(spec.container.image)?.[1] ?? 0);
   let silentUntilMs = 0;
-  /** The requests in each report. Those of the scanner get a 4xx status from every release. */
-  const traffic = { visitors: requestsPerReport, scanner: 0, periodMs: 5000 };
+  /** The requests in each report. Those of the scanner get a 4xx status from every release. `isRepaired` ends the errors of `eNN`. */
+  const traffic = { visitors: requestsPerReport, scanner: 0, periodMs: 5000, isRepaired: false };
   cluster.proxies = () => {
     const answers = tasks().map((task) => ({ taskId: task.id, route, status: numberOf(task, 's') || 200 }));
     const described = answers.map((one) => ({ ...one, reason: `the task responds with HTTP ${one.status}` }));
@@ -51,6 +51,7 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
       const rejectedKnown = Math.round((requests * numberOf(task, 'r')) / 100);
       const rejected = scans + rejectedKnown;
       const isWarming = task.spec.container.image === 'warming' && clock.now() < task.status.goodSinceMs + 40_000;
+      const errorPercent = traffic.isRepaired ? 0 : numberOf(task, 'e');
       const opened = Math.round((requests * numberOf(task, 'h')) / 100);
       hanging.set(task.id, (hanging.get(task.id) ?? 0) + opened);
       return [
@@ -60,7 +61,7 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
           requests: requests + scans,
           rejected,
           rejectedKnown,
-          errors: isWarming ? requests : Math.round((requests * numberOf(task, 'e')) / 100),
+          errors: isWarming ? requests : Math.round((requests * errorPercent) / 100),
         },
       ] as const;
     });

@@ -47,7 +47,7 @@ test('a rejected release does not pass for lack of visitors', async (t) => {
   await fail(cluster, bad);
   cluster.visited.clear();
   await cluster.wait(60_000);
-  assert.match(await fail(cluster, bad), /failed on the new version.*this counts the earlier try too/);
+  assert.match(await fail(cluster, bad), /failed on the new version.*an earlier try of the same release/);
   assert.match(await running(cluster), /\bv1\b/);
 });
 

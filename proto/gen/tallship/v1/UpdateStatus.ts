@@ -3,6 +3,7 @@
 
 import type { UpdateStateInput as _tallship_v1_UpdateStateInput, UpdateState as _tallship_v1_UpdateState } from '../../tallship/v1/UpdateState.ts';
 import type { FaultInput as _tallship_v1_FaultInput, Fault as _tallship_v1_Fault } from '../../tallship/v1/Fault.ts';
+import type { RequestEvidenceInput as _tallship_v1_RequestEvidenceInput, RequestEvidence as _tallship_v1_RequestEvidence } from '../../tallship/v1/RequestEvidence.ts';
 import type { CanaryStatusInput as _tallship_v1_CanaryStatusInput, CanaryStatus as _tallship_v1_CanaryStatus } from '../../tallship/v1/CanaryStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -43,6 +44,10 @@ export interface UpdateStatusInput {
    * True while the update waits only for more requests to its new tasks, and those so far raise no doubt. Read it with `awaitsRequests`.
    */
   'awaitsRequests'?: (boolean);
+  /**
+   * The requests that raise a doubt, while the update waits for more. A timeout gives them as its cause.
+   */
+  'doubt'?: (_tallship_v1_RequestEvidenceInput);
   'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
@@ -83,5 +88,9 @@ export interface UpdateStatus {
    * True while the update waits only for more requests to its new tasks, and those so far raise no doubt. Read it with `awaitsRequests`.
    */
   'awaitsRequests'?: (boolean);
+  /**
+   * The requests that raise a doubt, while the update waits for more. A timeout gives them as its cause.
+   */
+  'doubt'?: (_tallship_v1_RequestEvidence);
   'canary'?: (_tallship_v1_CanaryStatus);
 }

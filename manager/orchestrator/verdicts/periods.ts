@@ -1,0 +1,52 @@
+/** Chooses the requests that stand for a new release, and those that the previous one got at the same time. */
+import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import type { Task } from '../../../proto/model/index.ts';
+import { countOfTasks, type Report } from '../../routes/index.ts';
+import type { IsDirty } from '../dirty.ts';
+import type { Period } from './comparison.ts';
+
+export interface Releases {
+  readonly baseline: ReleaseBaseline;
+  readonly update: UpdateStatus;
+  readonly tasks: readonly Task[];
+  readonly isDirty: IsDirty;
+  /** When a new task's time to start is over. */
+  readonly startEndOf: (task: Task) => number;
+}
+
+/** The same requests, seen in three ways because an app may answer badly while it starts. */
+export interface Periods {
+  /** All requests since the update began. */
+  readonly whole: Period;
+  /** Those that each task got after its time to start. They have to confirm a failure of the whole. */
+  readonly settled: Period;
+  /** Those of the later half of the time. If they pass, they lift a doubt that the start has raised. */
+  readonly late: Period;
+}
+
+export function periodsOf(reports: readonly Report[], middleMs: number, releases: Releases): Periods {
+  const { baseline, update, tasks, isDirty, startEndOf } = releases;
+  // A report covers the period before it. The first one about a task that is older than the update has requests from before that.
+  const firstMsOf = ({ status }: Task): number =>
+    update.startedAtMs + (status.goodSinceMs < update.startedAtMs ? reportPeriodMs : 0);
+  const count = (some: readonly Task[], sinceMsOf: (task: Task) => number): Period['next'] => {
+    const sinceMs = new Map(some.map((task) => [task.id, Math.max(firstMsOf(task), sinceMsOf(task))]));
+    return countOfTasks(reports, (id, atMs) => atMs >= (sinceMs.get(id) ?? Infinity));
+  };
+  const next = tasks.filter((task) => !isDirty(task) && task.status.goodSinceMs > 0);
+  // The tasks of a release that has failed since the baseline was taken belong to neither side.
+  const old = tasks.filter((task) => isDirty(task) && task.specVersion < baseline.specVersion);
+  // Once the old tasks are gone, their last requests stand for what they would do now.
+  const lastOldMs = reports.findLast((report) => old.some(({ id }) => report.tasks[id]?.requests))?.atMs ?? Infinity;
+  const since = (sinceMsOf: (task: Task) => number): Period => {
+    const firstMs = next.reduce((first, task) => Math.min(first, sinceMsOf(task)), lastOldMs);
+    return { next: count(next, sinceMsOf), old: count(old, () => firstMs) };
+  };
+  return {
+    whole: since(() => 0),
+    settled: since((task) => startEndOf(task) + reportPeriodMs),
+    late: since(() => middleMs),
+  };
+}

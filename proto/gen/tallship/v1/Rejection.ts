@@ -1,0 +1,23 @@
+// @ts-nocheck
+// Original file: canary.proto
+
+import type { RequestEvidenceInput as _tallship_v1_RequestEvidenceInput, RequestEvidence as _tallship_v1_RequestEvidence } from '../../tallship/v1/RequestEvidence.ts';
+import type { Long } from '@grpc/proto-loader';
+
+export interface RejectionInput {
+  /**
+   * A digest of the release's containers and routes.
+   */
+  'release'?: (string);
+  'atMs'?: (number | string | Long);
+  'evidence'?: (_tallship_v1_RequestEvidenceInput);
+}
+
+export interface Rejection {
+  /**
+   * A digest of the release's containers and routes.
+   */
+  'release': (string);
+  'atMs': (number);
+  'evidence': (_tallship_v1_RequestEvidence);
+}

@@ -1,0 +1,77 @@
+/** A release that visitors' requests have rejected needs better requests to pass. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { site, start } from './visited-site.ts';
+
+type Site = Awaited<ReturnType<typeof start>>;
+
+const stands = /\(40.0%\) failed on the new version, .*an earlier try of the same release; if the cause is gone/;
+const canary = { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '30s' };
+const startFirst = { update: { order: 'START_FIRST' } } as const;
+
+async function rollBack({ stack }: Site, timeoutMs = 0, image = 'e40'): Promise<void> {
+  assert.ok((await stack.deploy(site(image), { rollbackOnFailure: true, timeoutMs })).rollback);
+}
+
+const rejections: Record<string, (at: Site) => Promise<unknown>> = {
+  'a rollback': (at) => rollBack(at),
+  'a timeout and a rollback': (at) => rollBack(at, 30_000),
+  'a pause and a change of leader': (at) => at.update('e40').then(at.elect),
+  'another rejected release and an accepted one': async (at) => {
+    await rollBack(at);
+    await rollBack(at, 0, 'e80');
+    await at.stack.mustDeploy(site('v2'));
+  },
+  'a failed canary': async ({ stack, web }) => {
+    assert.match((await stack.deploy(site('e40', canary, startFirst))).error?.message ?? '', /canary failed/);
+    await stack.until(() => web().update.state === 'ROLLBACK_COMPLETED');
+  },
+};
+
+for (const [name, reject] of Object.entries(rejections))
+  test(`a rejected release does not pass without visitors after ${name}`, async (t) => {
+    const at = await start(t, site('v1'), 30);
+    await reject(at);
+    at.traffic.visitors = 0;
+    await at.clock.advance(180_000);
+    assert.match((await at.stack.deploy(site('e40'))).error?.message ?? '', stands);
+  });
+
+test('a new leader does not accept a release whose visitors have left during the doubt', async (t) => {
+  const { clock, traffic, elect, update } = await start(t, site('v1'), 30);
+  const leave = async (): Promise<void> => {
+    await clock.advance(30_000);
+    traffic.visitors = 0;
+    await elect();
+  };
+  assert.match(await update('e40', {}, leave), stands);
+});
+
+test('a few good requests during the wait lift a rejection for good', async (t) => {
+  const at = await start(t, site('v1'), 30);
+  const { stack, clock, traffic, web } = at;
+  await rollBack(at, 0, 'e100');
+  Object.assign(traffic, { visitors: 0, isRepaired: true });
+  await clock.advance(180_000);
+  const number = await stack.submit({ desired: site('e100') });
+  await stack.until(() => web().update.message.startsWith('waiting for requests, because those of an earlier try'));
+  traffic.visitors = 3;
+  await clock.advance(5000);
+  traffic.visitors = 0;
+  assert.deepEqual([(await stack.ended(number)).error, web().rejections], [undefined, undefined]);
+});
+
+test('a rejection holds up neither a changed release nor one whose label expects its status', async (t) => {
+  const at = await start(t, site('v1'), 30);
+  await rollBack(at, 0, 'r80');
+  at.traffic.visitors = 0;
+  await at.stack.mustDeploy(site('r80', { 'tallship.domain.port': '81' }));
+  await at.stack.mustDeploy(site('r80', { 'tallship.domain.expect-status': '404' }));
+  assert.equal(at.web().rejections, undefined);
+});
+
+test('a release that fails requests only while it starts leaves no rejection', async (t) => {
+  const { stack, web } = await start(t, site('v1'), 30);
+  await stack.mustDeploy(site('warming'));
+  assert.equal(web().rejections, undefined);
+});
