@@ -12,6 +12,7 @@ import {
   type Task,
 } from '../index.ts';
 import { commandOf } from '../health/remedy.ts';
+import { describeEvidence } from '../health/request-measures.ts';
 import { presentFault } from '../health/slot-fault.ts';
 import { awaitsOtherPort, portOfSpec } from '../routes/routes.ts';
 import { stackLabel } from '../stacks/stack.ts';
@@ -162,7 +163,8 @@ export function judge(
   const isExplained = update.state === 'UPDATING' && update.canary === undefined && update.message !== '';
   const starting = isExplained && { startWait: update.message };
   const working = { state: 'working', ...shown, ...starting, ...(held[0] && { waitsFor: held[0].waitsFor }) } as const;
-  if (waiting === undefined) return { ...working, detail: '' };
+  const doubt = update.state === 'UPDATING' ? update.doubt : undefined;
+  if (waiting === undefined) return { ...working, detail: doubt === undefined ? '' : describeEvidence(doubt) };
   const crashed = crashBefore(waiting, own);
   const detail = crashed === undefined ? waitingFor(waiting) : `restarting after ${reasonOf(crashed)}`;
   const isStuck = isUnplaced(waiting) && !updatesOtherSlots(service, own);

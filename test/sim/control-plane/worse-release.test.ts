@@ -277,12 +277,12 @@ test('a release whose first few requests hint at rejections is watched through a
   assert.ok([...messages].some((one) => one.startsWith('watching the requests, because more of them get a 4xx')));
 });
 
-test('a deploy that times out while 4xx responses are in doubt names them', async (t) => {
+test('a deploy that times out while 4xx responses are in doubt gives their counts', async (t) => {
   const { stack } = await start(t, site('v1'), 25);
   const { error } = await stack.deploy(site('r80'), { timeoutMs: 30_000 });
   assert.match(
     error?.message ?? '',
-    /^not converged: web has 1 of 1 tasks running; watching the requests, .* 4xx status/,
+    /^not converged: web has 1 of 1 tasks running; [1-9]\d+ of \d+ requests got a 4xx status from the new version, and 0 of \d+ from/,
   );
 });
 
@@ -449,6 +449,11 @@ test('a release that fails as many requests as its predecessor is accepted with 
   const { web, update } = await start(t, site('e30'), 20);
   assert.equal(await update('e30b'), 'completed');
   assert.match(web().update.warning ?? '', /\(30.0%\) failed on the new version, .*\(30.0%\) on the previous one/);
+});
+
+test('a release that fails fewer requests than its predecessor gets no warning', async (t) => {
+  const { web, update } = await start(t, site('e30'), 20);
+  assert.deepEqual([await update('e20'), web().update.warning], ['completed', undefined]);
 });
 
 test('a new leader learns from the stored reports that an app has always failed some requests', async (t) => {

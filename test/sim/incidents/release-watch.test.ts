@@ -132,3 +132,23 @@ test('the way back from a rotation that makes a service worse is to undo the rot
   await cluster.tsctl('secret rotate key', { stdin: 'bad' });
   await followRemedy(cluster, 'release-worse', 'secret rotate', { ends: true });
 });
+
+test('with a release watch of 0, the status names the rollback as soon as it lists the errors', async (t) => {
+  const cluster = await start(t, 3);
+  await cluster.configure({ releaseWatchMs: 0 });
+  cluster.programs.set('v2', flaky(0));
+  await cluster.deploy(shop('v2', 3));
+  await cluster.wait(30_000);
+  assert.match(await cluster.tsctl('status', { code: 1 }), /is worse[^]*tsctl stack rollback shop/);
+  await followRemedy(cluster, 'release-worse', 'stack rollback', { ends: true });
+});
+
+test('a canary whose requests hang says so', async (t) => {
+  const cluster = await start(t);
+  let count = 0;
+  cluster.programs.set('v2', { respond: () => ((count += 1) % 4 === 0 ? undefined : { status: 200, durationMs: 5 }) });
+  const deploy = { update_config: { order: 'start-first' } };
+  const file = { services: { web: site('v2', { 'tallship.domain.canary': '50%' }, { deploy }) } };
+  const { stderr } = await cluster.type('tsctl stack deploy --no-resolve-image -c - shop', JSON.stringify(file));
+  assert.match(stderr, /canary failed: \d+ of \d+ requests \(\S+\) got no response on the new version/);
+});
