@@ -203,19 +203,23 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
     }),
   );
   const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
-  const model =
-    service.update.state === 'UPDATE_PAUSED' && rollout.keepsOldSpec
-      ? slots.flatMap(({ runners }) => runners).find((task) => isDirty(task) && isGood(task))
-      : undefined;
+  const model = modelOfAddedSlots(slots, context);
+  // Added slots also wait in the plan that fails the update. A group's members never do, because they may need each other to become healthy.
+  const holdsAdded = rollout.incumbent !== undefined || (rollout.keepsOldSpec && service.update.state === 'UPDATING');
+  let addedAllowance = holdsAdded && turns === undefined ? rollout.allowance : Infinity;
   const job = rollout.keepsOldSpec ? undefined : awaitJob(slots, isDirty, base, snapshot);
   let allowance = hookAllowance(slots, service, rollout);
   for (const slot of free) {
     promoteCanaries(slot, canary);
     if (rollout.keepsOldSpec && restoreOldTask(slot, context)) continue;
-    // While an update is paused, a new replica gets the old spec, because the new spec may be faulty.
     if (model !== undefined && slot.tasks.length === 0) {
       plan.add({ ...startIn(slot), likeTaskId: model.id });
       continue;
+    }
+    if (addedAllowance !== Infinity && slot.tasks.every(({ desiredState }) => desiredState === 'REMOVE')) {
+      if (addedAllowance <= 0) continue;
+      addedAllowance -= 1;
+      allowance -= 1;
     }
     const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty) : slot;
     const first = plan.actions.length;
@@ -227,11 +231,23 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
     // A task that is not healthy is of no use to another service's job, so it is replaced without waiting.
     const isNeeded = job !== undefined && (job.serviceId === service.id || slot.runners.some(isGood));
     const isUnplaced = rollout.unplaced?.has(slot) === true;
-    if (reconcileSlot(own, !isNeeded && (allowance > 0 || isDown || isUnplaced), context) && !isUnplaced)
+    if (reconcileSlot(own, !isNeeded && (allowance > 0 || isDown || isUnplaced), context) && !isUnplaced) {
       allowance -= 1;
+      addedAllowance -= 1;
+    }
     const reason = turns?.admit(slot, plan, first, nowMs);
     if (reason !== undefined) base.waits.set(slot.number, reason);
   }
+}
+
+/**
+ * The old task whose spec a new replica gets, because the new spec may be faulty: while an update is paused, and if the service is scaled
+ * before its new release is accepted.
+ */
+function modelOfAddedSlots(slots: readonly Slot[], { service, rollout, isDirty }: Context): Task | undefined {
+  if (service.update.state === 'UPDATE_PAUSED' && rollout.keepsOldSpec)
+    return slots.flatMap(({ runners }) => runners).find((task) => isDirty(task) && isGood(task));
+  return (service.scaledVersion ?? 0) > service.specVersion ? rollout.incumbent : undefined;
 }
 
 /** Keeps slots running the previous version: the spare slots, and during a canary all others too, including those that are new. */
