@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type NatsConnection } from 'nats';
-import { createLog, systemClock } from '../../proto/base/index.ts';
+import { createLog, systemClock, type Clock } from '../../proto/base/index.ts';
 import type { LogsRequestInput } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import {
   createRoot,
@@ -21,8 +20,37 @@ import { Bus } from './index.ts';
 import { findFreePorts } from './testing/free-ports.ts';
 import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 
+/** The real clock, whose timers a test can fire early. */
+class SkippingClock implements Clock {
+  readonly #timers = new Set<() => void>();
+
+  now(): number {
+    return systemClock.now();
+  }
+
+  after(delayMs: number, callback: () => void, kind?: 'poll' | 'deadline'): () => void {
+    const fire = (): void => {
+      cancel();
+      callback();
+    };
+    const stop = systemClock.after(delayMs, fire, kind);
+    const cancel = (): void => {
+      stop();
+      this.#timers.delete(fire);
+    };
+    this.#timers.add(fire);
+    return cancel;
+  }
+
+  /** Fires the timers that are pending now. */
+  skip(): void {
+    for (const fire of Array.from(this.#timers)) if (this.#timers.has(fire)) fire();
+  }
+}
+
 describe('bus', () => {
   const abort = new AbortController();
+  const clock = new SkippingClock();
   let folder: string;
   let root: KeyAndCertificate;
   let store: Store;
@@ -77,7 +105,7 @@ describe('bus', () => {
     historyPort = history;
     bus = new Bus({
       store,
-      clock: systemClock,
+      clock,
       log: createLog({ component: 'bus', level: 'error' }),
       nodeId: 'm1',
       clusterId: 'c1',
@@ -248,12 +276,22 @@ describe('bus', () => {
     await agent.close();
   });
 
-  it('replaces both servers when they are frozen, and receives statistics again', { timeout: 120_000 }, async () => {
-    const files = ['server.log', 'history.log'];
-    const frozen = await Promise.all(files.map((file) => serverPid(folder, file)));
+  it('replaces both servers when they are frozen, and receives statistics again', async (t) => {
+    const deadline = AbortSignal.timeout(60_000);
+    const pause = async (awaited: string): Promise<void> => {
+      assert.ok(!deadline.aborted, `timed out waiting until ${awaited}`);
+      await sleep(100);
+    };
+    const pids = (): Promise<number[]> => Promise.all([serverPid(folder), serverPid(folder, 'history.log')]);
+    const frozen = await pids();
     for (const pid of frozen) process.kill(pid, 'SIGSTOP');
-    while (frozen.some((pid) => existsSync(`/proc/${pid}`))) await sleep(200);
+    // Go by the logs and not by /proc, because a busy machine can give a killed server's process ID to another process.
+    while ((await pids()).some((pid) => frozen.includes(pid))) {
+      clock.skip();
+      await pause('both servers are replaced');
+    }
     const agent = await connectAs('w1');
+    t.after(() => agent.close());
     const report = { nodeId: 'w1', runId: 'r1', sequence: 1, oldestSequence: 1, endMs: Date.now() };
     const request = decode('ReadReportsRequest', encode('ReadReportsRequest', {}));
     const hasArrived = async (): Promise<boolean> => {
@@ -262,16 +300,19 @@ describe('bus', () => {
     };
     while (!(await hasArrived())) {
       agent.publish('ts.stat.w1', encode('NodeReport', report));
-      await sleep(100);
+      await pause('a report arrives');
     }
-    await agent.close();
   });
 
   it('checks a healthy server without adding to its log', async () => {
     const read = (): Promise<string> => readFile(join(folder, 'bus', 'server.log'), 'utf8');
     const start = (await read()).length;
     const [certificateFile, keyFile] = [join(folder, 'crt'), join(folder, 'key')];
-    await awaitGreeting('127.0.0.1', port, { certificateFile, keyFile, rootFile: join(folder, 'bus', 'roots.pem') });
+    await awaitGreeting(clock, '127.0.0.1', port, {
+      certificateFile,
+      keyFile,
+      rootFile: join(folder, 'bus', 'roots.pem'),
+    });
     // The server's timeouts for the handshake and for authentication have passed after this pause.
     await sleep(3500);
     assert.doesNotMatch((await read()).slice(start), /cid:/);

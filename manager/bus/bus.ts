@@ -160,9 +160,9 @@ export class Bus {
     this.#writeRoots();
     const { ports, listenHost } = this.#plan;
     const checks = {
-      server: () => awaitGreeting(localAddressOf(listenHost), ports.client, this.#plan.files),
+      server: () => awaitGreeting(clock, localAddressOf(listenHost), ports.client, this.#plan.files),
       history: async () => {
-        await awaitGreeting('127.0.0.1', ports.history);
+        await awaitGreeting(clock, '127.0.0.1', ports.history);
         await this.#history.check();
       },
     };

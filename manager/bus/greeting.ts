@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import type { Clock } from '../../proto/base/index.ts';
 import { AppError, serverName } from '../../proto/rpc/index.ts';
 import type { BusFiles } from './server-config.ts';
 
@@ -11,14 +12,18 @@ const silenceMsMax = 5000;
  * process, so only silence is a failure. A server that refuses the connection is still starting, which takes long with a large history.
  * Pass `files` if the port uses TLS.
  */
-export function awaitGreeting(host: string, port: number, files?: BusFiles): Promise<void> {
+export function awaitGreeting(clock: Clock, host: string, port: number, files?: BusFiles): Promise<void> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, timeout: silenceMsMax }).unref();
-    socket.on('error', () => resolve());
-    socket.once('close', () => resolve());
-    socket.once('timeout', () => {
+    const socket = connect({ host, port }).unref();
+    const onTimeout = (): void => {
       reject(new AppError('timeout', `nats-server does not answer on port ${port}`));
       socket.destroy();
+    };
+    const cancelTimeout = clock.after(silenceMsMax, onTimeout, 'deadline');
+    socket.on('error', () => resolve());
+    socket.once('close', () => {
+      cancelTimeout();
+      resolve();
     });
     socket.once('data', () => {
       resolve();
