@@ -132,7 +132,8 @@ test('a failing target is a problem, which only the other targets hear of, until
 
 test('a message that a working target refuses for a week is dropped', async (t) => {
   const chat = await start(t, refusing(badRequest, 'a'));
-  for (const id of 'ab') await change(chat, id, 'DOWN');
+  // Nodes that are down would be probed every few seconds of the week.
+  for (const id of 'ab') await setNode(chat.notified, id, 'READY', 'the disk is full');
   await chat.notified.clock.advance(6 * 24 * 3_600_000);
   assert.deepEqual(counts(chat.stored()), [0, 1, 0]);
   await chat.notified.clock.advance(2 * 24 * 3_600_000);

@@ -45,14 +45,15 @@ export function findTextDecisions(
       .map(({ name, node }) => ({ path, name, positions: decidedParameters(node, constants) }))
       .filter(({ name, positions }) => positions.length > 0 && !mayDecide(path, name)),
   );
+  const decidersByName = Map.groupBy(deciders, ({ name }) => name);
   return modules.flatMap(({ path, text, declarations, imports, constants }) => {
     const decidedBy = (name: string): number[] => {
       // An `index.ts` stands for the files in its directory.
       const origin = imports.get(name)?.replace(/index\.ts$/, '') ?? path;
-      return deciders.flatMap((one) => (one.name === name && one.path.startsWith(origin) ? one.positions : []));
+      return (decidersByName.get(name) ?? []).flatMap((one) => (one.path.startsWith(origin) ? one.positions : []));
     };
     return declarations.flatMap(({ name, node }) =>
-      decisionsIn(node, { usesNames: true, variables: new Set(), constants, decidedBy }).map((decision) => ({
+      decisionsIn(nodesOf(node), { usesNames: true, variables: new Set(), constants, decidedBy }).map((decision) => ({
         path,
         name,
         line: lineOf(decision, text),
@@ -88,14 +89,15 @@ function readModule(path: string, text: string): Module {
 
 function decidedParameters(node: Node, constants: ReadonlySet<string>): number[] {
   if (node.type !== 'FunctionDeclaration' && node.type !== 'ArrowFunctionExpression') return [];
+  const nodes = nodesOf(node);
   return node.params.flatMap((parameter, position) => {
     const scope = { usesNames: false, variables: new Set([nameOf(parameter)]), constants, decidedBy: () => [] };
-    return nameOf(parameter) !== '' && decisionsIn(node, scope).length > 0 ? [position] : [];
+    return nameOf(parameter) !== '' && decisionsIn(nodes, scope).length > 0 ? [position] : [];
   });
 }
 
-function decisionsIn(root: Node, scope: Scope): Node[] {
-  return nodesOf(root).filter((node) => {
+function decisionsIn(nodes: readonly Node[], scope: Scope): Node[] {
+  return nodes.filter((node) => {
     trackVariable(node, scope);
     return isDecision(node, scope);
   });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { dirname, join, normalize } from 'node:path';
+import { basename, dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 import { readText } from './manual.ts';
 import { listFiles } from './sources.ts';
@@ -8,13 +8,19 @@ const files = listFiles();
 const sourceName = /(?<=`)(?:\.\.\/)*[\w-][\w./-]*\.(?:tsx?|proto)(?=`)/g;
 const fullPath = /(?<=`)(?:agent|cli|deploy|manager|proto|test)\/[\w./-]+(?=`)/g;
 
+const filesByName = Map.groupBy(files, (path) => basename(path));
+
+/** A page may name a file by the end of its path, or relative to the page. */
+function exists(name: string, page: string): boolean {
+  const candidates = filesByName.get(basename(name)) ?? [];
+  return candidates.some((path) => `/${path}`.endsWith(`/${name}`) || path === join(dirname(page), name));
+}
+
 test('every source file that a README names exists', () => {
   const missing = files
     .filter((path) => path.endsWith('/README.md'))
     .flatMap((page) =>
-      (readText(page).match(sourceName) ?? [])
-        .filter((name) => !files.some((path) => `/${path}`.endsWith(`/${name}`) || path === join(dirname(page), name)))
-        .map((name) => `${page}: ${name}`),
+      (readText(page).match(sourceName) ?? []).filter((name) => !exists(name, page)).map((name) => `${page}: ${name}`),
     );
   assert.deepEqual(missing, []);
 });

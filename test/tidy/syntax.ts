@@ -7,7 +7,15 @@ export function parse(path: string, text: string): Node {
 }
 
 export function childrenOf(node: Node): Node[] {
-  return (visitorKeys[node.type] ?? []).flatMap((key): Node | Node[] => Reflect.get(node, key) ?? []).filter(Boolean);
+  // The rules call this for millions of nodes, and `flatMap` is several times slower than a loop.
+  const children: Node[] = [];
+  for (const key of visitorKeys[node.type] ?? []) {
+    const value: Node | (Node | null)[] | null | undefined = Reflect.get(node, key);
+    if (Array.isArray(value)) {
+      for (const child of value) if (child !== null) children.push(child);
+    } else if (value) children.push(value);
+  }
+  return children;
 }
 
 /** A node and all nodes below it, in source order. The children of a node for which `isOpaque` holds are left out. */

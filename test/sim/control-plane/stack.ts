@@ -108,7 +108,10 @@ export class Stack {
   }
 
   async ended(number: number): Promise<DeploymentStatus> {
-    await this.until(() => this.status(number).state !== 'DEPLOYMENT_RUNNING');
+    // Read the stored state, because `status` judges every service.
+    const state = (): unknown =>
+      (this.cluster.store.view().get('DEPLOYMENT', `s/${number}`) ?? assert.fail()).status.state;
+    await this.until(() => state() !== 'DEPLOYMENT_RUNNING');
     const stored =
       this.cluster.store.view().get('DEPLOYMENT', `${this.status(number).stack}/${number}`) ?? assert.fail();
     // Released programs must read the same from the fields that they know.
