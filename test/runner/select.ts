@@ -11,8 +11,8 @@ const checks = ['format', 'types', 'lint'];
 /** Sets up three hosts, and deploys, updates and backs up an app with a database. */
 export const mainClusterTest = 'test/e2e/getting-started.test.ts';
 export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
-/** Starts the runner many times, and tests nothing of the product. */
-const runnerTest = 'test/runner/runner.test.ts';
+/** These start the runner many times, and test nothing of the product. */
+const runnerTests = /^test\/runner\//;
 /** The lab tests of the gate. They protect released behaviour, rights and data, or scale a service. */
 const labsOfGate = [
   /^test\/(compat\/transcript|e2e\/upgrade)\./,
@@ -24,6 +24,10 @@ const beyondGate = [
   /^agent\/(network\/(cloud|hosts|multicast\/multicast|.*-swarm-layout)|engine-api\/broken-clients|build\/build)\./,
   /^agent\/(network\/(policy\/(policies|open-connections)|wireguard\/tunnel)|engine-api\/engine-api)\./,
   /^agent\/(volume\/rsync|backup\/(repository|capture|s3\/history)|image\/drivers\/drivers)\./,
+  /^agent\/(ingress\/proxy\/(unanswered|http)|host\/through-proxy|engine-api\/bandwidth|telemetry\/flow-table)\./,
+  /^agent\/network\/(bandwidth\/shaper|namespaces\/increments|paths\/path-monitor|diagnostics\/tcp-test)\./,
+  /^(agent\/(runtime\/resources\/priority|image\/crash)|proto\/http\/distant-server|deploy\/prometheus\/alerts)\./,
+  /^cli\/client\/ssh\/ssh-(sharing|timeouts)\./,
   /^(manager\/main|test\/api\/docker-api|cli\/client\/remote\/ssh-link)\./,
   /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
   /^manager\/bus\/server-versions\./,
@@ -41,6 +45,8 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(data-rollbacks|release-trial|recovery-advice|stack-ownership|stuck-deploy|agent-stops)\./,
   /^test\/sim\/control-plane\/(stack-variables|backup-rehearsals|anonymous-failover|jobs-and-maintenance)\./,
   /^test\/sim\/control-plane\/(replication-commands|frequent-copies|planned-moves|repairing-deploy|upgrade-choice)\./,
+  /^test\/sim\/control-plane\/(operations|one-outcome|prompt-return|volume-labels)\./,
+  /^test\/sim\/control-plane\/(replace-floating-ips|stored-faults|waiting-faults|feeds)\./,
   /^test\/sim\/(control-plane\/(placement-groups|volume-preparation)|cluster\/replicated\/fast-failover)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */
@@ -57,7 +63,7 @@ export function allJobs(sources: Sources): Job[] {
 }
 
 function isQuick({ kind, name }: Job): boolean {
-  if (name === runnerTest) return false;
+  if (runnerTests.test(name)) return false;
   return ['check', 'static', 'pure', 'unit'].includes(kind) || name === mainClusterTest || shortSimulation.test(name);
 }
 

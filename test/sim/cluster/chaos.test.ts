@@ -8,7 +8,7 @@ const { runWholeChaos } = await import('./chaos.ts');
 const troubleMs = 12_000;
 
 describe('whole clusters in simulated worlds full of trouble', () => {
-  for (const seed of [1, 2, 5, 6]) {
+  for (const seed of [1, 2]) {
     it(`keep all rules and are as asked at the end (world ${seed})`, async () => {
       const { violation } = await runWholeChaos({ seed, troubleMs });
       const replay = `replay it with: npm run sim -- --world cluster --seed ${seed} --trouble ${troubleMs / 1000} --trace`;

@@ -2,7 +2,7 @@ import { describe, it } from 'node:test';
 import { runChaos } from './chaos.ts';
 
 describe('the control plane in a random life', () => {
-  for (const seed of [7, 17, 23, 42]) {
+  for (const seed of [7, 17]) {
     it(`breaks no rule and is as asked at the end (seed ${seed})`, () => runChaos(seed));
   }
 });

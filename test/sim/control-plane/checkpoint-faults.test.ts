@@ -16,4 +16,4 @@ it('a cluster that is restored from a snapshot replaces no data for a deployment
   assert.deepEqual([cluster.read('one'), cluster.images()], ['2 r', ['app:2']]);
 });
 
-sweepFaults(17);
+sweepFaults(29);
