@@ -32,7 +32,7 @@ const stores = ['', 'containers', 'images', 'volumes'];
 /** The stores ignore this name. It is a directory, because older releases take every entry of `containers` for one, and remove it. */
 const testDirectory = '.write-test';
 const blockBytes = 4096;
-/** What the host has run out of, by the error of starting a program. Only the runtime's test reports it, because the disks may be sound. */
+/** What the host has run out of, by the error of starting a program. Only the runtime's test reports it: the disks may be healthy. */
 const shortages: Readonly<Record<string, string>> = {
   EAGAIN: 'process IDs',
   ENOMEM: 'memory',

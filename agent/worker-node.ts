@@ -145,7 +145,7 @@ export class WorkerNode {
     this.#distrust(this.worker.tasks());
     this.storage.start();
     this.foundPaths.start();
-    // Test first, so that a restart of the agent does not make a sick node look sound.
+    // Test first, so that a restart of the agent does not make a sick node look healthy.
     await this.monitor.check();
     this.session.start();
   }

@@ -34,7 +34,7 @@ interface Outage {
 
 export interface SilentServers {
   readonly addresses: string[];
-  /** The containers whose lookups have failed lately. */
+  /** The containers whose lookups have failed recently. */
   readonly containerIds: string[];
 }
 

@@ -22,7 +22,7 @@ export interface ConditionMonitorOptions {
   readonly log: Log;
 }
 
-const periodMs = { sound: 15_000, sick: 3000 } as const;
+const periodMs = { healthy: 15_000, sick: 3000 } as const;
 /** A test that takes this long has failed. It is the time after which Linux gives up on a disk's command, so a busy disk stays below it. */
 const deadlineMs = 30_000;
 /** A failure counts only if it is still there after this time. */
@@ -58,7 +58,7 @@ export class ConditionMonitor {
     this.#rounds = new Reconciler({
       reconcile: () => this.#startRound(),
       onError: (err) => log.warn({ err }, 'cannot test the host'),
-      periodMs: periodMs.sound,
+      periodMs: periodMs.healthy,
       clock,
     });
   }

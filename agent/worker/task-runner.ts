@@ -555,7 +555,7 @@ export class TaskRunner {
 
   #failUnhealthy(container: Container): void {
     const fault = unhealthyFault(this.#task, container.health?.log.at(-1), container.oomKilled);
-    // The verdict tells the leader to start the task's replacement afresh from the image.
+    // The verdict tells the leader to start the task's replacement in a new container from the image.
     const failsCheck = this.#task.options?.compose === true;
     if (this.#ports.fence !== undefined) {
       this.#markUnhealthy();

@@ -132,7 +132,7 @@ export class Dispatcher implements Running {
   readonly #heartbeatMonitor: HeartbeatMonitor;
   readonly #holdReconciler: Reconciler;
   /** Limits the reviews that acknowledgements cause, because a review reads the sessions of all nodes. */
-  readonly #holdPace = new Pace(10);
+  readonly #reviewPace = new Pace(10);
   #isStopped = false;
 
   constructor(options: DispatcherOptions) {
@@ -439,7 +439,7 @@ export class Dispatcher implements Running {
       session.acknowledge(message.heartbeat.networks);
       session.answerHeartbeat();
       const nowMs = this.#options.clock.now();
-      if (this.#hasHolds && this.#holdPace.next(nowMs) <= nowMs) this.#holdReconciler.markDirty();
+      if (this.#hasHolds && this.#reviewPace.next(nowMs) <= nowMs) this.#holdReconciler.markDirty();
     }
     const { description, generation = 0 } = message;
     if (description === undefined && generation === 0) return;

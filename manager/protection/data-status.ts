@@ -23,7 +23,7 @@ import { explainNoBackups, explainUnreachable, hasBackups } from './shortfalls.t
 
 /**
  * The protection status of the services' data: one row for each copy of each volume or directory. Data without a copy gets one row without
- * a node. `explain` words the fault of a copy that is lost.
+ * a node. `explain` describes the fault of a copy that is lost.
  */
 export function listData(
   view: View,

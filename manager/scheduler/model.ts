@@ -25,7 +25,7 @@ export class SchedulerModel implements Model {
   /** A counter that increases with every change that may make a node suitable for a pending task. */
   revision = 1;
   readonly #placed = new Map<string, { readonly nodeId: string; readonly task: Task }>();
-  /** The tasks that have failed lately, by service ID and then by node ID. */
+  /** The tasks that have failed recently, by service ID and then by node ID. */
   readonly #failures = new Map<string, Map<string, readonly Task[]>>();
 
   /** The placement rules for volumes. Dry runs have none, because they only count load. */

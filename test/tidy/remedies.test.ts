@@ -10,7 +10,7 @@ import { nameOf, nodesOf, parse, type Node } from './syntax.ts';
 const outsideTest = /^test\/(e2e|sim\/incidents)\/.*\.test\.ts$/;
 const followers = new Set(['followRemedy', 'followWay', 'followAlert']);
 
-interface Proof {
+interface TestedRemedy {
   readonly kind: string | undefined;
   readonly remedy: string | undefined;
 }
@@ -24,7 +24,7 @@ function isDisabled(node: Node): boolean {
 }
 
 /** The calls of `test/remedies/follow-remedy.ts` in a test file. */
-function proofsIn({ path, text }: Pick<SourceFile, 'path' | 'text'>): Proof[] {
+function testedRemediesIn({ path, text }: Pick<SourceFile, 'path' | 'text'>): TestedRemedy[] {
   if (!outsideTest.test(path) || !text.includes('/follow-remedy.ts')) return [];
   return nodesOf(parse(path, text), isDisabled).flatMap((node) =>
     node.type === 'CallExpression' && followers.has(nameOf(node.callee))
@@ -33,10 +33,10 @@ function proofsIn({ path, text }: Pick<SourceFile, 'path' | 'text'>): Proof[] {
   );
 }
 
-const proofs = readSources().flatMap(proofsIn);
+const testedRemedies = readSources().flatMap(testedRemediesIn);
 
-function untested(field: keyof Proof, table: object): string[] {
-  return Object.keys(table).filter((name) => !proofs.some((proof) => proof[field] === name));
+function untested(field: keyof TestedRemedy, table: object): string[] {
+  return Object.keys(table).filter((name) => !testedRemedies.some((one) => one[field] === name));
 }
 
 test('every kind of problem and risk has a test that causes it', () => {
@@ -49,8 +49,8 @@ test('every kind of remedy has a test that types it', () => {
 
 test('a call counts only if it runs, in a test that cannot plant a record', () => {
   const call = "followRemedy(cluster, 'node-down', 'node ps', { ends: true })";
-  const found = (body: string, path = 'test/sim/incidents/a.test.ts'): Proof[] =>
-    proofsIn({ path, text: `import { followRemedy } from '../../remedies/follow-remedy.ts';\n${body}` });
+  const found = (body: string, path = 'test/sim/incidents/a.test.ts'): TestedRemedy[] =>
+    testedRemediesIn({ path, text: `import { followRemedy } from '../../remedies/follow-remedy.ts';\n${body}` });
   assert.deepEqual(found(`test('a', () => ${call});`), [{ kind: 'node-down', remedy: 'node ps' }]);
   assert.deepEqual(found(`test('a', () => ${call});`, 'test/sim/control-plane/a.test.ts'), []);
   assert.deepEqual(found(`test.skip('a', () => ${call});`), []);

@@ -11,44 +11,44 @@ import type { ProxyFiles } from './files.ts';
 
 const socketName = 'agent.sock';
 const greeting = 'present';
-/** How many tasks on other nodes take the requests of a backend. Each costs a rule, and the later ones also stand in for the earlier. */
-const detoursMax = 3;
+/** How many tasks on other nodes take the requests of a backend. Each costs a rule. One that is down is skipped. */
+const fallbacksMax = 3;
 
 export const isAgentAbsent = '{ nbsrv(agent) eq 0 }';
 
 /** The check fails 9 to 12 s after an exit: later than a restart takes, and before the leader declares the node down. */
-export function agentBackend({ detoursMap }: ProxyFiles): string[] {
+export function agentBackend({ fallbacksMap }: ProxyFiles): string[] {
   return [
     'backend agent',
     'option tcp-check',
     `tcp-check expect string ${greeting}`,
     `server agent unix@/${socketName} check inter 3s downinter 1s fall 4 rise 1`,
     // This ACL exists only to load the map while there is no service.
-    `acl has_detour be_name,map(${detoursMap}) -m found`,
+    `acl has_fallback be_name,map(${fallbacksMap}) -m found`,
   ];
 }
 
-/** A frontend's rule that picks the first detour to try. It goes by the client's address, so that a sticky service's visitor keeps one task. */
-export const pickDetour = `http-request set-var(txn.detour) src,crc32,mod(${detoursMax}) if ${isAgentAbsent}`;
+/** A frontend's rule that picks the first fallback by the client's address, so that a sticky service's visitor keeps one task. */
+export const pickFallback = `http-request set-var(txn.fallback) src,crc32,mod(${fallbacksMax}) if ${isAgentAbsent}`;
 
-/** A backend's rules. HAProxy skips a detour that is down, and without any it balances over all tasks, including this node's. */
-export function detourRules(backendId: string, { detoursMap }: ProxyFiles): string[] {
+/** A backend's rules. HAProxy skips a fallback that is down, and without any it balances over all tasks, including this node's. */
+export function fallbackRules(backendId: string, { fallbacksMap }: ProxyFiles): string[] {
   return Array.from(
-    { length: detoursMax },
+    { length: fallbacksMax },
     (_, turn) =>
-      `use-server %[var(txn.detour),add(${turn}),mod(${detoursMax}),concat(/${backendId}),map(${detoursMap})] if { var(txn.detour) -m found }`,
+      `use-server %[var(txn.fallback),add(${turn}),mod(${fallbacksMax}),concat(/${backendId}),map(${fallbacksMap})] if { var(txn.fallback) -m found }`,
   );
 }
 
 /**
- * The entries of the detours map, from `<number>/<backend>` to a slot such as `s2`. Only a backend with tasks both here and elsewhere has
- * any. `slots` has each server by its slot's full name.
+ * The entries of the fallbacks map, from `<number>/<backend>` to a slot such as `s2`. Only a backend with tasks both here and elsewhere
+ * has any. `slots` has each server by its slot's full name.
  */
-export function detoursOf(
+export function fallbacksOf(
   slots: ReadonlyMap<string, IngressServer>,
   ownTaskIds: ReadonlySet<string> = new Set(),
 ): Map<string, string> {
-  const detours = new Map<string, string>();
+  const fallbacks = new Map<string, string>();
   for (const [backendId, all] of Map.groupBy(slots, ([, { serviceId }]) => serviceId)) {
     const others = all.filter(([, { id }]) => !ownTaskIds.has(id));
     if (others.length === all.length) continue;
@@ -58,12 +58,12 @@ export function detoursOf(
       .filter(([, { weight }]) => weight === weightMax)
       .map(([name]) => name.slice(backendId.length + 1))
       .toSorted();
-    for (let turn = 0; turn < detoursMax; turn++) {
+    for (let turn = 0; turn < fallbacksMax; turn++) {
       const name = names[turn % names.length];
-      if (name !== undefined) detours.set(`${turn}/${backendId}`, name);
+      if (name !== undefined) fallbacks.set(`${turn}/${backendId}`, name);
     }
   }
-  return detours;
+  return fallbacks;
 }
 
 /** Answers HAProxy's check of the agent, in the directory to which the workers are chrooted. */

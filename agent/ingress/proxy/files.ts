@@ -16,7 +16,7 @@ const names = {
   /** Maps `<service ID>/<slot>` to the ID of the last task in that slot. */
   tasksMap: 'tasks.map',
   /** The slots to use while the agent is absent; see `absent-agent.ts`. */
-  detoursMap: 'detours.map',
+  fallbacksMap: 'fallbacks.map',
   /** The facts that decide the answer to a load balancer's check. */
   healthMap: 'health.map',
   bucketsMap: 'buckets.map',

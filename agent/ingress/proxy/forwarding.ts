@@ -4,7 +4,7 @@ import type { IngressService } from '../../../proto/gen/tallship/v1/IngressServi
 import type { TaskProtocol } from '../../../proto/gen/tallship/v1/TaskProtocol.ts';
 import { requestRules, slotName } from '../requests/haproxy-config.ts';
 import { knownRequestRules, localPeer } from '../requests/known-requests.ts';
-import { agentBackend, detourRules } from './absent-agent.ts';
+import { agentBackend, fallbackRules } from './absent-agent.ts';
 import type { ProxyFiles } from './files.ts';
 import { isRepeatable, restoreGrpcStatus, unansweredBackend } from './hand-over.ts';
 import { slotCount, targetOf } from './plan.ts';
@@ -157,7 +157,7 @@ export function backend(
     ...(protocol === 'TASK_PROTOCOL_HTTP' ? [toleratesHalfClose] : []),
     ...requestRules(service, files),
     ...rules,
-    ...detourRules(id, files),
+    ...fallbackRules(id, files),
     `http-response track-sc1 ${slotName(id)} table ${streamsTable} if ${isStream}`,
     ...knownRequestRules(id, slotName(id), files.tasksMap),
   ];

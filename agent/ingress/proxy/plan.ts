@@ -1,6 +1,6 @@
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
-import { detoursOf } from './absent-agent.ts';
+import { fallbacksOf } from './absent-agent.ts';
 import type { ProxyFiles } from './files.ts';
 import { twinSlotOf } from './twins.ts';
 
@@ -40,7 +40,7 @@ export interface WorkerState {
   readonly tasks: ReadonlyMap<string, string>;
   /** The responses to ACME challenges, by path. */
   readonly challenges: ReadonlyMap<string, string>;
-  readonly detours: ReadonlyMap<string, string>;
+  readonly fallbacks: ReadonlyMap<string, string>;
   readonly health: ReadonlyMap<string, string>;
 }
 
@@ -107,7 +107,7 @@ export function planCommands(config: ProxyConfig, worker: WorkerState, files: Pr
     ...changes,
     ...removals,
     ...planMap(files.challengesMap, worker.challenges, challengesOf(config)),
-    ...planMap(files.detoursMap, worker.detours, detoursOf(placed, config.node?.taskIds)),
+    ...planMap(files.fallbacksMap, worker.fallbacks, fallbacksOf(placed, config.node?.taskIds)),
     ...planMap(files.healthMap, worker.health, healthOf(config)),
   ];
 }

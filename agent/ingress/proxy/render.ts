@@ -1,7 +1,7 @@
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { serviceIdOfBackend } from '../../../proto/model/routes/ingress-nodes.ts';
 import { frontendLogRules, latencyBuckets, requestSections } from '../requests/haproxy-config.ts';
-import { detoursOf, isAgentAbsent, pickDetour } from './absent-agent.ts';
+import { fallbacksOf, isAgentAbsent, pickFallback } from './absent-agent.ts';
 import { certificateFile, pageFile, type ProxyFiles } from './files.ts';
 import {
   backend,
@@ -67,7 +67,7 @@ export function render(config: RenderedConfig, files: ProxyFiles, fingerprint: s
     [files.wildcardsMap, routeEntries(config).flatMap((entry) => (entry.startsWith('*.') ? [entry.slice(2)] : []))],
     [files.challengesMap, entriesOf(challengesOf(config))],
     [files.tasksMap, [...slots].map(([name, { id }]) => `${name} ${id}`)],
-    [files.detoursMap, entriesOf(detoursOf(slots, config.node?.taskIds))],
+    [files.fallbacksMap, entriesOf(fallbacksOf(slots, config.node?.taskIds))],
     [files.healthMap, entriesOf(healthOf(config))],
     [files.bucketsMap, latencyBuckets],
     [files.trustedList, config.settings?.trustedBalancers ?? []],
@@ -118,7 +118,7 @@ function frontends(scheme: Scheme, config: RenderedConfig, files: ProxyFiles): s
     ...routingRules(scheme, config, files),
     ...handOverRules,
     ...healthRules(config, files),
-    pickDetour,
+    pickFallback,
     `http-request return status 200 content-type text/plain lf-string %[${challenge}] if { var(txn.path) -m beg ${challengePath} } { ${challenge} -m found }`,
     ...(hasBalancers ? balancerHeaderRules(scheme) : headerRules(scheme)),
     // With trusted load balancers, the HTTPS frontend redirects too, because a balancer may use TLS to forward a request that it received

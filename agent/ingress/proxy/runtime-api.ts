@@ -74,12 +74,12 @@ export async function describeWorker(
 export async function readWorker(files: ProxyFiles): Promise<WorkerState> {
   const readMap = async (file: string): Promise<Map<string, string>> =>
     new Map(rowsOf(await ask(files.workerSocket, `show map ${file}`)).map(([, key = '', value = '']) => [key, value]));
-  const [states, connections, tasks, challenges, detours, health] = await Promise.all([
+  const [states, connections, tasks, challenges, fallbacks, health] = await Promise.all([
     ask(files.workerSocket, 'show servers state'),
     ask(files.workerSocket, 'show servers conn'),
     readMap(files.tasksMap),
     readMap(files.challengesMap),
-    readMap(files.detoursMap),
+    readMap(files.fallbacksMap),
     readMap(files.healthMap),
   ]);
   const used = new Map(parseConnections(connections).map((slot) => [slot.name, slot.usedConnections]));
@@ -99,7 +99,7 @@ export async function readWorker(files: ProxyFiles): Promise<WorkerState> {
     slots: withTwins(slots).map(([slot, twin]) => ({ ...slot, twinWeight: twin?.weight })),
     tasks,
     challenges,
-    detours,
+    fallbacks,
     health,
   };
 }

@@ -263,7 +263,7 @@ interface Route extends Match {
    */
   readonly kept?: { readonly sources: readonly string[]; readonly targets: readonly Target[] };
   /** The other nodes that replace `targets` while the agent is absent, because this node's tasks cannot look up names then. */
-  readonly detours?: readonly Target[];
+  readonly fallbacks?: readonly Target[];
 }
 
 /** The lists of the `recent` match. `address` is also the mask, so that every client matches the one entry. */
@@ -274,27 +274,27 @@ export const presenceLists = {
 /** Longer than a restart of the agent takes, and shorter than the leader waits before it declares the node down. */
 const absenceSeconds = 10;
 /** Limits the rules of a service that runs on many nodes, and how often they change. */
-const detoursMax = 3;
+const fallbacksMax = 3;
 
 function serviceTargets(
   family: Family,
   service: ServiceRule,
   state: FirewallState,
-): Pick<Route, 'targets' | 'kept' | 'detours'> {
+): Pick<Route, 'targets' | 'kept' | 'fallbacks'> {
   const { meshPort, spread } = service;
   const local = localTargets(family, service);
   const remote = meshPort === undefined ? [] : targetsAt(family, service.remote, meshPort, spread?.taskCounts);
   if (local.length === 0) return { targets: remote };
-  const detours = state.detectsAbsence === true ? remote.slice(0, detoursMax) : [];
-  if (spread === undefined || state.ingress === undefined || remote.length === 0) return { targets: local, detours };
+  const fallbacks = state.detectsAbsence === true ? remote.slice(0, fallbacksMax) : [];
+  if (spread === undefined || state.ingress === undefined || remote.length === 0) return { targets: local, fallbacks };
   const targets = [...local, ...remote];
-  if (!spread.keepsSources) return { targets, detours };
+  if (!spread.keepsSources) return { targets, fallbacks };
   const returning = state.ingress.peers
     .filter(({ ingressAddresses }) => ingressAddresses.some((address) => spread.taskCounts.has(address)))
     .flatMap(({ hostAddresses }) => hostAddresses);
   return {
     targets,
-    detours,
+    fallbacks,
     kept: { sources: ofFamily(family, [...hostLocalSubnets(state), ...returning]), targets: local },
   };
 }
@@ -330,7 +330,7 @@ function publishedRules(family: Family, state: FirewallState): string[] {
   const { name, address: mask } = presenceLists[family];
   const isAbsent = ` -m recent ! --rcheck --seconds ${absenceSeconds} --name ${name} --mask ${mask}`;
   return routes.flatMap((route) => {
-    const { hostIp, targets, kept, detours = [] } = route;
+    const { hostIp, targets, kept, fallbacks = [] } = route;
     const address = hostIp === '' ? '' : `-d ${hostIp} `;
     const overlaps = (other: Route): boolean =>
       other.protocol === route.protocol && (isWithin(other, route.port) || isWithin(route, other.port));
@@ -339,7 +339,7 @@ function publishedRules(family: Family, state: FirewallState): string[] {
       return [`${address}${portMatch(route)} -j RETURN`];
     const exceptions =
       kept?.sources.flatMap((source) => dnatRules(`-s ${source} ${address}`, route, kept.targets)) ?? [];
-    return [...exceptions, ...dnatRules(address, route, detours, isAbsent), ...dnatRules(address, route, targets)];
+    return [...exceptions, ...dnatRules(address, route, fallbacks, isAbsent), ...dnatRules(address, route, targets)];
   });
 }
 

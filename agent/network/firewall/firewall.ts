@@ -143,8 +143,8 @@ export class Firewall {
           { error },
         ),
       );
-    const hasDetours = state.services.some(({ local, remote }) => local.length > 0 && remote.length > 0);
-    const detectsAbsence = hasDetours && (await this.#presence.isSupported());
+    const hasFallbacks = state.services.some(({ local, remote }) => local.length > 0 && remote.length > 0);
+    const detectsAbsence = hasFallbacks && (await this.#presence.isSupported());
     const results = families.map((family) =>
       this.#applyFamily(family, firewallTables(family, { ...state, detectsAbsence })),
     );

@@ -1,7 +1,7 @@
 import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
-import { isOnlyShowing } from '../../../proto/model/health/remedy.ts';
+import { isReadOnly } from '../../../proto/model/health/remedy.ts';
 import { wrap } from '../../base/wrap.ts';
 import type { Paint } from '../../output/paint.ts';
 import { ago } from '../../output/units.ts';
@@ -55,7 +55,7 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
 /** A consequence is drawn in full only if it has a step of its own. The others need only the repair of their cause, or time. */
 function drawConsequence(entry: OpenProblem, root: OpenProblem, style: Style): string[] {
   const { command, remedy, wait } = entry;
-  const hasStep = command !== root.command && wait === undefined && !isOnlyShowing(remedy?.kind ?? '');
+  const hasStep = command !== root.command && wait === undefined && !isReadOnly(remedy?.kind ?? '');
   if (hasStep || style.all) return drawEntry(entry, style, root);
   const waiting = wait === undefined || wait === root.wait ? [] : indent(`wait: ${wait}`, style.width);
   return [...drawTitle(entry, '', style), ...waiting];

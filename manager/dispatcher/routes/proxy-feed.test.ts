@@ -5,14 +5,14 @@ import { createMemoryStore } from '../../store/index.ts';
 import { ProxyFeed } from './proxy-feed.ts';
 
 /** How a node is doing. `old` is a node that is up, but cannot run the proxy. */
-type Standing = 'up' | 'down' | 'sick' | 'no manager' | 'old';
+type ProxyState = 'up' | 'down' | 'sick' | 'no manager' | 'old';
 
 const conditions = {
   sick: [{ kind: 'runtime-broken', params: { error: 'crun is missing' } }],
   'no manager': [{ kind: 'manager-down', params: { error: 'it exited' } }],
 };
 
-test('tells the proxies which of them are sick, and whether another can stand in', async () => {
+test('tells the proxies which of them are sick, and whether another can take over', async () => {
   const store = createMemoryStore({ now: () => 1, newId: () => 'unused' });
   await store.update((tx) => {
     tx.create('CLUSTER', { id: 'c', formatVersion: 6 });
@@ -22,15 +22,15 @@ test('tells the proxies which of them are sick, and whether another can stand in
   });
   const proxies = ProxyFeed.build(store.view());
   const watcher = store.watch();
-  const poolWith = async (standings: Record<string, Standing>): Promise<unknown> => {
+  const poolWith = async (states: Record<string, ProxyState>): Promise<unknown> => {
     await store.update((tx) => {
-      for (const [id, standing] of Object.entries(standings)) {
+      for (const [id, state] of Object.entries(states)) {
         const description = {
           hostname: id,
-          capabilities: standing === 'old' ? [] : [ingressCapability],
-          conditions: standing === 'sick' || standing === 'no manager' ? conditions[standing] : [],
+          capabilities: state === 'old' ? [] : [ingressCapability],
+          conditions: state === 'sick' || state === 'no manager' ? conditions[state] : [],
         };
-        tx.put('NODE', { id, description, status: { state: standing === 'down' ? 'DOWN' : 'READY' } });
+        tx.put('NODE', { id, description, status: { state: state === 'down' ? 'DOWN' : 'READY' } });
       }
     });
     for (const event of (await watcher.next()).value?.events ?? []) proxies.note(event, store.view());

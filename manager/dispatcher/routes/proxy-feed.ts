@@ -55,9 +55,10 @@ export class ProxyFeed {
       for (const [id, routes] of this.#routes)
         if (routes.some(({ passwordSecret }) => passwordSecret === event.object.spec.name)) this.#noteService(id);
     if (event.kind === 'NODE') {
-      const standingOf = (node?: Node): unknown =>
+      const poolInputsOf = (node?: Node): unknown =>
         node && [node.status.state, isSick(node), runsProxy(node, ingressSettingsOf(view))];
-      this.#stale.pool ||= event.action !== 'updated' || !isEqual(standingOf(event.object), standingOf(event.previous));
+      this.#stale.pool ||=
+        event.action !== 'updated' || !isEqual(poolInputsOf(event.object), poolInputsOf(event.previous));
     }
     if (event.kind === 'NODE' && this.hasRoutes && event.object.status.state !== event.previous?.status.state)
       for (const { serviceId } of view.tasksOfNode(event.object.id)) this.#noteService(serviceId);

@@ -14,7 +14,7 @@ it('neither a dead manager nor a condition of a later release makes a node sick'
   assert.equal(isSick(nodeWith(['manager-down', 'runtime-broken'])), true);
 });
 
-it('work leaves a sick node only if a sound one is up', () => {
+it('work leaves a sick node only if a healthy one is up', () => {
   const sick = nodeWith(['runtime-broken']);
   assert.equal(shouldEvacuate(sick, [sick, nodeWith([])]), true);
   assert.equal(shouldEvacuate(sick, [sick, nodeWith(['runtime-broken']), nodeWith(['pool-unwritable'])]), false);

@@ -1,4 +1,4 @@
-/** Reads a deployment's kind, phase and outcome, and words the outcome for every view. `manager/deployments/transitions.ts` writes them. */
+/** Reads a deployment's kind, phase and outcome, and formats the outcome. `manager/deployments/transitions.ts` writes them. */
 import type { DeploymentKind } from '../../gen/tallship/v1/DeploymentKind.ts';
 import type { DeploymentPhase } from '../../gen/tallship/v1/DeploymentPhase.ts';
 import { knownFault } from '../health/faults/fault.ts';
@@ -55,7 +55,7 @@ export interface OutcomeText {
   readonly deployCause?: string;
 }
 
-/** Words the outcome of a deployment that has one. A fault's sentence is stored beside it, in the `message` of its error. */
+/** Formats the outcome of a deployment that has one. A fault's sentence is stored beside it, in the `message` of its error. */
 export function describeOutcome(deployment: DeploymentRecord): OutcomeText {
   const { stack, error, rollback } = deployment.status;
   const [cause, rollbackCause] = [error?.message ?? '', rollback?.error?.message ?? ''];

@@ -5,8 +5,8 @@ import { revisionFaultOf } from '../health/recorded-faults.ts';
 /** A stack's revisions, oldest first. */
 export type Revisions = readonly StackRevision[];
 
-/** The faults that speak against an unverified revision itself. Others say only why its deploy did not finish. */
-const disproofs: ReadonlySet<FaultKind | undefined> = new Set(['routes-unproven', 'crashed-after-deploy']);
+/** The faults of an unverified revision itself. Others say only why its deploy did not finish. */
+const ownFaultKinds: ReadonlySet<FaultKind | undefined> = new Set(['routes-unproven', 'crashed-after-deploy']);
 
 /** Whether the services that the revision changed were seen to be healthy. */
 export function isVerified({ status, awaitsUnchanged }: StackRevision): boolean {
@@ -18,7 +18,7 @@ export function lastWorking(revisions: Revisions): StackRevision | undefined {
   return (
     revisions.findLast(isVerified) ??
     revisions.findLast(
-      (revision) => revision.status === 'unverified' && !disproofs.has(revisionFaultOf(revision)?.kind),
+      (revision) => revision.status === 'unverified' && !ownFaultKinds.has(revisionFaultOf(revision)?.kind),
     )
   );
 }

@@ -83,7 +83,7 @@ export const goodCases: readonly Case[] = [
   { name: 'long polls', pollers: { count: 8, ...polls }, ...moderate },
   { name: 'long polls, and traffic triples', ...both({ long: { share: 0.5, ...polls } }), rise: 3, ...moderate },
   { name: 'polls that clients end, and visitors leave', pollers: { count: 8, ...endedPolls }, rise: 0.3, ...moderate },
-  { name: 'impatient clients', ...both({ long: { share: 0.5, takesMs: 8000, isAborted: true } }), ...moderate },
+  { name: 'clients that give up', ...both({ long: { share: 0.5, takesMs: 8000, isAborted: true } }), ...moderate },
   { name: 'long downloads', ...both({ long: { share: 0.3, takesMs: 200_000, sendsHeaders: true } }), ...moderate },
   { name: 'half of the responses take 6 s', next: { long: { share: 0.5, takesMs: 6000 } }, ...moderate },
   { name: 'a canary, with 2% errors as before', ...both({ errors: 0.02 }), hasCanary: true },

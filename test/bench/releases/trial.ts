@@ -113,7 +113,7 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   throw new Error(`${one.name}: the update with the seed ${seed} has not ended`);
 }
 
-/** Stands in for the store and the agents. */
+/** Simulates the store and the agents. */
 class Site {
   service: Service;
   readonly tasks = new Map<string, Task>();

@@ -66,7 +66,7 @@ test('a sick node explains the failed queries of its running database only if it
   const { nodeId } = tasksOf('db').find(isServing) ?? assert.fail();
   assert.notEqual(tasksOf('web').find(isServing)?.nodeId, nodeId);
   await report('the task responds with HTTP 500', false);
-  const fallSick = async (condition: Fault): Promise<OpenProblem> => {
+  const makeSick = async (condition: Fault): Promise<OpenProblem> => {
     await cluster.store.update((tx) => {
       const { description } = tx.get('NODE', nodeId) ?? assert.fail();
       tx.patch('NODE', nodeId, { description: { ...description, conditions: [condition] } });
@@ -75,10 +75,10 @@ test('a sick node explains the failed queries of its running database only if it
     assert.deepEqual(entry('host-sick').nodeIds, [nodeId]);
     return entry('domain-failing');
   };
-  const unrelated = await fallSick({ kind: 'runtime-broken', params: { error: 'crun is missing' } });
+  const unrelated = await makeSick({ kind: 'runtime-broken', params: { error: 'crun is missing' } });
   assert.equal(unrelated.causedBy, undefined);
   assert.doesNotMatch(unrelated.cause, /it needs db/);
-  const explained = await fallSick({
+  const explained = await makeSick({
     kind: 'disk-unwritable',
     params: { path: '/data', error: 'read-only file system' },
   });

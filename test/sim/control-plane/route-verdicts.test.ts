@@ -7,9 +7,9 @@ import type { SimulatedCluster } from './cluster.ts';
 import { runWithList } from './run-with-list.ts';
 import { site, start } from './routed-site.ts';
 
-const patient = ' --rollback-on-failure';
+const withRollback = ' --rollback-on-failure';
 /** The timeout ends the time to start early, which keeps the tests short. */
-const strict = `${patient} --timeout 30s`;
+const strict = `${withRollback} --timeout 30s`;
 
 describe('a deploy with no release to compare with', { concurrency: 4 }, () => {
   /** Reports 8 requests every 5 seconds. The proxy answers with 503 until a task has run for `delayMs`; then the task fails `errors`. */
@@ -30,7 +30,7 @@ describe('a deploy with no release to compare with', { concurrency: 4 }, () => {
   }
   const warning = /^shop_web: (4 of 8|8 of 16|12 of 24) requests from visitors failed on the new tasks; /;
 
-  for (const flags of ['', patient])
+  for (const flags of ['', withRollback])
     it(`waits for the first report about its tasks, and warns of failed requests${flags}`, async (t) => {
       const { cluster, deploy } = await start(t);
       visit(cluster, 4, 5000);
@@ -85,7 +85,7 @@ describe('a domain that did not work before', { concurrency: 4 }, () => {
 
   it('has time to start, and may be scaled to 0', async (t) => {
     const { deploy } = await start(t);
-    assert.equal((await deploy({ web: site('slow') }, patient)).report.failingRoutes, undefined);
+    assert.equal((await deploy({ web: site('slow') }, withRollback)).report.failingRoutes, undefined);
     await deploy({ web: site('slow', {}, { deploy: { replicas: 0 } }) }, strict);
   });
 
@@ -166,7 +166,7 @@ describe('a release whose tasks are overdue', { concurrency: 4 }, () => {
     it(`${what} is rolled back ${isEarly ? 'early' : 'only after 90 seconds'}`, async (t) => {
       const { deploy, image } = await start(t);
       await deploy(release('v1', 'v1', more));
-      const { seconds } = await deploy(release('overdue', 'v2', more), patient, 6);
+      const { seconds } = await deploy(release('overdue', 'v2', more), withRollback, 6);
       assert.deepEqual([seconds < 90, image()], [isEarly, 'v1'], `${seconds} s`);
     });
 });
@@ -201,7 +201,7 @@ describe('--rollback-on-failure does not fail a first deploy', { concurrency: 4 
 
   it('whose app is still starting when a leader that checks no new domain accepts it', async (t) => {
     const { deploy } = await start(t, { version: 3 });
-    assert.equal((await deploy({ web: site('slow') }, patient)).report.failingRoutes, undefined);
+    assert.equal((await deploy({ web: site('slow') }, withRollback)).report.failingRoutes, undefined);
   });
 
   it('of an app that answers with errors behind the maintenance page', async (t) => {
@@ -447,7 +447,7 @@ describe('other commands', { concurrency: 4 }, () => {
     const { cluster, deploy } = await startVisited(t, 1);
     const { spec } = cluster.store.view().cluster() ?? assert.fail();
     await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { spec: { ...spec, releaseWatchMs: 0 } }));
-    const { report, seconds } = await deploy({ web: site('flaky') }, patient);
+    const { report, seconds } = await deploy({ web: site('flaky') }, withRollback);
     assert.deepEqual([report.outcome, report.warnings], ['deployed', undefined]);
     assert.ok(seconds < 30, `${seconds} s`);
   });
@@ -524,7 +524,7 @@ describe('other commands', { concurrency: 4 }, () => {
     const healthcheck = { test: 'true', interval: '1s', start_period: '5s' };
     const more = { healthcheck, deploy: { replicas: 2, update_config: { parallelism: 1 } } };
     await deploy({ web: site('v1', {}, more) });
-    await deploy({ web: site('slow-once', {}, more) }, patient);
+    await deploy({ web: site('slow-once', {}, more) }, withRollback);
     assert.equal(image(), 'slow-once');
   });
 });

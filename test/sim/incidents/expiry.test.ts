@@ -29,16 +29,16 @@ test('a certificate authority that refuses the first order, and later a renewal'
 
 test("a user's own certificate that nears its end", async (t) => {
   const cluster = await startWithAuthority(t);
-  const buy = async (): Promise<void> => {
+  const writeCertificate = async (): Promise<void> => {
     const { chain, key } = await buyCertificate('shop.test', cluster.clock);
     writeFileSync(join(cluster.directory, 'fullchain.pem'), chain);
     writeFileSync(join(cluster.directory, 'privkey.pem'), key);
   };
-  await buy();
+  await writeCertificate();
   await cluster.tsctl('ingress cert add --key privkey.pem fullchain.pem');
   await cluster.deploy(secure);
   await cluster.skipDays(85);
-  await followRemedy(cluster, 'certificate-expiring', 'ingress cert add', { first: buy, ends: true });
+  await followRemedy(cluster, 'certificate-expiring', 'ingress cert add', { first: writeCertificate, ends: true });
 });
 
 test('a credential that nears its end', async (t) => {

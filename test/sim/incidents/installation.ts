@@ -27,7 +27,7 @@ import { Programs } from './programs.ts';
 import { Server } from './server.ts';
 
 /** How long the person on call waits for an entry or for its end, and for a command. */
-const patienceMs = 8 * 60_000;
+const waitMsMax = 8 * 60_000;
 const visitsPerSecond = 3;
 
 export class Installation implements OnCall {
@@ -124,7 +124,7 @@ export class Installation implements OnCall {
     if (server !== undefined) return server.ssh(remote);
     const { answers } = this;
     const interrupt = new AbortController();
-    const cancel = this.clock.after(patienceMs, () => interrupt.abort());
+    const cancel = this.clock.after(waitMsMax, () => interrupt.abort());
     const keyboard = new PassThrough();
     const options = {
       env: this.env,
@@ -167,7 +167,7 @@ export class Installation implements OnCall {
       try {
         return await check();
       } catch (error) {
-        if (waitedMs > patienceMs) throw error;
+        if (waitedMs > waitMsMax) throw error;
       }
       const pauseMs = 2000 + waitedMs / 5;
       await this.wait(pauseMs);

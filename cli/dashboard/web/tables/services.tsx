@@ -87,7 +87,7 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
         const risks = <Titles entries={ofService(page.list?.risks ?? [], id)} />;
         if (progress) return [<RolloutBar progress={progress} />, risks];
         const [problem] = ofService(page.list?.problems ?? [], id);
-        // A task's stored message stands in only while the list is unknown.
+        // A task's stored message is shown only while the list is unknown.
         const task = page.list === undefined ? page.model.tasksOf(id).find(isFaulty) : undefined;
         const reason = (problem ? [problem.title, problem.cause] : [task?.state, task?.message])
           .filter(Boolean)

@@ -13,7 +13,7 @@ export interface ProxySettingsInput {
    */
   'proxyProtocol'?: (boolean);
   /**
-   * Absent if no proxy could stand in for another.
+   * Absent if no proxy could take over from another.
    */
   'pool'?: (_tallship_v1_ProxyPoolInput);
 }
@@ -28,7 +28,7 @@ export interface ProxySettings {
    */
   'proxyProtocol': (boolean);
   /**
-   * Absent if no proxy could stand in for another.
+   * Absent if no proxy could take over from another.
    */
   'pool'?: (_tallship_v1_ProxyPool);
 }

@@ -8,7 +8,7 @@
 export interface SilentDnsServersInput {
   'addresses'?: (string)[];
   /**
-   * The names of the services whose lookups have failed lately.
+   * The names of the services whose lookups have failed recently.
    */
   'services'?: (string)[];
 }
@@ -19,7 +19,7 @@ export interface SilentDnsServersInput {
 export interface SilentDnsServers {
   'addresses': (string)[];
   /**
-   * The names of the services whose lookups have failed lately.
+   * The names of the services whose lookups have failed recently.
    */
   'services': (string)[];
 }
