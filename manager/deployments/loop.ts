@@ -34,27 +34,33 @@ const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_DE
 /** Carries out running deployments, and verifies the revisions whose domains begin to work later. Runs on the leader, for one term. */
 export function startDeployer(options: DeployerOptions): Running {
   const { store, clock, log } = options;
-  const workers = [new Deployer(options), new RevisionVerifier(options)];
+  const deployer = new Deployer(options, (): void => following.wake());
+  const workers = [deployer, new RevisionVerifier(options)];
   const work = async (): Promise<number | undefined> => {
     const dueMs = (await Promise.all(workers.map((one) => one.work()))).filter((atMs) => atMs !== undefined);
     return dueMs.length === 0 ? undefined : Math.min(...dueMs);
   };
-  return follow({
+  const following = follow({
     source: store.watch(),
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot advance the deployments; retrying'),
     follower: { observe: () => undefined, work },
   });
+  return { stop: () => following.stop().finally(() => deployer.ignoreReports()) };
 }
 
 class Deployer {
   readonly #options: DeployerOptions;
   readonly #leaderSinceMs: number;
   readonly #stable = new Map<string, Stable>();
+  readonly #wake: () => void;
+  /** The subscriptions to the proxies' reports. There are none unless a deployment waits for a report. */
+  #subscriptions: (() => void)[] = [];
   #notBeforeMs = 0;
 
-  constructor(options: DeployerOptions) {
+  constructor(options: DeployerOptions, wake: () => void) {
     this.#options = options;
+    this.#wake = wake;
     this.#leaderSinceMs = options.clock.now();
   }
 
@@ -66,6 +72,7 @@ class Deployer {
       .lookup('DEPLOYMENT', 'running')
       .filter(({ steps }) => !jobActions.has(steps[0]?.action ?? ''));
     for (const id of this.#stable.keys()) if (!running.some((one) => one.id === id)) this.#stable.delete(id);
+    this.ignoreReports();
     if (running.length === 0) return undefined;
     const waitMs = this.#notBeforeMs - clock.now();
     // Honor the pause only up to `pauseMs`, because a longer wait means that the clock was set back.
@@ -74,6 +81,16 @@ class Deployer {
     const dueMs = times.filter((atMs) => atMs !== undefined);
     if (dueMs.length === times.length) this.#notBeforeMs = clock.now() + pauseMs;
     return dueMs.length === 0 ? undefined : Math.min(...dueMs);
+  }
+
+  ignoreReports(): void {
+    for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
+  }
+
+  #followReports(): void {
+    const { proxies, requests } = this.#options;
+    if (this.#subscriptions.length > 0) return;
+    this.#subscriptions = [proxies?.changes, requests.changes].flatMap((input) => input?.subscribe(this.#wake) ?? []);
   }
 
   /** Advances one deployment. Returns the time at which to check it again, or undefined after a write. */
@@ -90,6 +107,7 @@ class Deployer {
     const decision = decide(store.view(), deployment, moment);
     if (decision.type === 'wait') {
       this.#stable.set(id, decision.stable);
+      if (decision.awaitsReport) this.#followReports();
       return decision.untilMs;
     }
     try {

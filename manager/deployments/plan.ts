@@ -35,8 +35,6 @@ import { withFault } from './wait-fault.ts';
 const leaderGraceMs = 30_000;
 /** How much longer a wait step whose conditions are met is extended for an ingress proxy that has not reported the state of its routes. */
 const probeWaitMs = 10_000;
-/** How often a wait step polls the ingress proxies' reports. The reports do not pass through the store, so no watch announces them. */
-const proxyPollMs = 100;
 /** How long a wait step waits for a route before it says why, so that a release that starts promptly gets no such line. */
 const explainAfterMs = 3000;
 
@@ -52,7 +50,13 @@ export interface Moment {
 }
 
 export type Decision =
-  | { readonly type: 'wait'; readonly untilMs: number; readonly stable: Stable }
+  | {
+      readonly type: 'wait';
+      readonly untilMs: number;
+      readonly stable: Stable;
+      /** Whether a proxy's report can end the wait. Reports do not pass through the store. */
+      readonly awaitsReport?: boolean;
+    }
   | { readonly type: 'perform'; readonly step: DeploymentStep }
   | { readonly type: 'noteRoutes'; readonly routes: RouteNames; readonly disproved: string | undefined }
   | {
@@ -147,7 +151,12 @@ function noteRoutes(
   const live = proxies();
   if (live.length === 0 || live.some(hasReported) || nowMs >= leaderSinceMs + probeWaitMs)
     return { type: 'noteRoutes', routes, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
-  return { type: 'wait', untilMs: nowMs + proxyPollMs, stable: { key: '', sinceMs: nowMs } };
+  return {
+    type: 'wait',
+    untilMs: leaderSinceMs + probeWaitMs,
+    stable: { key: '', sinceMs: nowMs },
+    awaitsReport: true,
+  };
 }
 
 /** When the current step times out. */
@@ -244,13 +253,13 @@ function decideConverged(
   const { nowMs } = moment;
   const progress = all.map(({ shown }) => shown);
   const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
-  const poll = { type: 'wait', untilMs: nowMs + proxyPollMs, stable } as const;
+  const awaitReport = (limitMs: number): Decision => ({ type: 'wait', untilMs: limitMs, stable, awaitsReport: true });
   const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
   const isReported = down === undefined || moment.proxies().every(hasReported);
-  if (!isReported && nowMs < reportedMs) return poll;
+  if (!isReported && nowMs < reportedMs) return awaitReport(reportedMs);
   const conditions = all.map(({ condition }) => condition);
   if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, conditions), moment.proxies()))
-    return poll;
+    return awaitReport(untilMs + recoveryMs);
   // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
   // may deploy an app that works only after a later step.
   const isStrict =
@@ -261,9 +270,11 @@ function decideConverged(
   const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
   if (broken.length > 0) {
     const culprits = broken.map(({ assessment }) => assessment);
-    const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
-    if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs))
-      return nowMs < untilMs + explainAfterMs ? poll : (explainWait(deployment, culprits) ?? poll);
+    const startEndsMs = isReported ? broken.map(({ startedAtMs }) => startedAtMs) : [];
+    const limitMs = Math.min(stable.sinceMs + recoveryMs, deadlineMs, ...startEndsMs);
+    const quietUntilMs = Math.min(limitMs, untilMs + explainAfterMs);
+    if (nowMs < quietUntilMs) return awaitReport(quietUntilMs);
+    if (nowMs < limitMs) return explainWait(deployment, culprits) ?? awaitReport(limitMs);
     const decision = giveUp(deployment, culprits, failureCodeOf(step), progress);
     const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
     const isOld = blamed.length === 0 && (brokenIds.length === 0 || hasOldRouteDown(view, deployment.status.stack));
@@ -276,7 +287,8 @@ function decideConverged(
     isLastVerification && !isRollback(deployment) && moment.requests !== undefined
       ? assessFirstRequests(view, deployment, all, moment.requests, nowMs)
       : undefined;
-  if (nowMs < stable.sinceMs + (first?.waitMs ?? 0)) return poll;
+  const watchedUntilMs = stable.sinceMs + (first?.waitMs ?? 0);
+  if (nowMs < watchedUntilMs) return awaitReport(watchedUntilMs);
   const unwell = all.filter(({ state }) => state !== 'done');
   return {
     type: 'pass',

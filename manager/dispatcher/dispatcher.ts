@@ -8,6 +8,7 @@ import type { ShutdownProgress } from '../../proto/gen/tallship/v1/ShutdownProgr
 import type { ShutdownStep } from '../../proto/gen/tallship/v1/ShutdownStep.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
+import { ingressFeed } from '../../proto/rpc/feed-page.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { networkState } from '../legacy/legacy-sender.ts';
 import { putInventory, type Batch, type ChangeEvent, type Store, type Transaction } from '../store/index.ts';
@@ -436,7 +437,9 @@ export class Dispatcher implements Running {
       this.ingress.changes.notify(nodeId);
     }
     if (message.heartbeat !== undefined) {
+      const applied = session.acknowledgedVersion(ingressFeed);
       session.acknowledge(message.heartbeat.networks);
+      if (session.acknowledgedVersion(ingressFeed) !== applied) this.ingress.changes.notify(nodeId);
       session.answerHeartbeat();
       const nowMs = this.#options.clock.now();
       if (this.#hasHolds && this.#reviewPace.next(nowMs) <= nowMs) this.#holdReconciler.markDirty();

@@ -1,4 +1,4 @@
-import type { Clock } from '../../proto/base/index.ts';
+import { Notifier, type Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import { addCounts, noRequests } from '../../proto/model/health/request-health.ts';
 import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
@@ -54,6 +54,8 @@ const staleMs = 3 * reportPeriodMs;
  */
 export class RequestHistory {
   readonly startedAtMs: number;
+  /** Announces each report that has requests. */
+  readonly changes = new Notifier();
   /** Whether the stored reports are still being read. */
   isLoading = false;
   readonly #clock: Clock;
@@ -102,6 +104,7 @@ export class RequestHistory {
       while (Math.abs(atMs - (history.reports[0]?.atMs ?? atMs)) > reportsMs) history.reports.shift();
     }
     if (Math.abs(atMs - this.#compactedAtMs) >= coarseMs) this.#compact(atMs);
+    if (requests.length > 0) this.changes.notify();
   }
 
   /** Starts to read the stored reports, unless that has been done. A cluster without domains never needs them. */

@@ -20,7 +20,7 @@ const pollMs = 50;
 
 /** Exposes the state of the ingress nodes to the leader's other components. */
 export class ProxyNodes {
-  /** Notifies with a node's ID when that node reports its proxy's status or its session ends. */
+  /** Notifies with a node's ID when that node reports its proxy's status, applies a configuration or ends its session. */
   readonly changes = new Notifier<string>();
   readonly #options: ProxyNodesOptions;
 

@@ -1,4 +1,4 @@
-import { createLog, Notifier, type Running } from '../../../proto/base/index.ts';
+import { createLog, Notifier, type Running, type Input } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
 import type { StepCall } from '../../../proto/model/data/steps.ts';
@@ -73,6 +73,17 @@ export class SimulatedCluster {
   readonly store: Store;
   /** Tells the leader that the result of `proxies` has changed. */
   readonly proxyChanges = new Notifier();
+  /** Most tests compute `proxies` from the time, and announce nothing. So their proxies report every 100 ms while someone listens. */
+  readonly proxyReports: Input = {
+    subscribe: (onChange) => {
+      const report = (): void => {
+        cancel = this.clock.after(100, report);
+        onChange();
+      };
+      let cancel = this.clock.after(100, report);
+      return () => cancel();
+    },
+  };
   /** Delivers a node's statistics to the leader. */
   readonly stats = new Notifier<NodeReport>();
   /** The present leader's history. It begins with the earlier statistics, as a real leader's does. */
@@ -209,7 +220,7 @@ export class SimulatedCluster {
         log,
         submit: (request, actor) => submitDeployment(store, raft, request, actor),
       }),
-      startDeployer({ store, clock, log, proxies, writer, requests }),
+      startDeployer({ store, clock, log, proxies: { ...proxies, changes: this.proxyReports }, writer, requests }),
       startVolumeDeleter({ store, clock, log, writer, steps: relay.steps(deleteVolumeProtocol) }),
       startCloner({ store, clock, log, writer, steps: relay.steps(cloneProtocol) }),
       startCheckpointer({ store, clock, log, writer, steps: relay.steps(checkpointProtocol) }),

@@ -152,3 +152,13 @@ test('a canary whose requests hang says so', async (t) => {
   const { stderr } = await cluster.type('tsctl stack deploy --no-resolve-image -c - shop', JSON.stringify(file));
   assert.match(stderr, /canary failed: \d+ of \d+ requests \(\S+\) got no response on the new version/);
 });
+
+test('a deploy that waits for the proxies ends at their reports, and not at a time limit', async (t) => {
+  const cluster = await Installation.start(t);
+  const labelled = (labels: Record<string, string>): object => ({ services: { web: site('v1', labels) } });
+  for (const file of [labelled({}), labelled({ 'tallship.domain': 'shop.test, www.shop.test' })]) {
+    const durationMs = await timeOf(cluster, () => cluster.deploy(file));
+    t.diagnostic(`${durationMs} ms`);
+    assert.ok(durationMs < 8000, `${durationMs} ms`);
+  }
+});
