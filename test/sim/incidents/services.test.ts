@@ -145,3 +145,20 @@ test('scaling to 0 only warns of a task on a node that is down', async (t) => {
   assert.equal(code, 0, stderr);
   assert.match(stderr, /a task is on node node2, which is down; it may run until the node returns/);
 });
+
+test('scaling a running job to 0 returns once it has stopped, and scaling it up waits for its completion', async (t) => {
+  const cluster = await start(t, web);
+  const runs = (): boolean =>
+    [1, 2].some((number) =>
+      cluster
+        .host(number)
+        .running()
+        .some(({ serviceName }) => serviceName === 'job'),
+    );
+  await cluster.tsctl('service create --detach --no-resolve-image --name job --mode replicated-job job');
+  await cluster.eventually(async () => assert.ok(runs()));
+  await cluster.tsctl('service scale job=0');
+  assert.ok(!runs());
+  cluster.programs.set('job', { step: (run) => run.ageMs > 20_000 && run.exit(0) });
+  assert.match((await cluster.type('tsctl service scale job=1')).stderr, /1\/1 completed/);
+});
