@@ -101,6 +101,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Departures.PlanDeparture': readers,
   'Jobs.RunJob': deployers,
   'Ingress.GetIngress': stackReaders,
+  'Ingress.WatchIngress': stackReaders,
   'Ingress.ConfigureIngress': admins,
   'Ingress.SetMaintenance': deployers,
   'FloatingIps.AddFloatingIp': admins,

@@ -104,6 +104,7 @@ export function createServices({
       openTunnel,
       dnsHook,
       proxies: () => dispatcher()?.ingress.nodes() ?? [],
+      proxyChanges: () => dispatcher()?.ingress.changes,
       problems() {
         const { problems = [], acknowledged = [] } = detector()?.list() ?? {};
         return [...problems, ...acknowledged];

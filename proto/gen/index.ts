@@ -1099,6 +1099,7 @@ export interface ServiceTypes {
   };
   Ingress: {
     GetIngress: { kind: 'unary'; request: 'GetIngressRequest'; response: 'IngressOverview' };
+    WatchIngress: { kind: 'serverStream'; request: 'GetIngressRequest'; response: 'IngressOverview' };
     ConfigureIngress: { kind: 'unary'; request: 'ConfigureIngressRequest'; response: 'ConfigureIngressResponse' };
     SetMaintenance: { kind: 'unary'; request: 'SetMaintenanceRequest'; response: 'SetMaintenanceResponse' };
   };

@@ -1,6 +1,4 @@
 /** Reports the URLs and certificates of services with a domain at the end of a deploy. */
-import { sleep } from '../../../proto/base/clock.ts';
-import type { IngressOverview } from '../../../proto/gen/tallship/v1/IngressOverview.ts';
 import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
@@ -8,12 +6,11 @@ import { optionsOf } from '../../../proto/model/services/service-options.ts';
 import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note, printMessage } from '../../base/io.ts';
-import { getIngress } from '../../client/ingress.ts';
+import { getIngress, nextIngress } from '../../client/ingress.ts';
 import type { Context } from '../../context.ts';
 
 /** How long a deploy waits for the proxies and for new certificates. Let's Encrypt usually needs a few seconds. */
 const waitMsMax = 30_000;
-const pollPeriodMs = 250;
 
 export function expiryOf({ certificate }: RouteStatus): string {
   return certificate?.expiresAtMs ? new Date(certificate.expiresAtMs).toISOString().slice(0, 10) : '';
@@ -114,8 +111,8 @@ async function settledRoutes(
   const control = await context.control();
   const startMs = context.io.clock.now();
   let isAnnounced = quiet;
-  for (;;) {
-    const { routes: all, nodes }: IngressOverview = await getIngress(control);
+  for (let overview = await getIngress(control); ;) {
+    const { routes: all, nodes } = overview;
     const routes = all.filter(({ service, retained }) => names.includes(service) && !retained);
     const hasProxy = nodes.some(({ state, error }) => state === 'serving' || error === '');
     const isPending =
@@ -127,7 +124,7 @@ async function settledRoutes(
     if ((isSettled || waitedMs >= waitMsMax) && !mayRecover) return routes;
     if (isPending && !isAnnounced) note(context.io, 'waiting for certificates');
     isAnnounced ||= isPending;
-    await sleep(context.io.clock, pollPeriodMs, context.io.signal);
+    overview = await nextIngress(control, overview, (mayRecover ? recoveryMs : waitMsMax) - waitedMs);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import type { IngressOverviewInput } from '../../../proto/gen/tallship/v1/IngressOverview.ts';
 import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { hasStack, isGranted, type ScopedCredential } from '../../../proto/model/rights/rights.ts';
 import { ownerOf } from '../../../proto/model/routes/routes.ts';
@@ -63,15 +64,11 @@ export const scopedReads: Rules = {
   Telemetry: usageReads,
   Ingress: {
     async GetIngress(request, { next, store, credential: { scope } }) {
-      const { settings = {}, routes = [], nodes = [] } = await next(request);
-      const view = store.view();
-      return {
-        settings: Object.fromEntries(Object.entries(settings).filter(([key]) => publicSettings.has(key))),
-        routes: routes
-          .filter(({ stack }) => hasStack(scope, stack))
-          .map((route) => ({ ...route, error: conceal(view, scope, route.error ?? '') })),
-        nodes: conceal(view, scope, nodes),
-      };
+      const overview = await next(request);
+      return narrowIngress(store.view(), scope, overview);
+    },
+    async *WatchIngress(request, { next, store, credential: { scope } }) {
+      for await (const overview of next(request)) yield narrowIngress(store.view(), scope, overview);
     },
   },
   Notifications: {
@@ -131,4 +128,15 @@ function notesOf(view: View, scope: CredentialScope): string[] {
     ...[...stacks].filter(isShown).flatMap((stack) => maintenanceNotes(view, stack)),
     ...stoppedNotes(view, isShown),
   ];
+}
+
+function narrowIngress(view: View, scope: CredentialScope, overview: IngressOverviewInput): IngressOverviewInput {
+  const { settings = {}, routes = [], nodes = [] } = overview;
+  return {
+    settings: Object.fromEntries(Object.entries(settings).filter(([key]) => publicSettings.has(key))),
+    routes: routes
+      .filter(({ stack }) => hasStack(scope, stack))
+      .map((route) => ({ ...route, error: conceal(view, scope, route.error ?? '') })),
+    nodes: conceal(view, scope, nodes),
+  };
 }

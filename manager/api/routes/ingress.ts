@@ -1,3 +1,5 @@
+import type { Input } from '../../../proto/base/index.ts';
+import type { IngressOverview } from '../../../proto/gen/tallship/v1/IngressOverview.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import type { Implementation } from '../../../proto/rpc/index.ts';
@@ -12,6 +14,7 @@ import {
 import type { Store } from '../../store/index.ts';
 import { actorOf } from '../rights/require-operator.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
+import { watchIngress } from './watch-ingress.ts';
 import type { OpenTunnel } from '../tunnel.ts';
 
 type Ingress = Implementation<'Ingress'>;
@@ -21,13 +24,24 @@ export interface IngressOptions {
   readonly openTunnel: OpenTunnel;
   readonly dnsHook: Pick<DnsHook, 'check'>;
   readonly proxies: () => readonly IngressNodeState[];
+  /** Announces the changes of `proxies`. */
+  readonly proxyChanges?: () => Input | undefined;
   /** The entries of the health list, acknowledged or not. */
   readonly problems?: () => readonly OpenProblem[];
 }
 
-export function createIngress({ store, openTunnel, dnsHook, proxies, problems }: IngressOptions): Ingress {
+export function createIngress({
+  store,
+  openTunnel,
+  dnsHook,
+  proxies,
+  proxyChanges,
+  problems,
+}: IngressOptions): Ingress {
+  const overview = (): IngressOverview => ingressOverview(store.view(), proxies(), Date.now(), problems?.());
   return {
-    GetIngress: async () => ingressOverview(store.view(), proxies(), Date.now(), problems?.()),
+    GetIngress: async () => overview(),
+    WatchIngress: (_, { signal }) => watchIngress(store, proxyChanges?.(), overview, signal),
     async ConfigureIngress(request, context) {
       const view = store.view();
       const change = { before: view, after: view, settings: settingsAfter(view, request) };

@@ -83,7 +83,13 @@ export async function start(t: TestContext, { hasProxy = true, version = formatV
     if (!current) proxy.stalePolls -= 1;
     return proxies().map((one) => ({ ...one, current }));
   };
-  const Ingress = createIngress({ store, proxies: polled, openTunnel: unused, dnsHook: { check: unused } });
+  const Ingress = createIngress({
+    store,
+    proxies: polled,
+    proxyChanges: () => cluster.proxyReports,
+    openTunnel: unused,
+    dnsHook: { check: unused },
+  });
   const cli = await attachCli(cluster, { Ingress });
   t.after(() => cli.stop().then(() => cluster.stop()));
   const run = async (line: string, status: number, file?: object) => {

@@ -111,12 +111,12 @@ async function start(t: TestContext) {
   ];
   const foreign = new RegExp(['blog', ...others.map((one) => one.slice(0, 12))].join('|'));
   const context = { signal: t.signal } as CallContext;
-  const { Control: control } = await asHolder(services, store, viewer);
-  return { cluster, store, cli, admin, service, log, foreign, watched, control, context };
+  const { Control: control, Ingress: ingress } = await asHolder(services, store, viewer);
+  return { cluster, store, cli, admin, service, log, foreign, watched, control, ingress, context };
 }
 
 test('a credential that is limited to stacks sees its own, and nothing of the others', async (t) => {
-  const { cluster, store, cli, admin, service, foreign, watched } = await start(t);
+  const { cluster, store, cli, admin, service, foreign, watched, ingress, context } = await start(t);
   const run = async (line: string, expected: RegExp, code = 0): Promise<string> => {
     const outcome = await cli.tsctl(line, project('shop'));
     assert.equal(outcome.code, code, `${line}: ${outcome.err}`);
@@ -152,6 +152,14 @@ test('a credential that is limited to stacks sees its own, and nothing of the ot
       assert.equal(await run(line, expected), '', line);
     // This also asks a node, which the simulation cannot answer.
     await run('stack status shop', /shop_data/);
+  });
+
+  await t.test('in the watch of the routes, for which a deploy waits', async () => {
+    const watch = (ingress ?? assert.fail()).WatchIngress({}, context)[Symbol.asyncIterator]();
+    const text = JSON.stringify((await watch.next()).value);
+    await watch.return?.();
+    assert.match(text, /shop\.test/);
+    assert.doesNotMatch(text, foreign);
   });
 
   await t.test('in the usage of the past, which failed releases and problems suggest', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { sleep } from '../../../proto/base/index.ts';
 import { followRemedy } from '../../remedies/follow-remedy.ts';
 import { acmeAuthority, buyCertificate } from './authority.ts';
 import { site } from './compose.ts';
@@ -26,6 +27,25 @@ test('a certificate authority that refuses the first order, and later a renewal'
   await cluster.skipDays(80);
   await followRemedy(cluster, 'certificate-expiring', 'ingress cert renew', { first, ends: true });
 });
+
+// No polling period fits both delays.
+for (const delayMs of [12_000, 12_125])
+  test(`a deploy returns as soon as its first certificate has arrived, after ${delayMs} ms`, async (t) => {
+    const cluster = await startWithAuthority(t);
+    const authority = acmeAuthority('shop.test', cluster.clock);
+    let issuedAtMs = 0;
+    cluster.sites.set('ca.test', async (request) => {
+      if (request.url.pathname !== '/certificate') return authority(request);
+      await sleep(cluster.clock, delayMs);
+      issuedAtMs = cluster.clock.now();
+      return authority(request);
+    });
+    const typed = await cluster.type('tsctl stack deploy --no-resolve-image -c - shop', JSON.stringify(secure));
+    const lateMs = cluster.clock.now() - issuedAtMs;
+    t.diagnostic(`${lateMs} ms`);
+    assert.match(typed.stderr + typed.stdout, /waiting for certificates[^]*certificate valid until/);
+    assert.ok(lateMs < 100, `${lateMs} ms`);
+  });
 
 test("a user's own certificate that nears its end", async (t) => {
   const cluster = await startWithAuthority(t);

@@ -71,6 +71,7 @@ function servicesOf(shop: Shop, engines: Record<string, FakeEngine>): Implementa
       GetIngress: async () => ingressOverview(store.view(), sim.proxies?.() ?? [], clock.now(), health.list().problems),
       ConfigureIngress: unused,
       SetMaintenance: unused,
+      WatchIngress: unused,
     },
     Telemetry: {
       async *ReadUsage(request) {
