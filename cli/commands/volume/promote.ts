@@ -28,13 +28,20 @@ export function promoteCommand(context: Context): Command {
     .argument('<volume>')
     .argument('[node]', 'hostname or ID of the node with the standby copy (default: the newest copy)')
     .option('--host-is-off', "confirm that the volume's unreachable host runs no containers")
-    .option('--force', 'accept that confirmation even if other nodes can still reach the host')
+    .option(
+      '--force',
+      "accept that confirmation even if other nodes can still reach the host, or give up a sick host's last writes",
+    )
     .option('--dry-run', 'only show which copy would be used and what would be lost')
     .action(async (source: string, node: string | undefined, { hostIsOff, force, dryRun = false }: PromoteFlags) => {
       await refuseProjectPath(context, source);
       const request = { id: newId(), source, node: node ?? '', dryRun };
-      const first = await promote(context, request);
+      let first = await promote(context, request);
       if (dryRun) return printMessage(context.io, describePlan(first));
+      if (first.isOwnerSick === true) {
+        if (!force) await confirmLoss(context, first);
+        first = await promote(context, { ...request, node: first.to, acceptsLoss: true });
+      }
       const isUnconfirmed = first.phase === 'PROMOTION_UNCONFIRMED';
       if (isUnconfirmed && !hostIsOff) await confirm(context, first);
       const start = async (): Promise<PromotionStatus> => {
@@ -74,6 +81,15 @@ async function confirm({ io }: Context, status: PromotionStatus): Promise<void> 
     throw new AppError('failedPrecondition', `${risk}; switch it off, then repeat this with --host-is-off`);
   note(io, risk);
   if (!(await askYesNo(io, `Is ${from} switched off?`))) throw new AppError('cancelled', 'nothing was promoted');
+}
+
+async function confirmLoss({ io }: Context, status: PromotionStatus): Promise<void> {
+  note(io, describePlan(status));
+  const reason = `${status.from} answers, but is too sick to hand over its last writes`;
+  if (!isTerminal(io.stdin))
+    throw new AppError('failedPrecondition', `${reason}; repair it, or repeat this with --force to go on without them`);
+  note(io, reason);
+  if (!(await askYesNo(io, 'Go on without them?'))) throw new AppError('cancelled', 'nothing was promoted');
 }
 
 /**

@@ -9,6 +9,7 @@ import { suggest, suggestOn } from '../../../proto/model/health/remedy.ts';
 import { lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { entryOn, isFoundPath, localSource } from '../../volumes/inventory/node-inventory.ts';
+import { canHandOver, groupOf } from '../../volumes/replication/group.ts';
 import { nameOf } from '../check.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 import { listCopies, recoveryUnderway, usersOf, waysOf, waysWithoutNode } from './lost-data.ts';
@@ -39,16 +40,25 @@ function unlessRecovering(place: Place, present: Present, ways: () => readonly A
 /** Decides by the node's present state, which may be newer than the fault's. */
 function whileUnavailable(place: Place, present: Present): readonly Advice[] {
   const node = present.view.get('NODE', place.nodeId);
-  const replication = present.view.get('REPLICATION', place.source);
-  if (
-    node?.status.state === 'READY' &&
-    replication?.ownerLostAtMs !== undefined &&
-    promotableStandbys(replication).length > 0
-  )
-    return waysOf(place, present, { manual: 'repair the node', giveUp: forget(place.source, place.hostname) });
-  if (node?.status.state === 'READY') return whileClosed(place, node, present);
+  if (node?.status.state === 'READY') return whileOwnerIsSick(place, present) ?? whileClosed(place, node, present);
   const manual = node === undefined ? 'join it again' : 'bring it back';
   return unlessAlive(place.nodeId, present, listCopies, () => waysWithoutNode(place, present, manual));
+}
+
+/** The remedies for a replicated volume that its sick owner cannot use. Undefined unless a standby copy could take over. */
+function whileOwnerIsSick(place: Place, present: Present): Advice[] | undefined {
+  const { view } = present;
+  const group = groupOf(place.source, view);
+  const [standby] = promotableStandbys(view.get('REPLICATION', place.source));
+  if (group?.problem !== 'sick' || standby === undefined) return undefined;
+  const manual = 'repair the node';
+  // The data still exists, and a standby has most of it, so nothing suggests giving it up.
+  if (!canHandOver(group)) return waysOf(place, present, { manual });
+  const remedy = suggest('volume move', place.source, standby.hostname);
+  return [
+    { remedy, manual, hint: 'a move loses nothing' },
+    { remedy, purpose: 'move the data' },
+  ];
 }
 
 /** The remedies for data on a node that is up, but takes no tasks. */

@@ -5,6 +5,7 @@ import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { backupTimesOf, hasReplicaCopies, promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { volumeOptionsOf } from '../../../proto/model/data/replication-options.ts';
 import { restoreStepsOf } from '../../../proto/model/data/restore-steps.ts';
+import { isSick } from '../../../proto/model/health/conditions.ts';
 import type { Place } from '../../../proto/model/health/faults/data.ts';
 import { suggest } from '../../../proto/model/health/remedy.ts';
 import type { Service } from '../../../proto/model/index.ts';
@@ -74,20 +75,21 @@ interface Loss {
   readonly newer?: readonly Advice[];
   /** Copies that lose more. */
   readonly older?: readonly Advice[];
-  readonly giveUp: Advice;
+  readonly giveUp?: Advice;
 }
 
 export function waysOf(place: Place, present: Present, loss: Loss): Advice[] {
   const { view } = present;
   const { source, nodeId } = place;
-  const { newer = [], older = [], giveUp } = loss;
+  const { newer = [], older = [] } = loss;
+  const giveUp = loss.giveUp === undefined ? [] : [loss.giveUp];
   const first = (advice: Advice, ...manual: (string | undefined)[]): Advice => ({
     ...advice,
     manual: manual.filter(Boolean).join(', or '),
   });
   if (hasReplicaCopies(view.get('VOLUME', source))) {
     const caveats = ['the other replicas keep their own copies'];
-    return [first({ remedy: listCopies, caveats }, loss.manual), ...newer, giveUp];
+    return [first({ remedy: listCopies, caveats }, loss.manual), ...newer, ...giveUp];
   }
   const hasBackup = backupTimesOf(source, view.list('BACKUP_RUN')).length > 0;
   const obstacle = hasBackup ? restoreObstacleOf(present) : undefined;
@@ -100,18 +102,24 @@ export function waysOf(place: Place, present: Present, loss: Loss): Advice[] {
   const isUnread = obstacle !== undefined && obstacle.nodeId === undefined;
   const step = nextStep(place, view, { canRestore, isDeleted: loss.isDeleted === true });
   const isAided = newer.length + recoveries.length + older.length > 0 || hasBackup;
-  const lastResort = obstacle?.nodeId === nodeId && { purpose: `only if it is lost for good, ${giveUp.purpose}` };
+  const lastResort = giveUp.map((way) =>
+    obstacle?.nodeId === nodeId ? { ...way, purpose: `only if it is lost for good, ${way.purpose}` } : way,
+  );
   return [
     first(
       isUnread && step === listCopies
         ? { remedy: suggest('backup ls'), hint: obstacle.reason, caveats }
-        : { remedy: step, caveats },
+        : {
+            remedy: step,
+            caveats,
+            ...(step.losesData && { hint: 'the command loses the writes that its copy lacks' }),
+          },
       loss.manual,
       isAided ? undefined : loss.unaided,
     ),
     ...newer,
     ...recoveries,
-    ...(isUnread ? [] : [...older, { ...giveUp, ...lastResort }]),
+    ...(isUnread ? [] : [...older, ...lastResort]),
   ];
 }
 
@@ -136,9 +144,10 @@ interface Recovery {
 
 type Copy = Pick<Place, 'source' | 'nodeId'>;
 
-/** The age of a copy when the data was lost. It is empty if that time is unknown, or if the owner is merely behind and still written to. */
+/** The age of a copy when the data was lost. It is empty if that time is unknown, or if the owner is behind or sick and may have taken writes since. */
 function ageOf({ source, nodeId }: Copy, view: View, atMs: number): string {
   const [replication, node] = [view.get('REPLICATION', source), view.get('NODE', nodeId)];
+  if (node !== undefined && isSick(node)) return '';
   const lostAtMs = replication?.ownerLostAtMs ?? (node?.status.state === 'READY' ? undefined : node?.updatedAtMs);
   return lostAtMs === undefined || replication?.isOwnerBehind ? '' : ` (${spanOf(lostAtMs - atMs)} old at the failure)`;
 }

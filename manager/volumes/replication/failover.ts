@@ -109,21 +109,22 @@ export function explainNoPromotion(group: Group): string | undefined {
  * The period of writes that promoting a snapshot would lose: from the snapshot to the last moment at which any of the volumes could be
  * written. If the owner node is up with outdated data, that moment is now, because its tasks keep running.
  */
-export function lostMsOf(group: Group | Pick<Group, 'records'>, takenAtMs: number, nowMs: number): number {
+export function lostMsOf(group: Group, takenAtMs: number, nowMs: number): number {
   const ends = group.records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
-  return Math.max(0, Math.max(...ends, 'view' in group ? lastSickWriteMs(group, nowMs) : 0) - takenAtMs);
+  return Math.max(0, Math.max(...ends, lastSickWriteMs(group, nowMs)) - takenAtMs);
 }
 
 /**
  * Until when the tasks of a sick owner may have written, or 0. They keep their leases, and a slow disk may still accept their writes. As for
- * a silent owner, the length of one lease is not counted.
+ * a silent owner, neither the length of one lease nor the time since it went down is counted.
  */
 function lastSickWriteMs(group: Group, nowMs: number): number {
   const { view, ownerId } = group;
   const owner = view.get('NODE', ownerId);
   if (owner === undefined || !isSick(owner)) return 0;
   const ends = startedTasksOf(group).map(({ status }) => (isFinal(status.state) ? status.atMs : nowMs));
-  return Math.max(0, ...ends) - outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
+  const downAtMs = owner.status.state === 'DOWN' ? owner.updatedAtMs : Infinity;
+  return Math.min(downAtMs, Math.max(0, ...ends) - outageTimingsOf(view.cluster()?.spec).fenceLeaseMs);
 }
 
 export type FailoverDecision =

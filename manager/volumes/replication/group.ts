@@ -1,7 +1,7 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { Node, Replication, Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, isSick, mayHang } from '../../../proto/model/health/conditions.ts';
 import { intervalMsMinOf } from '../../../proto/model/data/replication-options.ts';
 import { pausesForEverySnapshot } from '../../legacy/snapshot-pauses.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
@@ -104,6 +104,13 @@ export function explainBusy({ view, sources }: Group): string | undefined {
 /** Whether the owner can take and send snapshots. */
 export function canSend({ view, ownerId, problem }: Group): boolean {
   return problem === 'sick' ? !hasBadDisk(view.get('NODE', ownerId)) : problem === undefined || problem === 'behind';
+}
+
+/** Whether the owner can stop its tasks and then send all their writes, so that the volumes can move without a loss. */
+export function canHandOver(group: Group): boolean {
+  const { view, ownerId, problem } = group;
+  if (problem !== 'sick') return problem === undefined;
+  return canSend(group) && !(mayHang(view.get('NODE', ownerId)) && tasksOf(group).length > 0);
 }
 
 /** The time at which all of the owner's tasks had stopped, for a host shutdown or because the owner is sick. 0 if they have not. */

@@ -12,7 +12,7 @@ import { requireOff, type LatestReports } from '../recovery/other-writer.ts';
 import { Volumes } from '../volumes.ts';
 import { beginPromotion, chooseTarget, explainNoPromotion, lostMsOf } from './failover.ts';
 import { isBehindFence } from './fence.ts';
-import { explainBusy, groupOf, type Group } from './group.ts';
+import { canHandOver, explainBusy, groupOf, type Group } from './group.ts';
 import { activePromotion, hostnameOf, keptSince } from './state.ts';
 
 export interface PromoteOptions extends Omit<PromoteVolumeRequest, 'node'> {
@@ -45,7 +45,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   const target = chooseTarget(group, tx.nowMs, tryPlacement, { onlyId: toId });
   if (typeof target === 'string') throw refusal(target);
   const status = { id, ...describe(group), from, to: hostnameOf(view, target.nodeId) };
-  if (group.problem === undefined) {
+  if (canHandOver(group)) {
     const move = (own: Transaction): void =>
       beginMove(own, { id, source, to: view.get('NODE', target.nodeId), tryPlacement });
     if (dryRun) previewTransaction(view, move);
@@ -55,10 +55,13 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   const partial = explainNoPromotion(group);
   if (partial !== undefined) throw refusal(partial + restoreAdviceFor(group));
   const isSilent = group.problem === 'down' || group.problem === 'removed';
-  const isSafe = !isSilent || isConfirmed || isBehindFence(group);
+  // The owner answers, so the user may expect a move. An older client can agree to the loss only by confirming that the host is off.
+  const needsConsent = group.problem === 'sick' && request.acceptsLoss !== true && !isConfirmed;
+  const isSafe = !needsConsent && (!isSilent || isConfirmed || isBehindFence(group));
   if (isConfirmed && !isBehindFence(group)) requireOff(group.ownerId, view, request.reports);
   if (isSafe && !dryRun) beginPromotion(tx, group, target, { id, isConfirmed, isAutomatic: false });
   const loss = { snapshotAtMs: target.takenAtMs, lostMs: lostMsOf(group, target.takenAtMs, tx.nowMs) };
+  if (needsConsent) return { ...status, ...loss, phase: 'PROMOTION_UNCONFIRMED', isOwnerSick: true };
   return { ...status, ...loss, phase: isSafe ? 'PROMOTION_FENCING' : 'PROMOTION_UNCONFIRMED' };
 }
 
@@ -76,7 +79,8 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   const record = view.get('REPLICATION', source);
   if (record === undefined) return undefined;
   const { promotion, lastFailover } = record;
-  const status = { id, ...describe(groupOf(source, view)) };
+  const group = groupOf(source, view);
+  const status = { id, ...describe(group) };
   const move = view.get('VOLUME_MOVE', id);
   const ends = ({ fromId, toId }: { fromId: string; toId: string }): { from: string; to: string } => ({
     from: new Volumes(view).hostnameOf(fromId, source),
@@ -101,7 +105,8 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   if (promotion?.id !== id) return undefined;
   const { snapshotAtMs, error, generation } = promotion;
   const step = generation === 0 ? 'PROMOTION_FENCING' : 'PROMOTION_ACTIVATING';
-  const lostMs = lostMsOf(groupOf(record.id, view) ?? { records: [record] }, snapshotAtMs, nowMs);
+  // A volume without a group cannot be promoted any more, so nothing is lost.
+  const lostMs = group === undefined ? 0 : lostMsOf(group, snapshotAtMs, nowMs);
   return {
     ...status,
     ...ends(promotion),

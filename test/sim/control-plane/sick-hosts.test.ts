@@ -209,16 +209,94 @@ test('a volume stays if its disk recovers in time, or if all hosts are sick', as
   assert.deepEqual([cluster.standbys(), cluster.pool(2).snapshotsOf('data')], [['node2'], [['a']]]);
 });
 
-test('with manual failover, the entry suggests a promotion, which needs no confirmation that the host is off', async (t) => {
+test('a sick owner that dies is not failed over to a copy that has become too old, and its loss stops growing', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  for (const node of [2, 3]) await cluster.setAvailability(node, 'PAUSE');
+  cluster.agent(1).faults.hang('pool');
+  await cluster.wait(400);
+  cluster.write(1, 'late');
+  cluster.agent(1).powerOff();
+  await cluster.wait(20);
+  await cluster.setAvailability(2, 'ACTIVE');
+  await cluster.wait(150);
+  assert.deepEqual(cluster.nodesOf('db'), []);
+  assert.match(cluster.record().failoverError, /max-age/);
+  const { lostMs = 0 } = await cluster.promote({ dryRun: true });
+  assert.ok(Number(lostMs) >= 400_000 && Number(lostMs) < 470_000, `${lostMs}`);
+});
+
+test('the loss of a sick owner without a fence ends when the owner dies', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  cluster.agent(1).faults.hang('pool');
+  await cluster.wait(150);
+  cluster.agent(1).powerOff();
+  await cluster.wait(150);
+  // Agreeing to the loss does not confirm that the host is off.
+  const { phase, lostMs = 0 } = await cluster.promote({ acceptsLoss: true });
+  assert.equal(phase, 'PROMOTION_UNCONFIRMED');
+  assert.ok(Number(lostMs) >= 150_000 && Number(lostMs) < 200_000, `${lostMs}`);
+});
+
+test('with manual failover and a bad pool, the entry and the command say what a promotion loses', async (t) => {
   const cluster = await ReplicatedCluster.create(t);
   const notified = await watch(t, cluster);
+  cluster.write(1, 'late');
   cluster.agent(1).faults.break('pool', readOnly);
   await cluster.wait(90);
   const entry = notified.problems().find(({ kind }) => kind === 'volume-unavailable');
-  assert.equal(entry?.remedy?.kind, 'volume promote');
-  assert.equal((await cluster.promote()).phase, 'PROMOTION_FENCING');
-  await untilOn(cluster, 2, 10);
+  assert.equal(entry?.command, 'tsctl volume promote data');
+  assert.match(entry.cause, /loses the writes/);
+  crashTasksOn(cluster, 1);
+  await cluster.wait(10);
+  const cli = await attachCli(cluster.sim);
+  t.after(() => cli.stop());
+  const listed = await cli.tsctl('volume ls --cluster');
+  assert.match(listed.out + listed.err, /volume\s+promote/);
+  assert.doesNotMatch(listed.out + listed.err, /forget|volume\s+move/);
+  const refused = await cli.tsctl('volume promote data');
+  assert.match(refused.err, /lose the writes after[^]*too sick[^]*--force/);
+  assert.deepEqual([refused.code, cluster.record().promotion], [1, undefined]);
+  const forced = await cli.tsctl('volume promote --force data');
+  assert.deepEqual([forced.code, cluster.nodesOf('db'), cluster.rows(2)], [0, [2], ['a']], forced.err);
 });
+
+for (const command of ['volume move data node2', 'volume promote data']) {
+  test(`with manual failover and working disks, \`${command}\` takes all writes from a sick owner`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t);
+    const notified = await watch(t, cluster);
+    cluster.agent(1).faults.break('runtime', 'crun is missing');
+    crashTasksOn(cluster, 1);
+    await cluster.wait(60);
+    // A container from `tsctl run` can write although no task runs.
+    cluster.write(1, 'late');
+    const entry = notified.problems().find(({ kind }) => kind === 'volume-unavailable');
+    assert.equal(entry?.command, 'tsctl volume move data node2');
+    const cli = await attachCli(cluster.sim);
+    t.after(() => cli.stop());
+    const listed = await cli.tsctl('volume ls --cluster');
+    assert.doesNotMatch(listed.out + listed.err, /forget|promote/);
+    const { code, err } = await cli.tsctl(command);
+    assert.deepEqual([code, cluster.nodesOf('db'), cluster.rows(2)], [0, [2], ['a', 'late']], err);
+  });
+}
+
+for (const part of ['runtime', 'disk'] as const) {
+  test(`a move from a host with a broken ${part} is suggested only if the cluster accepts it`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [{ source: 'data' }]);
+    const [node = 0] = cluster.nodesOf('db');
+    cluster.agent(node).faults.break(part, 'input/output error');
+    crashTasksOn(cluster, node);
+    await cluster.sim.clock.advance(60_000);
+    const cli = await attachCli(cluster.sim);
+    t.after(() => cli.stop());
+    const { out } = await cli.tsctl('service ps --no-trunc db');
+    assert.match(out, /tsctl doctor/);
+    const moved = await cli.tsctl(`volume move data node${(node % 3) + 1}`);
+    const isPossible = part === 'runtime';
+    assert.deepEqual([out.includes('volume move'), moved.code === 0], [isPossible, isPossible], out + moved.err);
+  });
+}
 
 test('a sick node is neither a standby nor the target of a move', async (t) => {
   const prepare = async (own: ReplicatedCluster): Promise<void> => {

@@ -26,6 +26,10 @@ export interface PromoteVolumeRequestInput {
    * client omits this field, and has made the check itself.
    */
   'tasksAreStopped'?: (boolean);
+  /**
+   * True if the user has agreed to go on without the last writes of a sick owner that cannot hand them over.
+   */
+  'acceptsLoss'?: (boolean);
 }
 
 export interface PromoteVolumeRequest {
@@ -52,4 +56,8 @@ export interface PromoteVolumeRequest {
    * client omits this field, and has made the check itself.
    */
   'tasksAreStopped'?: (boolean);
+  /**
+   * True if the user has agreed to go on without the last writes of a sick owner that cannot hand them over.
+   */
+  'acceptsLoss'?: (boolean);
 }

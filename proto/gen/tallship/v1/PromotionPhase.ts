@@ -3,11 +3,12 @@
 
 export const PromotionPhase = {
   /**
-   * Nothing has changed: the owner is unreachable and has no fence. Repeat the request with `is_confirmed`.
+   * Nothing has changed. Repeat the request with `is_confirmed` if the owner is unreachable and has no fence, or with `accepts_loss` if it
+   * is sick.
    */
   PROMOTION_UNCONFIRMED: 'PROMOTION_UNCONFIRMED',
   /**
-   * The owner is healthy, so the promotion is a move that loses nothing. Follow its progress with Control.MoveVolume and the same ID.
+   * The owner can hand its data over, so the promotion is a move that loses nothing. Follow its progress with Control.MoveVolume and the same ID.
    */
   PROMOTION_MOVE: 'PROMOTION_MOVE',
   /**
@@ -21,12 +22,13 @@ export const PromotionPhase = {
 
 export type PromotionPhaseInput =
   /**
-   * Nothing has changed: the owner is unreachable and has no fence. Repeat the request with `is_confirmed`.
+   * Nothing has changed. Repeat the request with `is_confirmed` if the owner is unreachable and has no fence, or with `accepts_loss` if it
+   * is sick.
    */
   | 'PROMOTION_UNCONFIRMED'
   | 0
   /**
-   * The owner is healthy, so the promotion is a move that loses nothing. Follow its progress with Control.MoveVolume and the same ID.
+   * The owner can hand its data over, so the promotion is a move that loses nothing. Follow its progress with Control.MoveVolume and the same ID.
    */
   | 'PROMOTION_MOVE'
   | 1

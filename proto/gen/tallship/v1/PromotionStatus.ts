@@ -35,6 +35,10 @@ export interface PromotionStatusInput {
    * The volumes in which the target node keeps the stale copies that it had under the names in `sources`.
    */
   'setAside'?: (string)[];
+  /**
+   * True if the owner answers, but is too sick to hand its data over. Set with PROMOTION_UNCONFIRMED.
+   */
+  'isOwnerSick'?: (boolean);
 }
 
 export interface PromotionStatus {
@@ -68,4 +72,8 @@ export interface PromotionStatus {
    * The volumes in which the target node keeps the stale copies that it had under the names in `sources`.
    */
   'setAside': (string)[];
+  /**
+   * True if the owner answers, but is too sick to hand its data over. Set with PROMOTION_UNCONFIRMED.
+   */
+  'isOwnerSick'?: (boolean);
 }
