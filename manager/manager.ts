@@ -74,7 +74,18 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
       });
       // Release the components' indexes and health series, which a follower has no use for.
       const release = { stop: async () => void (term = undefined) };
-      return [release, ...term.running, startOutageReport({ store, monitor, clock: systemClock, log: quorumLog })];
+      return [
+        release,
+        ...term.running,
+        startOutageReport({
+          store,
+          monitor,
+          detector: term.detector,
+          ownNodeId: config.nodeId,
+          clock: systemClock,
+          log: quorumLog,
+        }),
+      ];
     },
   });
   const { forUsers, forNodes } = createServices({

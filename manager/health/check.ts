@@ -91,8 +91,11 @@ export type Verdict = (
        */
       readonly occurrence?: { readonly id: string; readonly atMs: number; readonly end: string | undefined };
     }
-  /** The subject is healthy, or no longer exists. `removed` is certain, so it takes effect without a delay. */
-  | { readonly state: 'ok' | 'removed'; readonly cause: string }
+  /**
+   * The subject is healthy, or no longer exists. `removed` is certain, so it takes effect without a delay. With `hasNewCause`, the ending
+   * does not call the incident resolved.
+   */
+  | { readonly state: 'ok' | 'removed'; readonly cause: string; readonly hasNewCause?: true }
   /**
    * The subject's state is unknown, which neither starts nor ends a problem. `unchecked` tells the user what is unknown and why. Set it
    * unless another entry explains the lack of evidence.

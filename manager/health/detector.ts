@@ -45,7 +45,7 @@ export interface DetectorOptions {
 }
 
 /** What the API needs of the leader's detector. */
-export type HealthList = Pick<Detector, 'list' | 'gap' | 'acknowledge' | 'probes'>;
+export type HealthList = Pick<Detector, 'list' | 'gap' | 'recoverySince' | 'acknowledge' | 'probes'>;
 
 interface Judged {
   readonly id: string;
@@ -63,7 +63,7 @@ const roomRetryMs = 60_000;
  */
 const catchUpMs = 30_000;
 /** How long a consequence may take to recover after the announced problem is over. After that, it is announced as a problem of its own. */
-const recoveryMs = 15 * 60_000;
+export const recoveryMs = 15 * 60_000;
 
 /**
  * Runs the health checks on the subjects that have changed, and lists the problems. For the notification targets, it also stores each
@@ -182,6 +182,17 @@ export class Detector {
     if (silent !== undefined) return `node ${nameOf(silent)} has not reported to the leader yet`;
     const isConfirming = isCatchingUp && (this.#dirty.size > 0 || this.#list.hasUnconfirmed(clock.now()));
     return isConfirming ? 'the new leader is still confirming a fault' : '';
+  }
+
+  /**
+   * Whether the services that have begun to fail since `sinceMs` work again. The result is `announced` if some do not, but all of those are
+   * part of a stored incident, and `recovering` if one is not or the list may be incomplete.
+   */
+  recoverySince(sinceMs: number): 'recovered' | 'announced' | 'recovering' {
+    const view = this.#options.store.view();
+    const ids = this.#list.serviceFaultsSince(sinceMs);
+    if (this.gap() !== '' || ids.some((id) => view.get('PROBLEM', id) === undefined)) return 'recovering';
+    return ids.length === 0 ? 'recovered' : 'announced';
   }
 
   async stop(): Promise<void> {

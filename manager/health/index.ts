@@ -1,6 +1,6 @@
-export { durationText, timeText } from './check.ts';
+export { durationText, flapMs, timeText } from './check.ts';
 export { configuredServices } from './checks/dependencies.ts';
-export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
+export { Detector, recoveryMs, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export type { Finding } from './incidents.ts';
 export { recordFindings } from './record-findings.ts';

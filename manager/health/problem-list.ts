@@ -7,7 +7,7 @@ import { asText, delayMsOf, durationText, severityOf, type Check, type Descripti
 import { volumesOn, writesTo } from './disks.ts';
 import { isAcknowledged, type FailingFinding, type Tree } from './incidents.ts';
 import { logScopeOf } from './log-scope.ts';
-import { brokenBy, type Need } from './needs.ts';
+import { brokenBy, sufferingServiceOf, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
 
@@ -176,6 +176,14 @@ export class ProblemList {
     return this.#entries
       .entries()
       .some(([id, { verdict }]) => verdict.description.isRisk !== true && !this.has(id, nowMs));
+  }
+
+  /** The IDs of the services' problems that have begun since `sinceMs`, whether or not they are listed yet. */
+  serviceFaultsSince(sinceMs: number): string[] {
+    return [...this.#entries]
+      .filter(([, entry]) => entry.sinceMs >= sinceMs && entry.verdict.description.isRisk !== true)
+      .map(([id]) => id)
+      .filter((id) => sufferingServiceOf(id) !== undefined);
   }
 
   endPass(): void {

@@ -85,7 +85,8 @@ class Recorder {
     const { id, verdict } = finding;
     const news = newsOf(this.#problems, finding);
     if (news === undefined || verdict.state === 'unknown') return;
-    if (verdict.state !== 'failing') return this.#release(id, { cause: verdict.cause });
+    if (verdict.state !== 'failing')
+      return this.#release(id, { cause: verdict.cause, ...(verdict.hasNewCause && { hasNewCause: true }) });
     const failing = { ...finding, verdict };
     if (news.type === 'concluded') this.#conclude(id, verdict.occurrence?.end ?? '');
     if (news.type === 'start') this.#announce(failing);

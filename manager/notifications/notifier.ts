@@ -56,6 +56,7 @@ export function startNotifier(options: NotifierOptions): Running & HealthList & 
     list: (stack) => detector.list(stack),
     acknowledge: (tx, name, how) => detector.acknowledge(tx, name, how),
     gap: () => detector.gap(),
+    recoverySince: (sinceMs) => detector.recoverySince(sinceMs),
     probes: detector.probes,
     suspectRepository: () => detector.suspectRepository(),
     async stop() {

@@ -38,12 +38,12 @@ export function describeLoss(view: View, loss: QuorumLoss, context: LossContext)
   const workerIds = lostIds.filter((id) => !loss.silentIds.includes(id));
   const { title, reason } = explain(view, loss, own);
   const sentences = [
+    effects.outage,
     reason,
     upIds.length > 0 &&
       `Test packets still reach ${hostnames(view, upIds)}, so the fault is in the manager process or its port`,
     workerIds.length > 0 && `Also unreachable: ${hostnames(view, workerIds)}`,
     ...effects.sentences,
-    'Other containers keep running, but nothing is repaired',
     quorumAdvice.text,
   ];
   const problem = {
@@ -75,7 +75,7 @@ function explain(view: View, { voterIds, silentIds }: QuorumLoss, own: string): 
   }
   return {
     title: `the managers have no quorum: no answer from ${silent}`,
-    reason: `${own} reaches ${answering} of ${voterIds.length} managers, and needs ${needed}. The others may be down, or only cut off from ${own}`,
+    reason: `Those managers are down, or only cut off from ${own}`,
   };
 }
 
@@ -111,7 +111,7 @@ function effectsOf(
   view: View,
   lostIds: ReadonlySet<string>,
   { stack, isVisible }: LossContext,
-): { serviceIds: string[]; sentences: string[] } {
+): { serviceIds: string[]; outage: string; sentences: string[] } {
   const isRunning = ({ desiredState, status }: Task): boolean =>
     desiredState === 'RUNNING' && status.state === 'RUNNING';
   const tasksByService = Map.groupBy(view.list('TASK').filter(isRunning), ({ serviceId }) => serviceId);
@@ -134,15 +134,13 @@ function effectsOf(
   const counts = hit.map(({ name, lost, all }) => `${name} (${lost} of ${all})`);
   return {
     serviceIds: [...new Set([...hit, ...stranded, ...fenced].map(({ id }) => id))],
+    outage: domains.length > 0 ? `Probably down: ${listText([...new Set(domains)])}` : '',
     sentences: [
       hit.length > 0 ? `Tasks on those hosts: ${listText(counts)}` : '',
       stranded.length > 0
         ? `Already down, with data on those hosts: ${listText(stranded.map(({ spec }) => spec.name))}`
         : '',
-      fenced.length > 0
-        ? `Stopped once their lease expires, because they are fenced: ${listText(fenced.map(({ name }) => name))}`
-        : '',
-      domains.length > 0 ? `Probably down as a result: ${listText([...new Set(domains)])}` : '',
+      fenced.length > 0 ? `Stopping, because they are fenced: ${listText(fenced.map(({ name }) => name))}` : '',
     ],
   };
 }

@@ -1,4 +1,5 @@
 import { stat, utimes, writeFile } from 'node:fs/promises';
+import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../proto/base/index.ts';
 import { connect, type Credentials } from '../../proto/rpc/index.ts';
@@ -30,6 +31,7 @@ async function openLeaderStamp({ stateDirectory, mode }: OpenMonitorOptions): Pr
   const found = mode === 'init' || mode === 'join' ? undefined : await stat(path).catch(() => undefined);
   return {
     initialMs: found?.mtimeMs,
+    hasRebooted: found !== undefined && found.mtimeMs < systemClock.now() - uptime() * 1000,
     write: (atMs) => utimes(path, atMs / 1000, atMs / 1000).catch(() => writeFile(path, '')),
   };
 }

@@ -40,7 +40,11 @@ class World {
       await sleep(clock, probeTimeoutMs, signal);
       throw new AppError('timeout', 'no answer');
     };
-    const stamp = { initialMs: undefined, write: async (atMs: number) => void (this.stampMs = atMs) };
+    const stamp = {
+      initialMs: undefined,
+      hasRebooted: false,
+      write: async (atMs: number) => void (this.stampMs = atMs),
+    };
     this.monitor = new QuorumMonitor({ raft, ask, clock, log, stamp });
     t.after(() => this.monitor.stop());
   }
@@ -178,7 +182,7 @@ test('the entry names the domains of a service that needs a fenced one, and no o
   const context = { ownNodeId: 'h1', nowMs: 100_000, reports: [], stack: '', isVisible: () => true };
   const loss = { sinceMs: 10_000, voterIds: ids, silentIds: ['h2', 'h3'] };
   const { cause = '' } = describeLoss(store.view(), loss, context).problems?.[0] ?? assert.fail();
-  assert.match(cause, /Probably down as a result: store.test\. /);
+  assert.match(cause, /^Probably down: store.test\. /);
 });
 
 test('the entry names only the services that the caller asks for and may see', async () => {
@@ -225,6 +229,11 @@ const outages: Record<string, [own: LeaderlessPeriod, peers: LeaderlessPeriod[],
     /for 1m 30s: .*from h1, h3;/,
   ],
   'all managers were down': [restarted(90_000), [restarted(91_000)], /for 1m 30s: .*on h1, h2, h3 were down/],
+  'all hosts lost power': [
+    { ...restarted(90_000), hasRebooted: true },
+    [{ ...restarted(91_000), hasRebooted: true }],
+    /; h1, h2 lost power or rebooted;/,
+  ],
   'an election': [survived(3000), [restarted(500_000)]],
   'a manager returns and takes over from a working leader': [restarted(500_000), [survived(0)]],
   'a new cluster': [restarted(), []],
@@ -239,16 +248,17 @@ for (const [name, [own, peers, told]] of Object.entries(outages)) {
       store,
       clock,
       log,
-      monitor: { period: () => own, periodsOfPeers: async () => peers },
+      ownNodeId: 'h1',
+      monitor: { period: () => own, periodsOfPeers: async () => peers.map((one) => ({ ...one, nodeId: 'h2' })) },
+      detector: { recoverySince: () => 'recovered' },
     });
-    await clock.advance(1000);
+    await clock.advance(31_000);
     await report.stop();
     const queue = store.view().get('NOTIFY_TARGET', 'chat')?.queue ?? [];
     assert.deepEqual(
       queue.map(({ event }) => event),
       told ? ['started', 'ended'] : [],
     );
-    for (const { title, cause } of queue) assert.match(`${title}: ${cause}`, told ?? assert.fail());
-    if (told) assert.match(queue.at(-1)?.cause ?? '', /services may still be recovering$/);
+    if (told) assert.match(`${queue[0]?.title}: ${queue[0]?.cause}`, told);
   });
 }

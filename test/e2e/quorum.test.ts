@@ -47,7 +47,7 @@ async function expectTold(pattern: RegExp): Promise<{ command: string }> {
   let told: string | undefined;
   await eventually(`the webhook is told ${pattern.source}`, async () => {
     const lines = (await onHost(cluster, 'h4', ['sh', '-c', 'cat /run/webhook || true'])).split('\n');
-    told = lines.find((line) => line.includes('"event":"ended","kind":"quorum-lost"') && pattern.test(line));
+    told = lines.find((line) => line.includes('"event":"started","kind":"quorum-lost"') && pattern.test(line));
     return told !== undefined;
   });
   return JSON.parse(told ?? '');

@@ -8,7 +8,7 @@ export const quorumLostKind = 'quorum-lost';
  * then create a second cluster.
  */
 export const quorumAdvice = {
-  text: 'Start the managers or repair the network, and the cluster resumes by itself. If they are gone for good, follow "The quorum is lost" in the manual',
+  text: 'Start the managers or repair the network, or else see "The quorum is lost" in the manual',
   remedy: suggest('doctor'),
 } as const;
 

@@ -80,6 +80,8 @@ export class SimulatedHost {
   readonly #hostname: string;
   readonly #kernel = new FakeKernel();
   readonly images = new Set<string>();
+  /** Keeps this host from playing an agent without feeds, whose proxy is never configured. */
+  alwaysHasFeeds = false;
   /** The latest version of every task that an agent of this host has had. */
   readonly #knownTasks = new Map<string, Task>();
   #process: SimProcess | undefined;
@@ -347,7 +349,8 @@ export class SimulatedHost {
   /** Sees each request of the agent as it leaves, and changes it where this host plays an older version. */
   #onRequest({ hello, description = hello?.description, reports }: AgentMessageInput): void {
     // Every third host speaks the protocol without feeds.
-    if (hello && Number(this.address.split('.').at(-1)) % 3 === 0) Object.assign(hello, { feeds: undefined });
+    if (hello && !this.alwaysHasFeeds && Number(this.address.split('.').at(-1)) % 3 === 0)
+      Object.assign(hello, { feeds: undefined });
     if (description?.storage && !this.disk.canMove) Object.assign(description.storage, { canMove: false });
     if (!reports) return;
     const effect = `report ${reports.map(({ taskId, status }) => `${taskId} ${status?.state}`).join(', ')}`;
