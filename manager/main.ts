@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { createLog } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
-import { fatalPrefix, logLostExitCode } from '../proto/model/cluster/manager-exit.ts';
+import { fatalPrefix, heartbeat, logLostExitCode } from '../proto/model/cluster/manager-exit.ts';
 import { readConfig } from './config.ts';
 import { startManager } from './manager.ts';
 import { dropPrivileges, withRealPaths } from './privileges.ts';
@@ -51,3 +51,7 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   });
 }
 console.log('ready');
+// The manager outlives an agent that was killed, and nothing reads its output then.
+process.stdout.on('error', () => undefined);
+console.log(heartbeat.line);
+setInterval(() => console.log(heartbeat.line), heartbeat.periodMs).unref();

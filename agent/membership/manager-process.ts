@@ -4,7 +4,7 @@ import { closeSync } from 'node:fs';
 import * as z from 'zod';
 import { Backoff, Notifier, sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
-import { fatalPrefix, logLostExitCode } from '../../proto/model/cluster/manager-exit.ts';
+import { fatalPrefix, heartbeat, logLostExitCode } from '../../proto/model/cluster/manager-exit.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import {
@@ -19,6 +19,7 @@ import {
 import { removeDirectory, removeDirectoryAtomically } from './manager-directories.ts';
 import { ManagerSandbox } from './manager-sandbox.ts';
 import { findManagerUser } from './manager-user.ts';
+import { ManagerWatchdog, silenceMsMax } from './manager-watchdog.ts';
 
 /** The content of tsmanager's `--config` file. */
 export interface ManagerConfig {
@@ -196,7 +197,7 @@ export class ManagerProcess {
   }
 
   async #spawn(config: ManagerConfig): Promise<void> {
-    const { command, configFile, dataKeys, nodeKey } = this.#options;
+    const { command, configFile, dataKeys, nodeKey, clock, log } = this.#options;
     this.#sandbox = undefined;
     await endOrphan(this.#options);
     const sandbox = new ManagerSandbox(config, await findManagerUser(), nodeKey);
@@ -211,7 +212,13 @@ export class ManagerProcess {
     closeSync(output.write);
     this.#child = child;
     let fatalError: string | undefined;
+    const watchdog = new ManagerWatchdog(clock, () => {
+      fatalError = `it was frozen for ${silenceMsMax / 1000}s, and has been killed`;
+      log.error('tsmanager is frozen; killing it');
+      process.kill(child.pid, 'SIGKILL');
+    });
     void child.exited.then(({ code, signal }) => {
+      watchdog.stop();
       this.#child = undefined;
       if (this.#isReady)
         this.#setFailure({ error: fatalError ?? `it exited (${signal ?? `exit code ${code}`})`, isOfStart: false });
@@ -226,6 +233,7 @@ export class ManagerProcess {
     const ready = new Promise<void>((resolve) => {
       lines.on('line', (line) => {
         if (line === 'ready') resolve();
+        if (line === heartbeat.line && this.#child === child) watchdog.heard();
         if (line.startsWith(fatalPrefix)) fatalError = line.slice(fatalPrefix.length);
       });
     });

@@ -42,6 +42,15 @@ it('a manager that cannot start is a problem until it runs again', async () => {
   await eventually('the problem has ended', async () => (await tryTsctl(cluster, ['status'])).code === 0);
 });
 
+it('a frozen manager is listed, and then replaced', async () => {
+  const readPid = (): Promise<string> => onHost(cluster, follower, ['cat', '/run/tallship/manager.json.pid']);
+  const pid = await readPid();
+  await onHost(cluster, follower, ['sh', '-ec', `kill -STOP ${pid}`]);
+  await eventually('it is listed', async () => (await problems()).some(({ kind }) => kind === 'manager-unreachable'));
+  await eventually('it is replaced', async () => (await readPid()) !== pid, 180_000);
+  await eventually('the problem has ended', async () => (await tryTsctl(cluster, ['status'])).code === 0);
+});
+
 it('the manager of a host that has lost power has no entry beside that of its node', async () => {
   await lab.powerOff(cluster.lab, follower);
   let kinds = new Set<string>();

@@ -18,6 +18,7 @@ export function setContainerTimeouts({ path, request }: SandboxRecord): void {
   setSysctls(path, Object.fromEntries(settings));
 }
 
+const nftTimeoutMs = 20_000;
 const table = 'inet tallship-timeouts';
 const removal = `add table ${table}; delete table ${table}`;
 
@@ -48,7 +49,7 @@ export class PublishedTimeouts {
     ].join('\n');
     if (script === this.#applied) return;
     this.#applied = script;
-    await runOrThrow('nft', [script]);
+    await runOrThrow('nft', [script], { timeoutMs: nftTimeoutMs });
   }
 
   /** Makes the next `apply` write the rules again, for when the host's ruleset may have been flushed. */
@@ -57,6 +58,6 @@ export class PublishedTimeouts {
   }
 
   async remove(): Promise<void> {
-    await run('nft', [removal]).catch(() => undefined);
+    await run('nft', [removal], { timeoutMs: nftTimeoutMs }).catch(() => undefined);
   }
 }

@@ -137,7 +137,9 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
       const description = {
         object,
         title: `the manager on node ${object} is unreachable`,
-        cause: describeConditions(down) || 'it does not answer the leader, so it does not count toward the quorum',
+        cause:
+          describeConditions(down) ||
+          'it does not answer the leader, so it does not count toward the quorum; a frozen manager is restarted after a minute',
         remedy: suggest('doctor'),
         nodeIds: [nodeId],
         needs: hasBadDisk(node) ? [need('node', nodeId)] : [],
