@@ -307,7 +307,8 @@ class LocalVolumes implements VolumeStore {
         (request.isPooled ?? volumeOptionsOf(labels).copies > 1) && obstacleToCopies(labels, file) === undefined;
       const isPooled = isReplicated && request.content === undefined && (await this.#staging.tryPool(staging));
       this.driver.create(staging, 0o701);
-      this.driver.create(join(staging, '_data'), 0o755);
+      if (isPooled) await this.pool?.makeDirectory(join(staging, '_data'), 0o755);
+      else this.driver.create(join(staging, '_data'), 0o755);
       if (request.content !== undefined) this.driver.rename(request.content, join(staging, '_data'));
       const limitBytes = limitOf(file.options);
       if (limitBytes !== undefined) await makeDiskFile(diskOf(staging), limitBytes);

@@ -12,6 +12,7 @@ import {
   type ByteStreams,
 } from '../../host/index.ts';
 import { directoryDriver } from '../directory-driver.ts';
+import { makeDirectory } from './make-directory.ts';
 import type { Capacity } from './plan.ts';
 import { PoolSpace, type PoolSpaceOptions } from './pool-space.ts';
 import type { Pool } from './port.ts';
@@ -32,6 +33,7 @@ const linkTarget = /(?:^|\/)volumes\/subvolume-[0-9a-f]{16}$/;
 export class BtrfsPool implements Pool {
   readonly snapshotRoot: string;
   readonly inspect = subvolumeAt;
+  readonly makeDirectory = makeDirectory;
   readonly #space: PoolSpace;
   readonly #linkRoot: string;
   readonly #syncs = new SerialQueue();
@@ -104,7 +106,7 @@ export class BtrfsPool implements Pool {
     if (origin === undefined) await btrfs('subvolume', 'create', target);
     else await btrfs('subvolume', 'snapshot', ...(origin.isReadOnly ? ['-r'] : []), origin.from, target);
     if (origin?.isReadOnly === true) return;
-    if (origin === undefined) fs.chmodSync(target, 0o701);
+    if (origin === undefined) await runOrThrow('chmod', ['701', target]);
     // Disable copy-on-write for the volume; new files inherit the attribute. That spares databases a copy at each write, and checksum
     // errors with O_DIRECT before Linux 6.15.
     if (!this.#space.hasFile)

@@ -1,10 +1,19 @@
-import { existsSync, mkdirSync, readdirSync, realpathSync, statfsSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Space } from '../../../proto/base/free-space.ts';
 import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { isBtrfs, mountInfo, readTextIfReadable, requestMountFor, run, runOrThrow } from '../../host/index.ts';
+import {
+  isBtrfs,
+  mountInfo,
+  readTextIfReadable,
+  requestMountFor,
+  run,
+  runOrThrow,
+  settlesWithin,
+} from '../../host/index.ts';
+import { makeDirectory } from './make-directory.ts';
 import {
   checkPeriodMs,
   checkPeriodMsOf,
@@ -34,6 +43,8 @@ export interface PoolSpaceOptions {
 
 /** How long after its last use an empty pool is kept, because a pool in which space was just reserved is about to be used. */
 const emptyMsMax = 60_000;
+/** How long the agent's start waits for the first check of a pool that is already mounted. */
+const openMsMax = 3000;
 
 /** Provides the pool's file system: creates it, mounts it, grows it, and deletes its file once it is empty. */
 export class PoolSpace {
@@ -91,8 +102,11 @@ export class PoolSpace {
 
   async open(): Promise<void> {
     if (!this.hasFile && !this.isMounted && !this.#isAwaited()) return;
+    const wasMounted = this.isMounted;
     // Ignore a failure here, because the reconciler logs it and tries again.
-    await this.#checks.run().catch(() => undefined);
+    const checked = this.#checks.run().catch(() => undefined);
+    // A mounted pool is usable without the check, which hangs while the pool is frozen. The agent must start anyway, to report that.
+    await (wasMounted ? settlesWithin(this.#options.clock, checked, openMsMax) : checked);
   }
 
   close(): Promise<void> {
@@ -157,7 +171,7 @@ export class PoolSpace {
       this.#mountError = toAppError(error).message;
       throw error;
     }
-    for (const root of [this.snapshotRoot, this.volumeRoot]) mkdirSync(root, { recursive: true, mode: 0o701 });
+    for (const root of [this.snapshotRoot, this.volumeRoot]) await makeDirectory(root, 0o701);
     await this.#disableAccessTimes();
   }
 

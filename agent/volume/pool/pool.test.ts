@@ -62,18 +62,23 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     await until(() => !existsSync(file));
   });
 
-  test('a frozen pool does not block the agent where it only needs an existing directory', { skip }, async (t) => {
+  test("a frozen pool blocks neither the agent's event loop nor its start", { skip }, async (t) => {
     const host = makeHost(t);
     const pool = join(host.path, 'volumes/.pool');
     const node = await host.start();
     await node.create();
     execFileSync('fsfreeze', ['--freeze', pool]);
     // Only another process can release a blocked event loop. Its exit code says whether it had to.
-    const rescue = spawn('sh', ['-c', 'timeout 10 cat; code=$?; fsfreeze --unfreeze "$0"; exit $code', pool]);
+    const rescue = spawn('sh', ['-c', 'timeout 20 cat; code=$?; fsfreeze --unfreeze "$0"; exit $code', pool]);
     const exited = once(rescue, 'exit');
     node.volumes.driver.create(join(pool, 'snapshots'), 0o700);
+    const created = node.volumes.pool?.makeDirectory(join(pool, 'snapshots/new'), 0o700);
+    await host.start();
+    assert.ok(!existsSync(join(pool, 'snapshots/new')));
     rescue.stdin.end();
     assert.deepEqual(await exited, [0, null]);
+    await created;
+    assert.equal(statSync(join(pool, 'snapshots/new')).mode & 0o777, 0o700);
   });
 
   test(

@@ -29,6 +29,8 @@ export interface Pool {
   inspect(path: string): Subvolume | undefined;
   /** Creates a subvolume in the store's directory: an empty one, or a snapshot of `from`. */
   create(path: string, origin?: { readonly from: string; readonly isReadOnly: boolean }): Promise<void>;
+  /** Creates a directory in the pool and its parents, unless it exists. Unlike the driver's call, it does not block the agent on a frozen pool. */
+  makeDirectory(path: string, mode: number): Promise<void>;
   /** Takes a read-only snapshot, which is on disk when this resolves. */
   snapshot(from: string, path: string): Promise<void>;
   /** Deletes a volume's subvolume or a snapshot, if it exists. */

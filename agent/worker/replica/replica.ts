@@ -208,7 +208,7 @@ export class Replica {
     if (snapshots.some((one) => one.id === id))
       await this.update({ snapshots: snapshots.filter((one) => one.id !== id) });
     await this.sweep();
-    this.volumes.driver.create(this.snapshotDirectory, 0o700);
+    await this.pool.makeDirectory(this.snapshotDirectory, 0o700);
   }
 
   async prune(keep: readonly string[]): Promise<void> {

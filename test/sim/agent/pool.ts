@@ -7,6 +7,7 @@ import { stateDirectory } from '../control-plane/disk.ts';
 import { directoryMark, type Disk, type Files } from '../machine/disk.ts';
 import type { Machine } from '../machine/machine.ts';
 import { requireProcess } from '../machine/process.ts';
+import { FakeDriver } from './driver.ts';
 
 /** The content of a subvolume's directory mark, so it follows renames. */
 interface Identity {
@@ -94,6 +95,10 @@ export class SimulatedPool implements Pool {
     this.#create(path, origin === undefined ? [] : this.#filesOf(origin.from));
     if (origin !== undefined) this.#commit();
     this.onCreate?.();
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    new FakeDriver(this.#disk).create(path);
   }
 
   async snapshot(from: string, path: string): Promise<void> {
