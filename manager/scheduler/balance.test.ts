@@ -50,8 +50,9 @@ test('an empty node gets its share, and nothing else moves', async () => {
   assert.deepEqual(await plan(await build([[0, 1, 2], [0, 1], [2]], 3)), []);
 });
 
-test('failures on a node keep away only the tasks that have the spec which failed', async () => {
-  for (const [image, moves] of Object.entries({ right: 0, wrong: 1 })) {
+test('failures on a node keep away only the tasks that have the spec which failed, and are told', async () => {
+  const reason = 'tasks like it have failed on n1 in the last few minutes';
+  for (const [image, reasons] of Object.entries({ right: [reason, reason], wrong: [''] })) {
     const store = await build([[0, 0]], 2, { spec: { container: { image: 'right' } } });
     await store.update((tx) => {
       for (let atMs = 1; atMs <= 5; atMs += 1) {
@@ -59,7 +60,10 @@ test('failures on a node keep away only the tasks that have the spec which faile
         tx.create('TASK', { ...failed, desiredState: 'SHUTDOWN', status: { state: 'REJECTED', atMs } });
       }
     });
-    assert.equal((await plan(store)).length, moves, image);
+    assert.deepEqual(
+      (await plan(store)).map(({ stays }) => stays),
+      reasons,
+    );
   }
 });
 

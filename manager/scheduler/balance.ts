@@ -45,6 +45,14 @@ function* planInSteps(
     move.toNodeId = balance.bestFor(move.task, move.toNodeId);
     yield stepsPerTask;
   }
+  for (const move of free.filter(({ task, toNodeId }) => toNodeId === task.nodeId)) {
+    const avoidedId = balance.bestFor(move.task, move.toNodeId, { ignoresFailures: true });
+    if (avoidedId !== move.toNodeId && balance.keepsFailing(move.task, avoidedId)) {
+      const hostname = view.get('NODE', avoidedId)?.description.hostname || avoidedId;
+      [move.toNodeId, move.stays] = [avoidedId, `tasks like it have failed on ${hostname} in the last few minutes`];
+    }
+    yield stepsPerTask;
+  }
   return [...free, ...bound]
     .filter(({ task, toNodeId }) => toNodeId !== task.nodeId)
     .map(({ task: { id, serviceName, slot, nodeId }, ...move }) => ({
@@ -82,12 +90,12 @@ class Balance {
   }
 
   /** Returns the node that the task would get if it were scheduled now. On a tie, the task's current node wins. */
-  bestFor(task: Task, from: string): string {
+  bestFor(task: Task, from: string, { ignoresFailures = false } = {}): string {
     const own = this.#model.nodes.get(from);
     if (own === undefined) return from;
     own.remove(task);
     const ranks = this.#ranksFor(task);
-    const suits = this.#suitability(task);
+    const suits = this.#suitability(task, ignoresFailures);
     const best = [...ranks.keys()].reduce(
       (chosen, load) => (compareRanks(ranks.get(load), ranks.get(chosen)) < 0 && suits(load) ? load : chosen),
       own,
@@ -96,13 +104,17 @@ class Balance {
     return best.node?.id ?? from;
   }
 
-  #suitability(task: Task): (load: NodeLoad) => boolean {
+  keepsFailing(task: Task, nodeId: string): boolean {
+    return this.#model.failuresOf(task, nodeId, this.#nowMs) >= failuresMax;
+  }
+
+  #suitability(task: Task, ignoresFailures: boolean): (load: NodeLoad) => boolean {
     const requirements = requirementsOf(task, this.#view.get('SERVICE', task.serviceId), this.#view);
     return (load) =>
       load.node !== undefined &&
       permanentRejection(load.node, requirements) === undefined &&
       temporaryRejection(load, load.node, requirements) === undefined &&
-      this.#model.failuresOf(task, load.node.id, this.#nowMs) < failuresMax;
+      (ignoresFailures || !this.keepsFailing(task, load.node.id));
   }
 
   /**

@@ -22,7 +22,8 @@ export function rebalanceCommand(context: Context): Command {
     const { moves } = await control.api.rebalance({ services, dryRun: flags.dryRun ?? false }, { signal });
     const nameOf = (id: string): string => nodes.get(id) ?? id;
     const [staying, leaving] = [moves.filter(({ stays }) => stays !== ''), moves.filter(({ stays }) => stays === '')];
-    if (leaving.length === 0) printMessage(io, 'nothing to move: all services are balanced within their constraints');
+    if (moves.length === 0) printMessage(io, 'nothing to move: all services are balanced within their constraints');
+    else if (leaving.length === 0) printMessage(io, 'nothing to move: the tasks that would move have to stay');
     else {
       const rows = leaving.map((move) => [
         `${move.serviceName}.${move.slot}`,
