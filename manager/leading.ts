@@ -129,6 +129,7 @@ export function startLeading({
     ...common('notifications'),
     reports,
     stats: stats ?? { subscribe: () => () => {} },
+    busNodeId: stats && ownNodeId,
     requests,
     raft,
     isHostAlive,

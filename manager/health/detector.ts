@@ -30,6 +30,8 @@ export interface DetectorOptions {
   readonly reports: { subscribe(onReport: (report: NodeReport) => void): () => void };
   /** The nodes' reports of resource usage and requests. */
   readonly stats: DetectorOptions['reports'];
+  /** The node whose event bus delivers `stats`. It is absent if nothing does, and then no report is missed. */
+  readonly busNodeId?: string | undefined;
   /** The requests in the reports of `stats`. */
   readonly requests: RequestHistory;
   /** Knows which managers the leader reaches. */
@@ -121,8 +123,8 @@ export class Detector {
     const repositoryProbe = open && new RepositoryProbe({ store, clock, log, open, onChange: () => this.judgeAll() });
     this.#repositoryProbe = repositoryProbe;
     this.probes = probesOf(hostProbes, repositoryProbe);
-    const { requests, raft } = options;
-    this.#checks = createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft });
+    const { requests, raft, busNodeId } = options;
+    this.#checks = createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft, busNodeId });
     this.#checksByKind = new Map(this.#checks.map((check) => [check.kind, check]));
     this.#timers = new WakeTimers(clock, (id) => this.#markId(id));
     this.#reconciler = new Reconciler({

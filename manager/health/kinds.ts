@@ -8,6 +8,7 @@ export const problemKinds = {
     "A node's agent answers, but one of its disks, its container runtime or one of its sockets does not work.",
   'manager-unreachable': 'The leader cannot reach a manager whose node is not down.',
   'manager-not-voting': 'A new manager has not joined the other managers, or has not caught up with them.',
+  'reports-missing': "A node is up, but its reports have not reached the leader's event bus for 90 seconds.",
   'link-down': 'Two nodes are up, but all test packets between them are lost.',
   'link-degraded': 'The network between two nodes loses some test packets, or all large packets.',
   'network-fault':

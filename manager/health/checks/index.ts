@@ -14,6 +14,7 @@ import { withCauses, withFailedDependency } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
+import { reportsMissing } from './event-bus.ts';
 import { withHostState, withRevival } from './host-advice.ts';
 import { dockerCopyRunning, importUnfinished } from './imports.ts';
 import { jobLate } from './jobs.ts';
@@ -40,6 +41,7 @@ export interface CheckSources {
   readonly hostProbes: HostProbes;
   readonly repositoryProbe: RepositoryProbe | undefined;
   readonly raft?: Pick<RaftNode, 'status'> | undefined;
+  readonly busNodeId?: string | undefined;
 }
 
 export function probesOf(hosts: HostProbes, repository: RepositoryProbe | undefined): Probes {
@@ -47,7 +49,14 @@ export function probesOf(hosts: HostProbes, repository: RepositoryProbe | undefi
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
-export function createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft }: CheckSources): Check[] {
+export function createChecks({
+  proxyReports,
+  requests,
+  hostProbes,
+  repositoryProbe,
+  raft,
+  busNodeId,
+}: CheckSources): Check[] {
   const denials = new Denials();
   const traffic = new Traffic();
   const ofDns = dnsServerDown();
@@ -64,6 +73,7 @@ export function createChecks({ proxyReports, requests, hostProbes, repositoryPro
     new LinkCheck('link-degraded'),
     diskLow(),
     poolLow(),
+    reportsMissing(busNodeId),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     withRevival(floatingIpDown, probes),
     volumeUnavailable(probes),

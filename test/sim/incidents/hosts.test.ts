@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -26,6 +27,21 @@ test('a node that is left drained, and the replicas that have gathered on the ot
   await cluster.tsctl('node update --availability drain node2');
   await followRemedy(cluster, 'node-drained', 'node update', { ends: true });
   await followRemedy(cluster, 'single-host', 'service rebalance', { ends: true });
+});
+
+test('an event bus that stays broken, and then one node that does not reach it', async (t) => {
+  const cluster = await Installation.start(t);
+  cluster.offBus.add('node1').add('node2');
+  await followRemedy(cluster, 'reports-missing', 'machine ssh', {
+    check: async () =>
+      assert.match(await cluster.tsctl('status', { code: 1 }), /the event bus on node node1 does not work/),
+  });
+  cluster.offBus.delete('node1');
+  await cluster.wait(15_000);
+  assert.match(await cluster.tsctl('status', { code: 1 }), /no reports arrive from node2[^]*run: tsctl doctor node2/);
+  cluster.offBus.clear();
+  await cluster.wait(15_000);
+  await cluster.tsctl('status');
 });
 
 test('a clock that is wrong', async (t) => {

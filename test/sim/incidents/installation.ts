@@ -44,6 +44,8 @@ export class Installation implements OnCall {
   readonly env: Record<string, string> = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
   /** What is typed at the next prompts. Any later one is confirmed. */
   readonly answers: string[] = [];
+  /** The nodes whose reports get lost on the way to the event bus. */
+  readonly offBus = new Set<string>();
   readonly #world = new World(1);
   readonly #network = new Network(this.#world);
   readonly #machine = new Machine(this.#network, {
@@ -204,8 +206,10 @@ export class Installation implements OnCall {
         programs: this.#programs,
         credentials: { key, certificate, root: root.certificate },
         peers: this.#hosts,
-        publish: (kind, data) =>
-          this.#manager?.process.after(1, () => void this.#manager?.reports[kind].receive(nodeId, data)),
+        publish: (kind, data) => {
+          if (this.offBus.has(nodeId)) return;
+          this.#manager?.process.after(1, () => void this.#manager?.reports[kind].receive(nodeId, data));
+        },
         trueOffsetMs: () => this.#machine.clockOffsetMs,
       });
       this.#servers.push(server);
