@@ -66,13 +66,9 @@ export function statusCommand(context: Context): Command {
     for (const text of unchecked) note(io, `not checked: ${text}`);
     context.exitCode = problems.length > 0 || (strict && risks.length + unchecked.length > 0) ? 1 : 0;
     if ((flags.output ?? flags.format ?? flags.quiet) === undefined) {
-      const style = {
-        all,
-        strict,
-        nowMs: io.clock.now(),
-        width: columnsOf(io.stdout),
-        evidence: await readEvidence(context, problems),
-      };
+      // Read the clock last, because a log may take long to answer, and the ages would lag by that time.
+      const evidence = await readEvidence(context, problems);
+      const style = { all, strict, evidence, nowMs: io.clock.now(), width: columnsOf(io.stdout) };
       return printDrawing(io, list, (data, paint) => drawStatus(data, { ...style, paint }));
     }
     const accepted = all ? acknowledged.map((entry) => ({ ...entry, acknowledged: true })) : [];

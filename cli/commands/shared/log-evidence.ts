@@ -1,5 +1,6 @@
 /** Quotes the log line that probably explains an entry. The client reads it with its own rights, so it never reaches a notification. */
 import { stripVTControlCharacters } from 'node:util';
+import { untilAborted } from '../../../proto/base/abort.ts';
 import { timeoutSignal } from '../../../proto/base/clock.ts';
 import { oneLine } from '../../../proto/base/text/one-line.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
@@ -34,7 +35,8 @@ export async function readEvidence(
     const { taskIds, sinceMs } = logScope ?? { taskIds: [], sinceMs: 0 };
     if (taskIds.length === 0) return;
     const isOfTask = !serviceIds.includes(logSource);
-    const { api } = await context.control();
+    // The timeout also covers the connection, which may wait for a leader.
+    const { api } = await untilAborted(context.control(), signal);
     // With several task IDs alone, the manager would read the logs of all services.
     const selector = { taskIds, serviceIds: isOfTask ? [] : [logSource] };
     const records = [];
