@@ -77,6 +77,22 @@ test('a store that has left a dead node is not said to refuse connections once i
   assert.equal(entry().causedBy, 'node-down/a');
 });
 
+test('a failing service names the policy that denies its connections, and does not blame their destination', async (t) => {
+  const { notified, report } = await start(t);
+  await notified.store.update((tx) =>
+    tx.put('TASK', { ...tx.get('TASK', 'web'), id: 'web', status: { state: 'RUNNING', error: 'unhealthy' } }),
+  );
+  const cause = (): string => notified.problems().find(({ kind }) => kind === 'tasks-failing')?.cause ?? assert.fail();
+  const refused = { ...callOf('web'), refused: 5, bytesReceived: 0 };
+  await report(30, [
+    refused,
+    { ...callOf('web'), connections: 0, bytesReceived: 0, denial: { rule: 'db: inbound', attempts: 5 } },
+  ]);
+  assert.match(cause(), /it needs db, but its connections to port 6379 are denied by db: inbound/);
+  await report(15, [callOf('web')]);
+  assert.doesNotMatch(cause(), /denied/);
+});
+
 test('a stopped service is the one incident of the clients that fail without it', async (t) => {
   const { notified, report } = await start(t);
   const calls = [callOf('web'), callOf('worker')];

@@ -8,7 +8,7 @@ import { isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
 import { nameOf, need, type Need, type Remedy } from '../check.ts';
-import type { Connection, Traffic } from '../network/traffic.ts';
+import { ruleOf, type Connection, type Traffic } from '../network/traffic.ts';
 import { startRemedy } from './start-advice.ts';
 
 export interface Dependency {
@@ -70,6 +70,15 @@ export function explain(
 ): Explanation | undefined {
   const serving = view.tasksOfService(service.id).filter(isServing);
   if (serving.length === 0) return explainOutage(view, service);
+  // One denial is proof enough, and a client that exits at its first failure never makes a streak.
+  const denied = connections.find(
+    (one) => one.streak.isActive(nowMs) && !one.streak.hasRecovered && ruleOf(one) !== undefined,
+  );
+  if (denied !== undefined)
+    return {
+      finding: `but its connections to port ${denied.port} are denied by ${ruleOf(denied)}; add a rule for them to that list`,
+      needs: [],
+    };
   const troubled = connections.filter(({ streak }) => streak.isFailing({ nowMs, isOpen: true }));
   const failed = troubled.find(({ streak }) => !streak.hasRecovered)?.failed;
   if (failed !== undefined) {

@@ -21,7 +21,15 @@ import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { startRemedy } from '../checks/start-advice.ts';
 import type { DnsServerCheck } from './dns-servers.ts';
 import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
-import { addressKeptMs, serviceIdOf, type Client, type Connection, type Lookup, type Traffic } from './traffic.ts';
+import {
+  addressKeptMs,
+  ruleOf,
+  serviceIdOf,
+  type Client,
+  type Connection,
+  type Lookup,
+  type Traffic,
+} from './traffic.ts';
 
 type Context = Parameters<Check['judge']>[2];
 type Judge = (view: View, source: Service, subject: string, context: Context) => Verdict | undefined;
@@ -229,11 +237,6 @@ function hasRecovered(view: View, { id }: Service, { sinceMs, lastFailureMs }: F
   const serving = view.tasksOfService(id).filter(isServing);
   const readyMs = Math.min(...serving.map(({ status }) => status.goodSinceMs));
   return serving.length > 0 && readyMs > sinceMs && lastFailureMs < readyMs + reportDelayMs;
-}
-
-/** The policy's rule list that denied a connection during its current streak. */
-function ruleOf({ denial, streak }: Connection): string | undefined {
-  return denial !== undefined && denial.atMs >= streak.endsAtMs - 2 * silenceMs ? denial.rule : undefined;
 }
 
 function describeConnection(

@@ -1,7 +1,7 @@
 import type { DnsFailure, Flow, NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
-import { FailureStreak } from './failure-streak.ts';
+import { FailureStreak, silenceMs } from './failure-streak.ts';
 import { FrozenTasks } from './frozen-tasks.ts';
 
 /** A service's connections to one port of a service, node or external address. */
@@ -158,4 +158,9 @@ export class Traffic {
 
 export function serviceIdOf(subject: string): string {
   return subject.split('/', 1)[0] ?? '';
+}
+
+/** The policy's rule list that denied a connection during its current streak. */
+export function ruleOf({ denial, streak }: Connection): string | undefined {
+  return denial !== undefined && denial.atMs >= streak.endsAtMs - 2 * silenceMs ? denial.rule : undefined;
 }
