@@ -148,6 +148,7 @@ export class ClusterNode {
     const otherStats = () => ({
       ...this.#diskMonitor.usage(),
       ...this.#diskMonitor.prunableUsage(),
+      ...this.#diskMonitor.inodeUsage(),
       ...this.#diskMonitor.poolUsage(),
       ...this.#diskMonitor.bindUsage(() => this.#workerNode.storage.writtenBinds()),
       ...certificateStats(credentials().certificate),

@@ -22,7 +22,7 @@ export const problemKinds = {
   'dns-server-down':
     "Containers' lookups of outside names fail, and none of their DNS servers answers. While no service is affected, this is a risk.",
   'lookups-failing': 'The DNS lookups of a name that a service needs keep failing.',
-  'disk-low': "A node's disk is nearly full.",
+  'disk-low': "A node's disk is nearly full, or short of inodes.",
   'pool-low': "The pool that holds a node's replicated volumes is nearly full, and cannot grow.",
   'proxy-failed': 'The proxy does not work on a node, or no node runs it.',
   'floating-ip-down': 'No node holds a floating IP, or your provider has not assigned the address to its node.',

@@ -20,6 +20,18 @@ test('a disk under pressure has figures, and is called full when nothing is free
   assert.match(await entryFor(40), /a is full: \/data is full, .*; 0 MiB of 40.0 GiB are free$/);
 });
 
+test('a disk without inodes is not described by its free space', async (t) => {
+  const notified = await startWithNodes(t);
+  await setNode(notified, 'a', 'READY', '/data is low on inodes');
+  const stats = { diskBytes: gibibyte, diskTotalBytes: 40 * gibibyte, inodesPath: '/data', inodesFree: 0 };
+  notified.stats.notify(decode('NodeReport', encode('NodeReport', { nodeId: 'a', stats })));
+  await notified.clock.advance(15_000);
+  const { title, cause, command } = notified.problems()[0] ?? assert.fail();
+  assert.equal(title, 'the disk of node a is out of inodes');
+  assert.doesNotMatch(cause, /GiB/);
+  assert.match(command, /du --inodes .* \/data \/$/);
+});
+
 test('the faulty links of one node are one incident, for as long as there are several', async (t) => {
   const notified = await startWithNodes(t);
   const cut = async (peers: string): Promise<void> => {

@@ -106,6 +106,27 @@ test('the statistics have the fullest file system, without the blocks that are r
   assert.ok(diskBytes > 0 && diskBytes <= diskTotalBytes && diskTotalBytes <= blocks * bsize);
 });
 
+test('a file system that is short of inodes is named in the statistics', async (t) => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), 'ts-disk-'));
+  mkdirSync(join(stateDirectory, 'volumes'));
+  const space = { ...statfsSync(stateDirectory), type: 0xef53, bsize: 4096, blocks: 1e7, bfree: 9e6, bavail: 9e6 };
+  const statfs = t.mock.method(fs, 'statfsSync', () => ({ ...space, files: 1000, ffree: 3 }));
+  syncBuiltinESMExports();
+  const monitor = monitorOf({
+    stateDirectory,
+    disk: { minFree: '1m', collectImages: false, unusedImageHours: 1 },
+    collector: { collect: async () => undefined },
+  });
+  t.after(async () => {
+    await monitor.stop();
+    statfs.mock.restore();
+    syncBuiltinESMExports();
+    rmSync(stateDirectory, { recursive: true });
+  });
+  await monitor.start();
+  assert.equal(monitor.inodeUsage()?.inodesFree, 3);
+});
+
 test('a low disk has its images collected every 15 seconds, and another every ten minutes', async (t) => {
   const stateDirectory = mkdtempSync(join(tmpdir(), 'ts-disk-'));
   t.after(() => rmSync(stateDirectory, { recursive: true }));

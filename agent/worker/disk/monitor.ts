@@ -87,6 +87,14 @@ export class DiskMonitor {
     return fullestOf([...this.#spaces.values()]);
   }
 
+  /** Returns the free inodes of a file system that is short of them, for the node's statistics. */
+  inodeUsage(): { inodesPath: string; inodesFree: number } | undefined {
+    const { stateDirectory, disk } = this.#options;
+    const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
+    const short = this.#spaces.entries().find(([, space]) => shortageOf(space, disk.minFree, margin) === 'inodes');
+    return short && { inodesPath: join(stateDirectory, short[0]), inodesFree: short[1].ffree };
+  }
+
   /** Returns what a prune would free on the fullest file system, provided that the node would not be under disk pressure afterwards. */
   prunableUsage(): { prunableBytes: number } | undefined {
     const [prunableBytes, images] = [this.#prunableBytes, this.#spaces.get('images')];

@@ -20,6 +20,7 @@ import {
   suggest,
   unknown,
   type Check,
+  type Description,
   type Remedy,
   type Verdict,
 } from '../check.ts';
@@ -151,12 +152,36 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
 
 /** A file system counts as full if less than both this share and this amount is free. */
 const full = { freeShare: 0.01, freeBytes: 64 * 1024 ** 2 } as const;
+/** It also counts as full with fewer free inodes than this. */
+const freeInodesMin = 100;
 
 interface Usage {
   readonly usedBytes: number | undefined;
   readonly totalBytes: number | undefined;
   /** What a prune would free, if that would end the pressure. */
   readonly prunableBytes?: number | undefined;
+  /** Set if the file system is short of inodes, and not of space. */
+  readonly inodes?: { readonly path: string; readonly free: number } | undefined;
+}
+
+type Shortage = Pick<Description, 'cause' | 'remedy'> & { readonly state: string; readonly isFull: boolean };
+
+function shortageOf(hostname: string, pressure: string, usage: Usage | undefined): Shortage {
+  const { usedBytes = 0, totalBytes = 0, prunableBytes, inodes } = { ...usage };
+  if (inodes !== undefined) {
+    const isFull = inodes.free < freeInodesMin;
+    return {
+      state: isFull ? 'out of inodes' : 'running out of inodes',
+      cause: `${pressure}; ${inodes.free} more files fit, whatever space is free, so find the directory with many files`,
+      remedy: suggest('machine ssh', hostname, 'sudo', 'du', '--inodes', '-x', '--threshold=1000', inodes.path, '/'),
+      isFull,
+    };
+  }
+  const freeBytes = Math.max(0, totalBytes - usedBytes);
+  const isFull = freeBytes < Math.min(full.freeBytes, full.freeShare * totalBytes);
+  const figures = totalBytes === 0 ? '' : `; ${bytesText(freeBytes)} of ${bytesText(totalBytes)} are free`;
+  const cause = (isFull ? pressure.replace('is low on space', 'is full') : pressure) + figures;
+  return { state: isFull ? 'full' : 'filling up', ...spaceAdvice(hostname, cause, prunableBytes), isFull };
 }
 
 function spaceCheck(
@@ -178,18 +203,14 @@ function spaceCheck(
     const object = nameOf(node);
     const last = reported.get(nodeId);
     const usage = last !== undefined && nowMs < last.atMs + reportMsMax ? last : undefined;
-    const { usedBytes = 0, totalBytes = 0, prunableBytes } = { ...usage };
-    const freeBytes = Math.max(0, totalBytes - usedBytes);
-    const isFull = freeBytes < Math.min(full.freeBytes, full.freeShare * totalBytes);
-    const figures = totalBytes === 0 ? '' : `; ${bytesText(freeBytes)} of ${bytesText(totalBytes)} are free`;
-    const cause = (isFull ? pressure.replace('is low on space', 'is full') : pressure) + figures;
-    const title = `the ${what} of node ${object} is ${isFull ? 'full' : 'filling up'}`;
+    const { state, isFull, ...advice } = shortageOf(object, pressure, usage);
+    const title = `the ${what} of node ${object} is ${state}`;
     return {
       state: 'failing',
       description: {
         object,
         title,
-        ...spaceAdvice(object, cause, prunableBytes),
+        ...advice,
         nodeIds: [nodeId],
         disk: { ...disk, isFull },
       },
@@ -216,7 +237,8 @@ export function diskLow(): Check {
     'disk',
     nodeDisk,
     ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
-    ({ diskBytes, diskTotalBytes, prunableBytes }) => ({
+    ({ diskBytes, diskTotalBytes, prunableBytes, inodesPath, inodesFree = 0 }) => ({
+      inodes: inodesPath === undefined ? undefined : { path: inodesPath, free: inodesFree },
       usedBytes: diskBytes,
       totalBytes: diskTotalBytes,
       prunableBytes,

@@ -47,6 +47,11 @@ export interface NodeStatsInput {
    * The other paths on the file system of `bind_path` that tasks write to. It is absent if there are none.
    */
   'otherBinds'?: (_tallship_v1_BindPathsInput);
+  /**
+   * A directory of the agent whose file system is short of inodes, and how many are free there. Both are absent if there is none.
+   */
+  'inodesPath'?: (string);
+  'inodesFree'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -92,4 +97,9 @@ export interface NodeStats {
    * The other paths on the file system of `bind_path` that tasks write to. It is absent if there are none.
    */
   'otherBinds'?: (_tallship_v1_BindPaths);
+  /**
+   * A directory of the agent whose file system is short of inodes, and how many are free there. Both are absent if there is none.
+   */
+  'inodesPath'?: (string);
+  'inodesFree'?: (number);
 }
