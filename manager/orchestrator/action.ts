@@ -1,5 +1,5 @@
 import type { HookRole } from '../../proto/model/services/pre-start.ts';
-import type { Rejection } from '../../proto/gen/tallship/v1/Rejection.ts';
+import type { FailedRelease } from '../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
@@ -64,8 +64,8 @@ export type Action =
       readonly update: UpdateStatus;
       readonly baseline?: ReleaseBaseline;
     }
-  /** Stores that visitors' requests have rejected a release. Without `rejection`, removes that record. */
-  | { readonly type: 'setRejection'; readonly release: string; readonly rejection?: Rejection }
+  /** Stores that visitors' requests have rejected a release. Without `failed`, removes that record. */
+  | { readonly type: 'setFailedRelease'; readonly release: string; readonly failed?: FailedRelease }
   /** Rolls the service back to its previous spec. */
   | { readonly type: 'rollBack'; readonly update: UpdateStatus }
   /** Drops the settings that the service retains from earlier specs, except those that are waiting for a deploy. */

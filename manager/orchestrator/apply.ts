@@ -25,7 +25,7 @@ import {
 } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
 import { withProgress } from './verdicts/baseline.ts';
-import { withRejection } from './verdicts/rejections.ts';
+import { withFailedRelease } from './verdicts/failed-releases.ts';
 import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
@@ -107,8 +107,8 @@ export function applyAction(
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
       return;
     }
-    case 'setRejection':
-      tx.update('SERVICE', withRejection(expectSameSpec(tx, planned), action.release, action.rejection));
+    case 'setFailedRelease':
+      tx.update('SERVICE', withFailedRelease(expectSameSpec(tx, planned), action.release, action.failed));
       return;
     case 'rollBack':
       rollBack(tx, planned, action.update, nowMs, restoreLabels);

@@ -24,7 +24,7 @@ import { wasInterrupted } from '../../proto/model/services/restart-policy.ts';
 import { countOfTasks, type RequestHistory } from '../routes/index.ts';
 import type { Plan, StartAction } from './action.ts';
 import { canaryEvidence, judgeCanary } from './verdicts/canary-verdict.ts';
-import { planRejection } from './verdicts/rejections.ts';
+import { planFailedRelease } from './verdicts/failed-releases.ts';
 import type { IsDirty } from './dirty.ts';
 import { currentUpdate, faultOfUpdate, slowStartMs, type RegressionCheck } from './rollout.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
@@ -65,7 +65,7 @@ export function planCanary(slots: readonly Slot[], context: CanaryContext): bool
         ? { kind: 'requests-failed', params: { detail: message } }
         : faultOfUpdate(message, failedTask, context.regression);
     const evidence = canaryEvidence(canary.canary, canary.previous);
-    if (evidence !== undefined) planRejection(service, evidence, nowMs, plan);
+    if (evidence !== undefined) planFailedRelease(service, evidence, nowMs, plan);
     const failed = { canary, message, failure: message, fault };
     plan.add({ type: 'rollBack', update: { ...update, ...failed, state: 'ROLLING_BACK' } });
     return true;

@@ -22,13 +22,13 @@ import { outageRequests, requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../dirty.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
-import { planAcceptance, planRejection } from './rejections.ts';
+import { planAcceptance, planFailedRelease } from './failed-releases.ts';
 import { watchRequests, type Watch } from './request-watch.ts';
 
 export interface WatchOptions {
   /** See `releaseWatchMsOf`. */
   readonly watchMs: number;
-  /** Whether the cluster's format version can store `UpdateStatus.awaitsRequests`, `UpdateStatus.doubt` and `Service.rejections`. */
+  /** Whether the cluster's format version can store `UpdateStatus.awaitsRequests`, `UpdateStatus.doubt` and `Service.failedReleases`. */
   readonly isStored: boolean;
 }
 
@@ -117,7 +117,7 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
       ? { state: 'accepted', warnings: [] }
       : watchRequests({ ...watched, baseline: service.baseline, requests });
   if (watch.state === 'accepted') planAcceptance(service, plan);
-  else if (isStored && watch.evidence !== undefined) planRejection(service, watch.evidence, nowMs, plan);
+  else if (isStored && watch.evidence !== undefined) planFailedRelease(service, watch.evidence, nowMs, plan);
   const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
     if (watch.state === 'accepted') return undefined;
     if (watch.state === 'failed')

@@ -22,7 +22,7 @@ import { countOfTasks, type Report, type RequestHistory } from '../../routes/ind
 import { isGood } from '../slot.ts';
 import { compare, usualVisitsPerMs, type Period, type Standard } from './comparison.ts';
 import { periodsOf, type Periods, type Releases } from './periods.ts';
-import { rejectionOf } from './rejections.ts';
+import { failedReleaseOf } from './failed-releases.ts';
 import { adviseOnLogs, warningsOf } from './warnings.ts';
 
 export interface WatchContext extends Releases {
@@ -78,7 +78,7 @@ export function watchRequests(context: WatchContext): Watch {
   if (failure !== undefined) return { state: 'failed', cause: causeOf(failure, context), evidence: failure.evidence };
 
   const doubt = unpassed.find(({ state }) => state === 'doubtful');
-  const earlier = earlierRejection(context);
+  const earlier = earlierEvidence(context);
   const standing = earlier && standingFinding(earlier, unpassed, periods, standard);
   const watchMs = earlier === undefined ? context.watchMs : thorough(context.watchMs);
   // A canary's trial is a wait of its own, and uses up none of the time, because the canary may get hardly any requests.
@@ -118,14 +118,12 @@ function findingOf(
 }
 
 /** The requests that have rejected the release, if they are not among those that are counted now: they are from another update or another leader. */
-function earlierRejection({ service, update, requests }: WatchContext): RequestEvidence | undefined {
-  const rejection = rejectionOf(service);
-  return rejection && rejection.atMs < Math.max(update.startedAtMs, requests.startedAtMs)
-    ? rejection.evidence
-    : undefined;
+function earlierEvidence({ service, update, requests }: WatchContext): RequestEvidence | undefined {
+  const failed = failedReleaseOf(service);
+  return failed && failed.atMs < Math.max(update.startedAtMs, requests.startedAtMs) ? failed.evidence : undefined;
 }
 
-/** An earlier rejection stands until its measure passes, or the new requests go better than those that caused it. */
+/** An earlier failure stands until its measure passes, or the new requests go better than those that caused it. */
 function standingFinding(
   evidence: RequestEvidence,
   unpassed: readonly Finding[],

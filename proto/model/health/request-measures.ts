@@ -10,7 +10,7 @@ import type { Sample } from './verdict.ts';
 type MeasureName = 'errors' | 'rejections' | 'unanswered';
 
 export interface Measure {
-  /** Stored in `Rejection.measure`. */
+  /** Stored in `RequestEvidence.measure`. */
   readonly name: MeasureName;
   readonly worseBy: number;
   readonly count: (counts: RequestCounts) => Sample;

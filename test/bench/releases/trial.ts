@@ -2,7 +2,7 @@
 import type { Action } from '../../../manager/orchestrator/action.ts';
 import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
 import type { ServiceSnapshot } from '../../../manager/orchestrator/plan.ts';
-import { withRejection } from '../../../manager/orchestrator/verdicts/rejections.ts';
+import { withFailedRelease } from '../../../manager/orchestrator/verdicts/failed-releases.ts';
 import { createMemoryStore } from '../../../manager/store/index.ts';
 import { createRandom, systemClock } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -158,8 +158,8 @@ class Site {
     if (action.type === 'progress' || action.type === 'rollBack') {
       const { type: _, ...changes } = action;
       this.service = { ...this.service, ...changes };
-    } else if (action.type === 'setRejection') {
-      this.service = withRejection(this.service, action.release, action.rejection);
+    } else if (action.type === 'setFailedRelease') {
+      this.service = withFailedRelease(this.service, action.release, action.failed);
     } else if (action.type === 'start') {
       const { slot, canaryPercent } = action;
       const own = { slot, spec: this.service.spec.task, specVersion: 2 };

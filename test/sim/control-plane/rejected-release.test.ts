@@ -1,6 +1,7 @@
 /** A release that visitors' requests have rejected needs better requests to pass. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { site, start } from './visited-site.ts';
 
 type Site = Awaited<ReturnType<typeof start>>;
@@ -58,7 +59,7 @@ test('a few good requests during the wait lift a rejection for good', async (t) 
   traffic.visitors = 3;
   await clock.advance(5000);
   traffic.visitors = 0;
-  assert.deepEqual([(await stack.ended(number)).error, web().rejections], [undefined, undefined]);
+  assert.deepEqual([(await stack.ended(number)).error, web().failedReleases], [undefined, undefined]);
 });
 
 test('a rejection holds up neither a changed release nor one whose label expects its status', async (t) => {
@@ -67,11 +68,29 @@ test('a rejection holds up neither a changed release nor one whose label expects
   at.traffic.visitors = 0;
   await at.stack.mustDeploy(site('r80', { 'tallship.domain.port': '81' }));
   await at.stack.mustDeploy(site('r80', { 'tallship.domain.expect-status': '404' }));
-  assert.equal(at.web().rejections, undefined);
+  assert.equal(at.web().failedReleases, undefined);
 });
 
 test('a release that fails requests only while it starts leaves no rejection', async (t) => {
   const { stack, web } = await start(t, site('v1'), 30);
   await stack.mustDeploy(site('warming'));
-  assert.equal(web().rejections, undefined);
+  assert.equal(web().failedReleases, undefined);
+});
+
+test('an unfinished upgrade fails a release as before, and stores neither its doubt nor its failure', async (t) => {
+  const { stack, clock, web, update } = await start(t, site('v1'), 30);
+  const { store } = stack.cluster;
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+  const inDoubt = async (): Promise<void> => {
+    await clock.advance(20_000);
+    const { version } = web();
+    await clock.advance(20_000);
+    assert.match(web().update.message, /^watching the requests/);
+    assert.deepEqual([web().version, web().update.doubt], [version, undefined]);
+  };
+  assert.match(await update('e40', {}, inDoubt), /\(40.0%\) failed on the new version/);
+  assert.equal(web().failedReleases, undefined);
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  assert.match(await update('e80'), /^update paused/);
+  assert.equal(web().failedReleases?.releases.length, 1);
 });

@@ -12,7 +12,7 @@ import type { AwaitedRoutesInput as _tallship_v1_AwaitedRoutesInput, AwaitedRout
 import type { ReleaseBaselineInput as _tallship_v1_ReleaseBaselineInput, ReleaseBaseline as _tallship_v1_ReleaseBaseline } from '../../tallship/v1/ReleaseBaseline.ts';
 import type { LastBaselineInput as _tallship_v1_LastBaselineInput, LastBaseline as _tallship_v1_LastBaseline } from '../../tallship/v1/LastBaseline.ts';
 import type { StackImportInput as _tallship_v1_StackImportInput, StackImport as _tallship_v1_StackImport } from '../../tallship/v1/StackImport.ts';
-import type { RejectionsInput as _tallship_v1_RejectionsInput, Rejections as _tallship_v1_Rejections } from '../../tallship/v1/Rejections.ts';
+import type { FailedReleasesInput as _tallship_v1_FailedReleasesInput, FailedReleases as _tallship_v1_FailedReleases } from '../../tallship/v1/FailedReleases.ts';
 import type { AutoscaleStatusInput as _tallship_v1_AutoscaleStatusInput, AutoscaleStatus as _tallship_v1_AutoscaleStatus } from '../../tallship/v1/AutoscaleStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -85,7 +85,7 @@ export interface ServiceInput {
   /**
    * A release stays here until an update accepts it. The control API leaves this field out, because its digests cover secret values.
    */
-  'rejections'?: (_tallship_v1_RejectionsInput);
+  'failedReleases'?: (_tallship_v1_FailedReleasesInput);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.
@@ -187,7 +187,7 @@ export interface Service {
   /**
    * A release stays here until an update accepts it. The control API leaves this field out, because its digests cover secret values.
    */
-  'rejections'?: (_tallship_v1_Rejections);
+  'failedReleases'?: (_tallship_v1_FailedReleases);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.

@@ -4,7 +4,7 @@
 import type { RequestEvidenceInput as _tallship_v1_RequestEvidenceInput, RequestEvidence as _tallship_v1_RequestEvidence } from '../../tallship/v1/RequestEvidence.ts';
 import type { Long } from '@grpc/proto-loader';
 
-export interface RejectionInput {
+export interface FailedReleaseInput {
   /**
    * A digest of the release's containers and routes.
    */
@@ -13,7 +13,7 @@ export interface RejectionInput {
   'evidence'?: (_tallship_v1_RequestEvidenceInput);
 }
 
-export interface Rejection {
+export interface FailedRelease {
   /**
    * A digest of the release's containers and routes.
    */

@@ -1,38 +1,42 @@
 /** Remembers the releases that visitors' requests have rejected, so that none passes a later update for lack of visitors. */
 import { createHash } from 'node:crypto';
-import type { Rejection } from '../../../proto/gen/tallship/v1/Rejection.ts';
+import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { optionsOf, type Service } from '../../../proto/model/index.ts';
 import { runtimePart } from '../../../proto/model/services/up-to-date.ts';
 import type { Plan } from '../action.ts';
 
-const rejectionsMax = 10;
+const releasesMax = 10;
 
-/** The rejection of the service's present release. */
-export function rejectionOf({ spec, rejections }: Service): Rejection | undefined {
-  if (rejections === undefined) return undefined;
+/** The record of the service's present release, if it has failed before. */
+export function failedReleaseOf({ spec, failedReleases }: Service): FailedRelease | undefined {
+  if (failedReleases === undefined) return undefined;
   const release = releaseOf(spec);
-  return rejections.releases.find((one) => one.release === release);
+  return failedReleases.releases.find((one) => one.release === release);
 }
 
 /** Stores the first evidence against the service's present release, unless that release is also the one to go back to. */
-export function planRejection(service: Service, evidence: RequestEvidence, nowMs: number, plan: Plan): void {
-  if (rejectionOf(service) !== undefined) return;
+export function planFailedRelease(service: Service, evidence: RequestEvidence, nowMs: number, plan: Plan): void {
+  if (failedReleaseOf(service) !== undefined) return;
   const release = releaseOf(service.spec);
   if (service.previousSpec !== undefined && releaseOf(service.previousSpec) === release) return;
-  plan.add({ type: 'setRejection', release, rejection: { release, atMs: nowMs, evidence } });
+  plan.add({ type: 'setFailedRelease', release, failed: { release, atMs: nowMs, evidence } });
 }
 
 export function planAcceptance(service: Service, plan: Plan): void {
-  const rejection = rejectionOf(service);
-  if (rejection !== undefined) plan.add({ type: 'setRejection', release: rejection.release });
+  const failed = failedReleaseOf(service);
+  if (failed !== undefined) plan.add({ type: 'setFailedRelease', release: failed.release });
 }
 
-export function withRejection({ rejections, ...service }: Service, release: string, rejection?: Rejection): Service {
-  const others = rejections?.releases.filter((one) => one.release !== release) ?? [];
-  const releases = rejection === undefined ? others : [...others, rejection].slice(-rejectionsMax);
-  return releases.length === 0 ? service : { ...service, rejections: { releases } };
+export function withFailedRelease(
+  { failedReleases, ...service }: Service,
+  release: string,
+  failed?: FailedRelease,
+): Service {
+  const others = failedReleases?.releases.filter((one) => one.release !== release) ?? [];
+  const releases = failed === undefined ? others : [...others, failed].slice(-releasesMax);
+  return releases.length === 0 ? service : { ...service, failedReleases: { releases } };
 }
 
 /** A digest of what decides the responses: the containers and the routes to them. A forced restart, a canary or a log changes none. */
