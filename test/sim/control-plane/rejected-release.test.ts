@@ -38,6 +38,15 @@ for (const [name, reject] of Object.entries(rejections))
     assert.match((await at.stack.deploy(site('e40'))).error?.message ?? '', stands);
   });
 
+test('a canary whose requests hang says so, and fails again without visitors', async (t) => {
+  const { stack, web, traffic } = await start(t, site('v1'), 30);
+  const { error } = await stack.deploy(site('u40', canary, startFirst));
+  assert.match(error?.message ?? '', /canary failed: \d+ of \d+ requests \(40.0%\) got no response on the new version/);
+  await stack.until(() => web().update.state === 'ROLLBACK_COMPLETED');
+  traffic.visitors = 0;
+  assert.match((await stack.deploy(site('u40'))).error?.message ?? '', /no complete response .*an earlier try/);
+});
+
 test('a new leader does not accept a release whose visitors have left during the doubt', async (t) => {
   const { clock, traffic, elect, update } = await start(t, site('v1'), 30);
   const leave = async (): Promise<void> => {
@@ -82,10 +91,9 @@ test('an unfinished upgrade fails a release as before, and stores neither its do
   const { store } = stack.cluster;
   await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
   const inDoubt = async (): Promise<void> => {
-    await clock.advance(20_000);
+    await stack.until(() => web().update.message.startsWith('watching the requests'));
     const { version } = web();
     await clock.advance(20_000);
-    assert.match(web().update.message, /^watching the requests/);
     assert.deepEqual([web().version, web().update.doubt], [version, undefined]);
   };
   assert.match(await update('e40', {}, inDoubt), /\(40.0%\) failed on the new version/);

@@ -14,6 +14,7 @@ export const route = 'shop.test';
 /**
  * The image `sNNN` answers the probe with that status. `eNN` fails that percentage of requests, and `warming` all of its first 40 seconds.
  * `rNN` answers that percentage of requests with a 4xx status. `hNN` leaves that many more requests open for every 100 that it answers.
+ * `uNN` is `eNN`, but its failed requests have got no response.
  */
 export function site(image: string, own: object = {}, more: ServiceSpecInput = {}): DesiredStackInput {
   const domain = { 'tallship.domain': route, 'tallship.domain.port': '80', ...own };
@@ -51,13 +52,15 @@ export async function start(t: TestContext, first: DesiredStackInput, requestsPe
       const rejectedKnown = Math.round((requests * numberOf(task, 'r')) / 100);
       const rejected = scans + rejectedKnown;
       const isWarming = task.spec.container.image === 'warming' && clock.now() < task.status.goodSinceMs + 40_000;
-      const errorPercent = traffic.isRepaired ? 0 : numberOf(task, 'e');
+      const errorPercent = traffic.isRepaired ? 0 : numberOf(task, 'e') + numberOf(task, 'u');
+      const unanswered = Math.round((requests * numberOf(task, 'u')) / 100);
       const opened = Math.round((requests * numberOf(task, 'h')) / 100);
       hanging.set(task.id, (hanging.get(task.id) ?? 0) + opened);
       return [
         task.id,
         {
           opened,
+          ...(unanswered > 0 && { unanswered }),
           requests: requests + scans,
           rejected,
           rejectedKnown,

@@ -143,16 +143,6 @@ test('with a release watch of 0, the status names the rollback as soon as it lis
   await followRemedy(cluster, 'release-worse', 'stack rollback', { ends: true });
 });
 
-test('a canary whose requests hang says so', async (t) => {
-  const cluster = await start(t);
-  let count = 0;
-  cluster.programs.set('v2', { respond: () => ((count += 1) % 4 === 0 ? undefined : { status: 200, durationMs: 5 }) });
-  const deploy = { update_config: { order: 'start-first' } };
-  const file = { services: { web: site('v2', { 'tallship.domain.canary': '50%' }, { deploy }) } };
-  const { stderr } = await cluster.type('tsctl stack deploy --no-resolve-image -c - shop', JSON.stringify(file));
-  assert.match(stderr, /canary failed: \d+ of \d+ requests \(\S+\) got no response on the new version/);
-});
-
 test('a deploy that waits for the proxies ends at their reports, and not at a time limit', async (t) => {
   const cluster = await Installation.start(t);
   const labelled = (labels: Record<string, string>): object => ({ services: { web: site('v1', labels) } });
