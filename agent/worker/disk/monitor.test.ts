@@ -109,7 +109,7 @@ test('the statistics have the fullest file system, without the blocks that are r
 test('a file system that is short of inodes is named in the statistics', async (t) => {
   const stateDirectory = mkdtempSync(join(tmpdir(), 'ts-disk-'));
   mkdirSync(join(stateDirectory, 'volumes'));
-  const space = { ...statfsSync(stateDirectory), type: 0xef53, bsize: 4096, blocks: 1e7, bfree: 9e6, bavail: 9e6 };
+  const space = { type: 0xef53, bsize: 4096, blocks: 1e7, bfree: 9e6, bavail: 9e6 };
   const statfs = t.mock.method(fs, 'statfsSync', () => ({ ...space, files: 1000, ffree: 3 }));
   syncBuiltinESMExports();
   const monitor = monitorOf({

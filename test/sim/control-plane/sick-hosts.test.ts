@@ -222,7 +222,7 @@ test('a sick owner that dies is not failed over to a copy that has become too ol
   assert.deepEqual(cluster.nodesOf('db'), []);
   assert.match(cluster.record().failoverError, /max-age/);
   const { lostMs = 0 } = await cluster.promote({ dryRun: true });
-  assert.ok(Number(lostMs) >= 400_000 && Number(lostMs) < 470_000, `${lostMs}`);
+  assert.ok(Number(lostMs) >= 400_000 && Number(lostMs) < 470_000, `${Number(lostMs)}`);
 });
 
 test('the loss of a sick owner without a fence ends when the owner dies', async (t) => {
@@ -234,7 +234,7 @@ test('the loss of a sick owner without a fence ends when the owner dies', async 
   // Agreeing to the loss does not confirm that the host is off.
   const { phase, lostMs = 0 } = await cluster.promote({ acceptsLoss: true });
   assert.equal(phase, 'PROMOTION_UNCONFIRMED');
-  assert.ok(Number(lostMs) >= 150_000 && Number(lostMs) < 200_000, `${lostMs}`);
+  assert.ok(Number(lostMs) >= 150_000 && Number(lostMs) < 200_000, `${Number(lostMs)}`);
 });
 
 test('with manual failover and a bad pool, the entry and the command say what a promotion loses', async (t) => {
