@@ -25,14 +25,20 @@ test('without an error message, a failed task is quoted by its last line, and a 
 });
 
 test('a log that is not read in time is quoted as far as it has arrived, or said to be late', async () => {
+  const timeout = new AbortController();
   async function* logs({ taskIds }: { taskIds: string[] }, { signal }: { signal: AbortSignal }) {
     if (taskIds.includes('partial')) yield { line: Buffer.from('FATAL: no space'), atMs: 0 };
+    await new Promise(setImmediate);
+    timeout.abort();
     signal.throwIfAborted();
   }
   const io = { clock: systemClock, signal: new AbortController().signal };
   const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
   const entryOf = (id: string): OpenProblem =>
     decode('OpenProblem', encode('OpenProblem', { id, logSource: id, logScope: { taskIds: [id] } }));
-  const found = await readEvidence(context, ['partial', 'silent'].map(entryOf), AbortSignal.abort());
+  const found = await readEvidence(context, ['partial', 'silent'].map(entryOf), timeout.signal);
   assert.deepEqual(Object.fromEntries(found), { partial: 'FATAL: no space', silent: '(not read in time)' });
+  const unconnected = { io, control: () => new Promise(() => undefined) } as unknown as Context;
+  const late = await readEvidence(unconnected, [entryOf('silent')], timeout.signal);
+  assert.deepEqual(Object.fromEntries(late), { silent: '(not read in time)' });
 });

@@ -35,13 +35,13 @@ export async function readEvidence(
     const { taskIds, sinceMs } = logScope ?? { taskIds: [], sinceMs: 0 };
     if (taskIds.length === 0) return;
     const isOfTask = !serviceIds.includes(logSource);
-    // The timeout also covers the connection, which may wait for a leader.
-    const { api } = await untilAborted(context.control(), signal);
     // With several task IDs alone, the manager would read the logs of all services.
     const selector = { taskIds, serviceIds: isOfTask ? [] : [logSource] };
     const records = [];
     let isLate = false;
     try {
+      // The timeout also covers the connection, which may wait for a leader.
+      const { api } = await untilAborted(context.control(), signal);
       for await (const record of api.logs({ ...selector, sinceMs, tail: linesMax }, { signal })) records.push(record);
     } catch {
       // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
