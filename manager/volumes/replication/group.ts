@@ -106,10 +106,11 @@ export function canSend({ view, ownerId, problem }: Group): boolean {
   return problem === 'sick' ? !hasBadDisk(view.get('NODE', ownerId)) : problem === undefined || problem === 'behind';
 }
 
-/** Whether the owner can stop its tasks and then send all their writes, so that the volumes can move without a loss. */
+/** Whether the owner has the newest data, and can stop its tasks and send all their writes, so that the volumes can move without a loss. */
 export function canHandOver(group: Group): boolean {
   const { view, ownerId, problem } = group;
   if (problem !== 'sick') return problem === undefined;
+  if (group.records.some(({ isOwnerBehind }) => isOwnerBehind)) return false;
   return canSend(group) && !(mayHang(view.get('NODE', ownerId)) && tasksOf(group).length > 0);
 }
 

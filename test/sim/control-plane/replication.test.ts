@@ -184,6 +184,23 @@ test('a failed transfer records nothing, backs off and leaves no snapshots, and 
   assert.equal(cluster.pool(3).snapshotsOf('data').at(-1)?.at(-1), 'last');
 });
 
+test('a standby can be promoted if the owner that was rolled back is also sick', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: often });
+  const { machine, faults, containers } = cluster.agent(1);
+  const path = `${stateDirectory}/volumes/data/basis`;
+  const [pool, basis = ''] = [structuredClone(cluster.pool(1).replicas), machine.disk.read(path)];
+  cluster.write(1, 'b');
+  await cluster.settle();
+  cluster.pool(1).replicas = pool;
+  machine.disk.put(path, basis);
+  await cluster.settle();
+  faults.break('runtime', 'crun is missing');
+  for (const { id } of containers.list()) containers.exit(id, 1);
+  await cluster.wait(60);
+  await runOn(cluster.sim, 'volume promote --force data');
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
+});
+
 test('an owner that was rolled back overwrites no copy, which can be promoted or is kept by adopt', async (t) => {
   for (const choice of ['promote', 'adopt']) {
     const cluster = await ReplicatedCluster.create(t, { labels: often });
