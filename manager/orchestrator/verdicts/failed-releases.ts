@@ -9,18 +9,17 @@ import type { Plan } from '../action.ts';
 
 const releasesMax = 10;
 
-/** The record of the service's present release, if it has failed before. */
-export function failedReleaseOf({ spec, failedReleases }: Service): FailedRelease | undefined {
-  if (failedReleases === undefined) return undefined;
-  const release = releaseOf(spec);
-  return failedReleases.releases.find((one) => one.release === release);
+/** The record of the release that the service is being updated to, if that has failed before. */
+export function failedReleaseOf(service: Service): FailedRelease | undefined {
+  if (service.failedReleases === undefined) return undefined;
+  const release = newReleaseOf(service);
+  return service.failedReleases.releases.find((one) => one.release === release);
 }
 
-/** Stores the first evidence against the service's present release, unless that release is also the one to go back to. */
+/** Stores the first evidence against the release that the service is being updated to. */
 export function planFailedRelease(service: Service, evidence: RequestEvidence, nowMs: number, plan: Plan): void {
-  if (failedReleaseOf(service) !== undefined) return;
-  const release = releaseOf(service.spec);
-  if (service.previousSpec !== undefined && releaseOf(service.previousSpec) === release) return;
+  const release = newReleaseOf(service);
+  if (release === undefined || failedReleaseOf(service) !== undefined) return;
   plan.add({ type: 'setFailedRelease', release, failed: { release, atMs: nowMs, evidence } });
 }
 
@@ -37,6 +36,12 @@ export function withFailedRelease(
   const others = failedReleases?.releases.filter((one) => one.release !== release) ?? [];
   const releases = failed === undefined ? others : [...others, failed].slice(-releasesMax);
   return releases.length === 0 ? service : { ...service, failedReleases: { releases } };
+}
+
+/** Undefined if the update keeps the release that is in service, as a restart does. */
+function newReleaseOf({ spec, previousSpec }: Service): string | undefined {
+  const release = releaseOf(spec);
+  return previousSpec !== undefined && releaseOf(previousSpec) === release ? undefined : release;
 }
 
 /** A digest of what decides the responses: the containers and the routes to them. A forced restart, a canary or a log changes none. */

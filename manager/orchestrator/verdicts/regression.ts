@@ -112,11 +112,12 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const { watchMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
   const tasks = slots.flatMap((slot) => slot.tasks);
   const watched = { service, update, tasks, isDirty, startEndOf, watchMs, nowMs };
-  const watch: Watch =
+  const judged =
     service.baseline === undefined || requests === undefined || watchMs === 0
-      ? { state: 'accepted', warnings: [] }
+      ? undefined
       : watchRequests({ ...watched, baseline: service.baseline, requests });
-  if (watch.state === 'accepted') planAcceptance(service, plan);
+  const watch: Watch = judged ?? { state: 'accepted', warnings: [] };
+  if (judged?.state === 'accepted') planAcceptance(service, plan);
   else if (isStored && watch.evidence !== undefined) planFailedRelease(service, watch.evidence, nowMs, plan);
   const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
     if (watch.state === 'accepted') return undefined;

@@ -1,9 +1,12 @@
 /**
  * Decides whether the visitors' requests fail an update, hold it, or let it go on.
  *
- * 1. Each measure compares the new release with the previous one. If one fails, so does the update.
+ * 1. Each measure (server errors, 4xx responses, unanswered requests) compares the new release with the previous one. If one fails, and the
+ *    requests after the tasks' start confirm that, so does the update.
  * 2. Until all have passed, the update waits: for the cluster's watch, longer in a doubt, and not at all if too few visitors come.
- * 3. When the time is up, the release is accepted, unless it was rejected before and has not done better since.
+ * 3. When the time is up, the release is accepted.
+ *
+ * A release that has failed before is the exception. It waits even without visitors, and fails again unless it has clearly done better.
  */
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import {
@@ -14,7 +17,7 @@ import {
   type Measure,
 } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import { raisesDoubt } from '../../../proto/model/health/verdict.ts';
+import { judge } from '../../../proto/model/health/verdict.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { doubtMsMax, thorough } from '../../../proto/model/services/release-watch.ts';
@@ -33,7 +36,10 @@ export interface WatchContext extends Releases {
   readonly nowMs: number;
 }
 
-/** `evidence` is set once the requests reject the release, even if its tasks may only be starting. A timeout can end the update then. */
+/**
+ * The caller stores `evidence` for the release's next try. It is set before a failure is confirmed, because a timeout can end the update
+ * first. A failure with `isRepeated` is final at once, although the tasks may still be starting.
+ */
 export type Watch = { readonly evidence?: RequestEvidence | undefined } & (
   | { readonly state: 'failed'; readonly cause: string; readonly isRepeated?: true }
   | {
@@ -48,9 +54,9 @@ export type Watch = { readonly evidence?: RequestEvidence | undefined } & (
 
 interface Finding {
   readonly measure: Measure;
-  readonly state: 'failed' | 'passed' | 'doubtful' | 'open';
+  readonly state: 'failed' | 'passed' | 'doubtful' | 'undecided';
   /** Whether all requests together fail, whatever those after the start say. */
-  readonly rejects: boolean;
+  readonly isWorse: boolean;
   readonly evidence: RequestEvidence;
 }
 
@@ -79,23 +85,23 @@ export function watchRequests(context: WatchContext): Watch {
 
   const doubt = unpassed.find(({ state }) => state === 'doubtful');
   const earlier = earlierEvidence(context);
-  const standing = earlier && standingFinding(earlier, unpassed, periods, standard);
+  const repeated = earlier && unrefutedFinding(earlier, unpassed, periods, standard);
   const watchMs = earlier === undefined ? context.watchMs : thorough(context.watchMs);
   // A canary's trial is a wait of its own, and uses up none of the time, because the canary may get hardly any requests.
   const untilMs = Math.max(sinceMs, trialEndMs(context)) + (doubt === undefined ? watchMs : doubtMsMax);
   const isUndecided = doubt !== undefined || (unpassed.length > 0 && update.canary?.state !== 'CANARY_RUNNING');
-  const perMs = Math.max(standard.visitsPerMs, usualVisitsPerMs(baseline), failuresPerMs(context));
+  const perMs = Math.max(standard.visitsPerMs, usualVisitsPerMs(baseline), unservedVisitsPerMs(context));
   const expectsVerdict = isUndecided && perMs * (untilMs - nowMs) >= 1 && couldFail(perMs, standard);
-  if (expectsVerdict || (standing !== undefined && nowMs < untilMs)) {
+  if (expectsVerdict || (repeated !== undefined && nowMs < untilMs)) {
     const reason = doubt
       ? `watching the requests, because more of them ${doubt.measure.symptom}`
-      : standing && 'waiting for requests, because those of an earlier try rejected this release';
-    const evidence = unpassed.find(({ rejects }) => rejects)?.evidence;
-    return { state: 'waiting', untilMs, reason, doubt: (doubt ?? standing)?.evidence, evidence };
+      : repeated && 'waiting for requests, because those of an earlier try rejected this release';
+    const evidence = unpassed.find(({ isWorse }) => isWorse)?.evidence;
+    return { state: 'waiting', untilMs, reason, doubt: (doubt ?? repeated)?.evidence, evidence };
   }
 
-  if (standing !== undefined)
-    return { state: 'failed', cause: `${causeOf(standing, context)}; ${retryAdvice}`, isRepeated: true };
+  if (repeated !== undefined)
+    return { state: 'failed', cause: `${causeOf(repeated, context)}; ${retryAdvice}`, isRepeated: true };
   const text = doubt && describeEvidence(doubt.evidence);
   return { state: 'accepted', doubt: text, warnings: warningsOf({ ...context, ...periods, reports, doubt: text }) };
 }
@@ -110,21 +116,21 @@ function findingOf(
   // Slow responses raise the number of open requests for a moment. Only requests that hang keep it up, and only those fail a release.
   const fails = (period: Period, falseAlarms?: number): boolean =>
     compare(measure, period, { ...standard, open: lowestOpen }, falseAlarms).verdict === 'fail';
-  const rejects = verdict === 'fail' && fails(whole);
-  const found = { measure, rejects, evidence: { measure: measure.name, candidate, reference } };
-  if (rejects && fails(settled, confirmationAlarms)) return { ...found, state: 'failed' };
+  const isWorse = verdict === 'fail' && fails(whole);
+  const found = { measure, isWorse, evidence: { measure: measure.name, candidate, reference } };
+  if (isWorse && fails(settled, confirmationAlarms)) return { ...found, state: 'failed' };
   if (verdict === 'pass' || compare(measure, late, standard).verdict === 'pass') return { ...found, state: 'passed' };
-  return { ...found, state: isDoubtful ? 'doubtful' : 'open' };
+  return { ...found, state: isDoubtful ? 'doubtful' : 'undecided' };
 }
 
-/** The requests that have rejected the release, if they are not among those that are counted now: they are from another update or another leader. */
+/** The requests that have failed the release, if they are not among those that are counted now: they are from another update or another leader. */
 function earlierEvidence({ service, update, requests }: WatchContext): RequestEvidence | undefined {
   const failed = failedReleaseOf(service);
   return failed && failed.atMs < Math.max(update.startedAtMs, requests.startedAtMs) ? failed.evidence : undefined;
 }
 
-/** An earlier failure stands until its measure passes, or the new requests go better than those that caused it. */
-function standingFinding(
+/** An earlier failure stands until its measure passes, or the rule finds the requests that caused it worse than the new ones. */
+function unrefutedFinding(
   evidence: RequestEvidence,
   unpassed: readonly Finding[],
   { whole, late }: Periods,
@@ -134,7 +140,7 @@ function standingFinding(
   if (finding === undefined) return undefined;
   const goesBetter = (period: Period): boolean => {
     const { candidate } = compare(finding.measure, period, standard);
-    return candidate.requests > 0 && raisesDoubt(evidence.candidate, candidate, finding.measure.worseBy);
+    return judge(evidence.candidate, candidate, finding.measure.worseBy, lenientAlarms) === 'fail';
   };
   return goesBetter(whole) || goesBetter(late) ? undefined : { ...finding, evidence };
 }
@@ -172,6 +178,6 @@ function rateOf(reports: readonly Report[]): number {
 }
 
 /** The visitors of a service that was down are in no task's counts, because the proxies themselves answered them with errors. */
-function failuresPerMs({ service, requests, nowMs }: WatchContext): number {
+function unservedVisitsPerMs({ service, requests, nowMs }: WatchContext): number {
   return requests.reports(service.id, nowMs - recentMs).reduce((sum, { counts }) => sum + counts.errors, 0) / recentMs;
 }

@@ -71,6 +71,39 @@ test('a few good requests during the wait lift a rejection for good', async (t) 
   assert.deepEqual([(await stack.ended(number)).error, web().failedReleases], [undefined, undefined]);
 });
 
+test('a lucky request does not lift a rejection', async (t) => {
+  const at = await start(t, site('v1'), 30);
+  const { stack, clock, traffic, web } = at;
+  await rollBack(at);
+  Object.assign(traffic, { visitors: 0, isRepaired: true });
+  await clock.advance(180_000);
+  const number = await stack.submit({ desired: site('e40') });
+  await stack.until(() => web().update.message.startsWith('waiting for requests, because those of an earlier try'));
+  traffic.visitors = 3;
+  await clock.advance(5000);
+  traffic.visitors = 0;
+  assert.match((await stack.ended(number)).error?.message ?? '', stands);
+});
+
+test('an update that judges no requests keeps a rejection, which does not fail a later restart', async (t) => {
+  const at = await start(t, site('v1'), 30);
+  const { stack, clock, traffic, web } = at;
+  const { cluster } = stack;
+  await rollBack(at);
+  traffic.visitors = 0;
+  await clock.advance(180_000);
+  const { proxies } = cluster;
+  cluster.proxies = () => [];
+  await stack.mustDeploy(site('e40'));
+  assert.equal(web().failedReleases?.releases.length, 1);
+  cluster.proxies = proxies;
+  await cluster.update(web().id, (spec) => ({ ...spec, task: { ...spec.task, forceUpdate: 1 } }));
+  await stack.until(
+    () => web().update.specVersion === web().specVersion && /PAUSED|COMPLETED/.test(web().update.state),
+  );
+  assert.equal(web().update.state, 'UPDATE_COMPLETED');
+});
+
 test('a rejection holds up neither a changed release nor one whose label expects its status', async (t) => {
   const at = await start(t, site('v1'), 30);
   await rollBack(at, 0, 'r80');
