@@ -33,6 +33,7 @@ export { unreadableDatabases } from './data/upgrade.ts';
 export { stopped } from './handover.ts';
 export { awaitedJob } from './job-wait.ts';
 export { completedJobsOf, disposableSources, holdersOfResult, isOneTimeJob, writtenSources } from './job-results.ts';
+export { describeVerifiedLate, isVerifiedLate, lateRevisionOf } from './late.ts';
 export { lifecycleSteps } from './lifecycle.ts';
 export { startDeployer } from './loop.ts';
 export { errorOf } from './plan.ts';

@@ -31,7 +31,7 @@ const refusals: readonly ErrorCode[] = ['invalid', 'notFound', 'alreadyExists', 
 /** The steps that need work on the nodes. Each runs as a separate job, outside this loop. */
 const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_DELETE_FILES', 'STEP_CLONE_DATA']);
 
-/** Carries out running deployments, and verifies the revisions whose domains begin to work later. Runs on the leader, for one term. */
+/** Carries out running deployments, and verifies the revisions that begin to work later. Runs on the leader, for one term. */
 export function startDeployer(options: DeployerOptions): Running {
   const { store, clock, log } = options;
   const deployer = new Deployer(options, (): void => following.wake());

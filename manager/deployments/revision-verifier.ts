@@ -1,11 +1,15 @@
-/** Records a revision as healthy once its domains work, if they were down or unchecked when its deploy ended. */
+/** Records a revision as healthy once it works, if its deploy stopped waiting for it, or ended with a domain down or unchecked. */
 import type { Clock } from '../../proto/base/index.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
+import { isJob, optionsOf, type Service } from '../../proto/model/index.ts';
+import { isActive } from '../../proto/model/services/task-status.ts';
+import { settleMs } from '../../proto/model/services/wait-rule.ts';
 import { isScaledToZero } from '../orchestrator/index.ts';
-import { liveProxies, type Proxies } from '../routes/index.ts';
+import { awaitsVerdict, liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store, View } from '../store/index.ts';
+import { lateRevisionOf } from './late.ts';
 import { areRoutesProven } from './routes.ts';
+import { lastRelease } from './stored-stack.ts';
 import type { StackWriter } from './writer.ts';
 
 export interface RevisionVerifierOptions {
@@ -15,18 +19,35 @@ export interface RevisionVerifierOptions {
   readonly proxies?: Proxies;
 }
 
-/** How long all domains of a revision must work. */
-const provenAfterMs = 60_000;
-/** Polling is needed because the proxies' reports are not in the store. */
-const pollMs = 10_000;
+/** How long a revision must work, and how often that is checked. Polling is needed because the proxies' reports are not in the store. */
+interface Proof {
+  readonly durationMs: number;
+  readonly pollMs: number;
+}
+
+const afterRouteDown: Proof = { durationMs: 60_000, pollMs: 10_000 };
+/** A late revision has shown no fault, so it needs only the proof that its deploy was waiting for. */
+const afterLateStart: Proof = { durationMs: settleMs, pollMs: 1000 };
+
+const isLate = ({ summary }: Revision): boolean => summary.status === 'failed';
+const proofOf = (revision: Revision): Proof => (isLate(revision) ? afterLateStart : afterRouteDown);
+
+/** The revisions that may yet prove to work, if their stacks still have their specs. */
+function undecidedRevisions(view: View): Revision[] {
+  const late = view
+    .lookup('DEPLOYMENT', 'late')
+    .flatMap((one) => (lastRelease(view, one.status.stack)?.id === one.id && lateRevisionOf(view, one)) || []);
+  return [...view.lookup('REVISION', 'route-down'), ...late.filter(isLate)];
+}
 
 export class RevisionVerifier {
   readonly #options: RevisionVerifierOptions;
-  /** Since when the domains of each unverified revision have worked, by revision ID. */
+  /** Since when each candidate has worked, by revision ID. */
   #workingSinceMs = new Map<string, number>();
   #checkedAtMs = -Infinity;
   #checkedVersion = -1;
   #hasCandidates = false;
+  #pollMs = afterRouteDown.pollMs;
 
   constructor(options: RevisionVerifierOptions) {
     this.#options = options;
@@ -37,27 +58,24 @@ export class RevisionVerifier {
     const { store, clock, writer } = this.#options;
     const [view, nowMs] = [store.view(), clock.now()];
     if (!this.#hasCandidates && view.version === this.#checkedVersion) return undefined;
-    const unverified = view.lookup('REVISION', 'route-down');
-    if (!this.#hasCandidates && unverified.length === 0) return undefined;
-    if (nowMs >= this.#checkedAtMs && nowMs < this.#checkedAtMs + pollMs) return this.#checkedAtMs + pollMs;
-    const candidates = unverified.filter((one) => this.#isCandidate(view, one));
+    const dueMs = this.#checkedAtMs + this.#pollMs;
+    if (nowMs >= this.#checkedAtMs && nowMs < dueMs) return dueMs;
+    const undecided = undecidedRevisions(view);
+    if (!this.#hasCandidates && undecided.length === 0) return undefined;
+    const candidates = undecided.filter((one) => writer.isCurrent(view, one));
     const working = candidates.filter((one) => this.#works(view, one));
     this.#workingSinceMs = new Map(working.map(({ id }) => [id, this.#workingSinceMs.get(id) ?? nowMs]));
     [this.#checkedAtMs, this.#checkedVersion, this.#hasCandidates] = [nowMs, view.version, candidates.length > 0];
-    for (const [id, sinceMs] of this.#workingSinceMs) {
-      if (nowMs - sinceMs < provenAfterMs) continue;
+    this.#pollMs = (candidates.some(isLate) ? afterLateStart : afterRouteDown).pollMs;
+    for (const one of working) {
+      if (nowMs - (this.#workingSinceMs.get(one.id) ?? nowMs) < proofOf(one).durationMs) continue;
       await store.update((tx) => {
-        const revision = tx.get('REVISION', id);
-        if (revision && this.#isCandidate(tx.view, revision) && this.#works(tx.view, revision))
+        const revision = undecidedRevisions(tx.view).find(({ id }) => id === one.id);
+        if (revision && writer.isCurrent(tx.view, revision) && this.#works(tx.view, revision))
           writer.verify(tx, revision);
       });
     }
-    return this.#hasCandidates ? nowMs + pollMs : undefined;
-  }
-
-  #isCandidate(view: View, revision: Revision): boolean {
-    const { summary } = revision;
-    return summary.status === 'unverified' && hadRouteDown(summary) && this.#options.writer.isCurrent(view, revision);
+    return this.#hasCandidates ? nowMs + this.#pollMs : undefined;
   }
 
   #works(view: View, revision: Revision): boolean {
@@ -67,9 +85,18 @@ export class RevisionVerifier {
     const unverified = writer.unverified(view, stack, clock.now());
     const required = services.filter((spec) => !isScaledToZero(spec) && !summary.optionalServices.includes(spec.name));
     const names = required.map(({ name }) => name);
-    return (
-      !names.some((name) => unverified.includes(name)) &&
-      areRoutesProven(view, revision, names, liveProxies(view, proxies))
-    );
+    if (names.some((name) => unverified.includes(name))) return false;
+    const live = liveProxies(view, proxies);
+    if (!isLate(revision)) return areRoutesProven(view, revision, names, live);
+    const stored = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
+    const tasks = stored.flatMap(({ id }) => view.tasksOfService(id));
+    if (stored.some((one) => isUnfinishedJob(view, one, revision)) || awaitsVerdict(tasks, live)) return false;
+    // As in a deploy, routes are not judged if no node runs a proxy.
+    return live.length === 0 || areRoutesProven(view, revision, names, live);
   }
+}
+
+function isUnfinishedJob(view: View, { id, spec }: Service, { awaitedJobs = [] }: Revision): boolean {
+  const mustComplete = isJob(spec.mode) || awaitedJobs.includes(spec.name);
+  return mustComplete && optionsOf(spec).schedule === undefined && view.tasksOfService(id).some(isActive);
 }

@@ -60,9 +60,10 @@ const lookupKeys: KeysOfKind = {
     joinKey('stack', stack, String(summary.revision).padStart(10, '0')),
     ...(summary.status === 'unverified' && hadRouteDown(summary) ? [joinKey('route-down')] : []),
   ],
-  DEPLOYMENT: ({ status }) => [
+  DEPLOYMENT: ({ status, hadMoreSteps }) => [
     joinKey('stack', status.stack, String(status.number).padStart(10, '0')),
     ...(status.state === 'DEPLOYMENT_RUNNING' ? [joinKey('running')] : []),
+    ...(hadMoreSteps === undefined ? [] : [joinKey('late')]),
   ],
   VOLUME: ({ copies, anonymous, isUnverified, database, claims, stack }) => [
     ...new Set(database === undefined ? [] : claims.map(({ service }) => joinKey('database', service))),

@@ -3,6 +3,7 @@ import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/Deployment
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { StoredObject, Task } from '../../../proto/model/index.ts';
+import { describeVerifiedLate, isVerifiedLate } from '../../deployments/index.ts';
 import { describeWaysOf, describeWithWays, nextStepsOf, type Present } from '../../health/index.ts';
 import { awaitedLossOf } from '../../protection/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
@@ -59,6 +60,7 @@ export function withWaysOfDeployment(status: DeploymentStatus, present: Present)
   if (deployment === undefined) return status;
   const { error, state } = status;
   const steps = state !== 'DEPLOYMENT_RUNNING' && { nextSteps: { lines: nextStepsOf(deployment, present) } };
+  if (isVerifiedLate(view, deployment)) return { ...withMessage(status, describeVerifiedLate(deployment)), ...steps };
   if (error === undefined) return { ...status, ...steps };
   const tasksOf = (name: string): readonly Task[] => view.tasksOfService(view.byName('SERVICE', name)?.id ?? '');
   const lines = deployment.blamedServices.flatMap(tasksOf).flatMap((task) => {
@@ -66,4 +68,15 @@ export function withWaysOfDeployment(status: DeploymentStatus, present: Present)
     return fault === undefined || ways === '' ? [] : `${describeFault(fault)}; ${ways}`;
   });
   return { ...status, ...steps, error: { ...error, message: [error.message, ...new Set(lines)].join('\n') } };
+}
+
+/** Replaces what a failed deployment says about its tasks. Its state and its error code stay, because they decide a client's exit code. */
+function withMessage(status: DeploymentStatus, message: string): DeploymentStatus {
+  const { error, rollback } = status;
+  return {
+    ...status,
+    progress: [],
+    ...(error && { error: { ...error, message } }),
+    ...(rollback?.error && { rollback: { ...rollback, error: { ...rollback.error, message } } }),
+  };
 }

@@ -12,7 +12,7 @@ import { isPaused } from '../../../proto/model/services/update-state.ts';
 import { isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dataChanger, lastRelease, needsCheckpoint, rollbackWithData } from '../../deployments/index.ts';
+import { dataChanger, isVerifiedLate, lastRelease, lateRevisionOf, needsCheckpoint, rollbackWithData } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
@@ -52,8 +52,23 @@ function ofRelease(fault: Fault, present: Present): Advice[] {
   const { stack } = deployment.status;
   if (lastRelease(view, stack)?.status.state === 'DEPLOYMENT_RUNNING')
     return [{ remedy: suggest('stack wait', stack), wait: 'a later deploy or rollback is running' }];
+  if (isVerifiedLate(view, deployment)) return [];
   const evidence = evidenceOfDeployment(fault, view, deployment);
-  return withEvidence(ofDeployment(fault, { ...present, deployment }, evidence.remedy), evidence);
+  const ways = withEvidence(ofDeployment(fault, { ...present, deployment }, evidence.remedy), evidence);
+  return [...ways, ...ofContinuingUpdates(view, deployment)];
+}
+
+/** Waiting is a way out too, if the updates that a deployment has timed out on are still running. */
+function ofContinuingUpdates(view: View, deployment: Deployment): Advice[] {
+  const { blamedServices, version, status } = deployment;
+  if (outcomeOf(deployment)?.code !== 'timeout' || lateRevisionOf(view, deployment) === undefined) return [];
+  const names = blamedServices.filter((name) => {
+    const service = view.byName('SERVICE', name);
+    return service?.update.state === 'UPDATING' && service.specVersion <= version;
+  });
+  if (names.length === 0) return [];
+  const remedy = suggest('stack status', status.stack);
+  return [{ remedy, manual: `the update of ${names.join(', ')} continues; to see how it ends, run: ${commandOf(remedy)}` }];
 }
 
 /** An entry shows only the first remedy, so that one also gets the log and the hint of the failed task. */
