@@ -22,6 +22,7 @@ import {
   outcomeOf,
   phaseOf,
 } from '../../../proto/model/stacks/deployment.ts';
+import { isVerifiedLate } from '../../deployments/index.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
@@ -238,6 +239,8 @@ function changedCulprits(view: View, last: Deployment): Service[] | undefined {
 function hasCaughtUp(view: View, service: Service, deployment: Deployment): boolean {
   const { hadMoreSteps, version, updatedAtMs } = deployment;
   const { specVersion, update, spec } = service;
+  // A new service has no update that could complete.
+  if (update.state === 'UPDATE_NONE') return specVersion <= version && isVerifiedLate(view, deployment);
   // An automatic rollback follows a failed release, which stays a problem even if the rollback completes.
   if (hadMoreSteps === undefined || isAutomaticRollback(deployment) || isJob(spec.mode)) return false;
   // A rollback has no `succeeded`, and can complete without a working task.
@@ -318,7 +321,7 @@ export const deployFailed = (probes: Probes): Check => ({
     // Do not list that deploy again for a later outage, which has its own entries.
     if (down.length > 0 && !isOpen && nowMs > last.updatedAtMs + flapMs) return unknown;
     const culprits = changedCulprits(view, last);
-    if (culprits?.every(isRepaired)) {
+    if (culprits?.every((service) => isRepaired(service) || hasCaughtUp(view, service, last))) {
       const late = culprits.filter((service) => hasCaughtUp(view, service, last));
       if (late.length > 0) return judgeCaughtUp(view, last, late);
       if (culprits.some((service) => hasRecovered(service, last.updatedAtMs)))
