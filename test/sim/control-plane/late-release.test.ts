@@ -15,7 +15,10 @@ const web = (image: string): object => ({
 async function start(t: TestContext): Promise<CheckpointCluster> {
   const shop = await CheckpointCluster.start(t);
   shop.sim.fate = ({ spec: { container }, createdAtMs }) => {
-    const peers = shop.sim.store.view().list('TASK').filter(({ spec }) => spec.container.image === container.image);
+    const peers = shop.sim.store
+      .view()
+      .list('TASK')
+      .filter(({ spec }) => spec.container.image === container.image);
     const isSecond = peers.some((task) => task.createdAtMs < createdAtMs);
     return container.image === 'crash' || (container.image === 'slow-crash' && isSecond) ? 'FAILED' : 'RUNNING';
   };
