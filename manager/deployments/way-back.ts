@@ -83,7 +83,7 @@ export function warningsOfPlainRollback(view: View, deployment: Deployment, targ
   if (!needsCheckpoint(view, deployment, target)) return [];
   const undo = rollbackWithData(target.stack, target.summary.revision);
   return [
-    `the failed release may have changed the data, which the rollback leaves as it is; to restore it, run: ${undo}`,
+    `the failed release may have changed the data, which the rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
   ];
 }
 

@@ -178,7 +178,7 @@ function withoutCutCommand(text: string): string {
 /** Appends advice to a cause, and shortens a long cause to make room for it. */
 export function endWithAdvice(cause: string, advice: string | undefined): string {
   if (advice === undefined) return cause;
-  return `${withoutCutCommand(oneLine(cause, Math.max(lengthMax.cause - advice.length - 2, lengthMax.cause / 2)))}; ${advice}`;
+  return `${withoutCutCommand(oneLine(cause, Math.max(lengthMax.cause - advice.length - 2, lengthMax.cause / 4)))}; ${advice}`;
 }
 
 /** Renders the released strings of an entry or a notification. */

@@ -63,6 +63,6 @@ function defaultOf(stack: string, revisions: Revisions): number {
   throw new AppError(
     'invalid',
     `stack ${stack} already runs the services of revision ${last.restored}, so name the revision whose data you want; ` +
-      `to restore the checkpoint of that revision, run: ${tsctl('stack', 'rollback', '--with-data', stack, String(last.restored))}`,
+      `to restore the checkpoint of that revision and set the later writes aside, run: ${tsctl('stack', 'rollback', '--with-data', stack, String(last.restored))}`,
   );
 }

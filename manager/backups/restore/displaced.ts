@@ -51,7 +51,7 @@ export function displacementsOf(view: View, saved: readonly Service[], data: Bac
     const advice =
       revision === undefined
         ? 'mount it again'
-        : `run \`${rollbackWithData(stack, revision)}\` and then repeat the restore`;
+        : `run \`${rollbackWithData(stack, revision)}\`, which sets the later writes aside, and then repeat the restore`;
     const subject = describeSource(data.source, data.anonymous);
     if (atSamePath === undefined && !wasCarriedOver(view, stack, { service: before.name, source: data.source }))
       return {

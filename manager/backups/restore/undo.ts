@@ -70,7 +70,7 @@ export function undoItems({ id, status, deploymentId, version }: Restore, view: 
   if (deploymentId !== undefined) {
     const stack = deploymentId.slice(0, deploymentId.lastIndexOf('/'));
     throw refusal(
-      `it was part of a deploy or rollback; undo it with \`tsctl stack rollback --with-data\` to a revision of ${command('stack', 'history', stack)}`,
+      `it was part of a deploy or rollback; undo it with \`tsctl stack rollback --with-data\` to a revision of ${command('stack', 'history', stack)}, which sets the later writes aside`,
     );
   }
   const undo = undoOf(view, id);

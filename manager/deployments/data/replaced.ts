@@ -79,7 +79,7 @@ export function undoAdviceFor(view: View, { stack, summary }: Revision): string 
     (one) => one.revision === revision - 1 && one.items.some(({ kept }) => kept !== ''),
   );
   return restored === summary.revision && hasSetAside
-    ? `; the undo of the last rollback is \`${rollbackWithData(stack, revision - 1)}\``
+    ? `; the undo of the last rollback is \`${rollbackWithData(stack, revision - 1)}\`, which sets the later writes aside`
     : '';
 }
 
@@ -101,7 +101,7 @@ export function versionConflictOf(view: View, target: Revision, withData: boolea
   const advice =
     wayBack === undefined
       ? `its old data is not available${cause}; to load the present data into that version, deploy its image with ${[...new Set(flags)].join(' ')}`
-      : `to return with its data, run \`${rollbackWithData(target.stack, wayBack.summary.revision)}\``;
+      : `to return with its data and set the later writes aside, run \`${rollbackWithData(target.stack, wayBack.summary.revision)}\``;
   const reason = `revision ${revision} runs a version of ${unsaved?.name ?? names[0]} that cannot read the present data`;
   return new AppError('failedPrecondition', `${reason}; ${advice}`);
 }
@@ -162,7 +162,7 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
     }),
     isForeign
       ? 'no rollback returns to that data, because no revision has run on it'
-      : `to undo this, run: ${rollbackWithData(stack, revision)}`,
+      : `to undo this and set the later writes aside, run: ${rollbackWithData(stack, revision)}`,
   ];
 }
 

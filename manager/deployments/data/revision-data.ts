@@ -247,7 +247,7 @@ export function earlierFailureWarnings(
   if (earlier === undefined || !hasCheckpoint(view, earlier)) return [];
   const rollback = command('stack', 'rollback', '--with-data', stack, String(beforeFailures));
   return [
-    `revision ${revision} has the data that an earlier failed release left; for the data from before that release, run ${rollback}`,
+    `revision ${revision} has the data that an earlier failed release left; for the data from before that release, run ${rollback}, which sets the later writes aside`,
   ];
 }
 

@@ -21,7 +21,7 @@ export function toCheckpoint(view: View, target: Revision): Advice {
   const lead = upgrades.length > 0 ? `${upgrades.join('; ')}; or` : 'the release may have changed the data, so';
   return {
     remedy: suggest('stack rollback --with-data', stack, String(revision)),
-    purpose: `return to revision ${revision} with its data`,
+    purpose: `return to revision ${revision} with its data and set the later writes aside`,
     hint: `${lead} return to revision ${revision} with its checkpoint, which sets the later writes aside${olderWayBack(view, target)}`,
   };
 }
@@ -51,7 +51,7 @@ export function toBackup(view: View, stack: string, working: number): Advice[] {
     },
     {
       remedy: suggest('backup restore', ...args),
-      purpose: `restore ${backup} if a later release has changed the data`,
+      purpose: `restore ${backup} and set the later writes aside, if a later release has changed the data`,
     },
   ];
 }

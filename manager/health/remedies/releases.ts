@@ -12,7 +12,14 @@ import { isPaused } from '../../../proto/model/services/update-state.ts';
 import { isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dataChanger, isVerifiedLate, lastRelease, lateRevisionOf, needsCheckpoint, rollbackWithData } from '../../deployments/index.ts';
+import {
+  dataChanger,
+  isVerifiedLate,
+  lastRelease,
+  lateRevisionOf,
+  needsCheckpoint,
+  rollbackWithData,
+} from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
@@ -68,7 +75,9 @@ function ofContinuingUpdates(view: View, deployment: Deployment): Advice[] {
   });
   if (names.length === 0) return [];
   const remedy = suggest('stack status', status.stack);
-  return [{ remedy, manual: `the update of ${names.join(', ')} continues; to see how it ends, run: ${commandOf(remedy)}` }];
+  return [
+    { remedy, manual: `the update of ${names.join(', ')} continues; to see how it ends, run: ${commandOf(remedy)}` },
+  ];
 }
 
 /** An entry shows only the first remedy, so that one also gets the log and the hint of the failed task. */
@@ -112,7 +121,12 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
     return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];
   const target = retry ? undefined : view.get('REVISION', `${stack}/${wayBack?.revision}`);
   const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
-  if (saved !== undefined) return [toCheckpoint(view, saved), ...risky];
+  if (saved !== undefined) {
+    const withData = toCheckpoint(view, saved);
+    // An entry shows only the first remedy, so its hint names the rollback that keeps all writes.
+    const other = target ? `; if the old version can read the data, run \`${commandOf(plain)}\`` : '';
+    return [{ ...withData, hint: `${withData.hint}${other}` }, ...risky];
+  }
   const backup = backupForRollback(fault, causeKind, present);
   const obstacle = backup.length > 0 ? restoreObstacleOf(present)?.reason : undefined;
   if (backup.length > 0 && obstacle === undefined) return backup.toSpliced(1, 0, ...(retry ? [retry] : []));

@@ -130,7 +130,10 @@ describe('PostgreSQL', { skip: withoutPostgres }, () => {
     await project.sql('CREATE TABLE later ()');
     project.change({ image: 'postgres:18.6', volumes: ['data:/var/lib/postgresql'] });
     const undo = `rollback --with-data ${project.name} 1`;
-    assert.match(await project.stack('deploy --upgrade-data'), new RegExp(`to undo this, run: tsctl stack ${undo}`));
+    assert.match(
+      await project.stack('deploy --upgrade-data'),
+      new RegExp(`to undo this and set the later writes aside, run: tsctl stack ${undo}`),
+    );
     await project.assertServes(/^PostgreSQL 18/);
     const upgraded = project.acknowledged();
     assert.match(await project.failure('rollback'), /cannot read the present data/);

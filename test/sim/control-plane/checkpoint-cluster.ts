@@ -40,6 +40,8 @@ export class CheckpointCluster {
   readonly host: SimulatedHost;
   /** Each start of an `app` on data of another schema than its own, such as `app:2 on 1`. */
   readonly mismatches: string[] = [];
+  /** Further services of the manager that `tsctl` may call. */
+  services: NonNullable<Parameters<typeof attachCli>[1]> = {};
   /** Replacements for the manager's methods that `tsctl` calls. */
   readonly methods: NonNullable<Parameters<typeof attachCli>[3]> = {};
 
@@ -115,7 +117,7 @@ export class CheckpointCluster {
 
   /** Runs `tsctl`, checks its exit code, and returns all that it printed. `typed` answers a question on a terminal. */
   async run(line: string, { code = 0, file = {}, typed = '' } = {}): Promise<string> {
-    const cli = await attachCli(this.sim, {}, undefined, this.methods);
+    const cli = await attachCli(this.sim, this.services, undefined, this.methods);
     try {
       await writeFile(`${cli.directory}/compose.yaml`, JSON.stringify({ name: 'shop', ...file }));
       const outcome = await (typed === '' ? cli.tsctl(line) : cli.answer(line, typed));

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { watchDeployment } from '../../../manager/api/stacks/watch-deployment.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
@@ -96,6 +97,23 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     assert.equal(await advice(), `tsctl ${line}`);
     await shop.run('stack rollback --with-data');
     assert.deepEqual([shop.read('shop_data'), shop.images(), await advice()], ['1 a', ['app:1'], undefined]);
+  });
+
+  it('is advised with its cost, and beside the plain rollback, wherever a failed deploy is shown', async (t) => {
+    const release = (db: string, web: string): object => ({ ...app(db), web: { image: web, depends_on: ['app'] } });
+    const shop = await start(t, release('app:1', 'web'));
+    const notified = await Notified.start(t, shop.sim.store, shop.sim.clock, shop.sim);
+    shop.services = { Notifications: notificationsService(shop.sim.store, () => notified.detector) };
+    const views = [
+      await shop.deploy(release('app:2', 'app:2-bad'), '', 1),
+      await shop.run('stack wait shop', { code: 1 }),
+      await shop.run('stack status shop'),
+      await shop.run('status', { code: 1 }),
+    ];
+    for (const view of views.map((text) => text.replaceAll(/\s+/g, ' '))) {
+      assert.match(view, /the later writes aside.* tsctl stack rollback --with-data shop 1/);
+      assert.match(view, /if the old version can read the (present )?data, run:? `?tsctl stack rollback shop 1/);
+    }
   });
 
   it('is advised above the crashes that a failed rollback has left, whose error names the crashed task', async (t) => {

@@ -49,7 +49,7 @@ for (const [ending, state, interruption] of [
     assert.deepEqual([status.state, status.revision, shop.read('shop_data')], [state, 6, 'good']);
     shop.sim.fate = fate;
     const said = await shop.deploy(release('db:good', '/srv/files'), '--copy-data');
-    await shop.run(/to undo this, run: tsctl (.*)/.exec(said)?.[1] ?? assert.fail(said));
+    await shop.run(/to undo this and set the later writes aside, run: tsctl (.*)/.exec(said)?.[1] ?? assert.fail(said));
     assert.equal(shop.read('shop_data'), 'good');
     await shop.run('stack rollback --with-data shop 5');
     assert.equal(shop.read('shop_data'), 'good bad');

@@ -183,7 +183,7 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     await cluster.run('stack rollback --with-data shop 2');
     cluster.write('shop_data', 'later');
     const said = await cluster.run('stack rollback --with-data shop 2');
-    assert.match(said, /to undo this, run: tsctl stack rollback --with-data shop 5\n/);
+    assert.match(said, /to undo this and set the later writes aside, run: tsctl stack rollback --with-data shop 5\n/);
     assert.match(await cluster.run('stack rollback --with-data'), /back to revision 5,/);
     assert.deepEqual([cluster.read('shop_data'), cluster.images()], ['web:1 web:2 later', ['db', 'web:2']]);
   });

@@ -10,7 +10,7 @@ export function legacyNextSteps(status: DeploymentStatus, { isOutdated = false }
   const withData =
     checkpointRevision === undefined
       ? undefined
-      : `to return to revision ${checkpointRevision} with its data, run: ${tsctl('stack', 'rollback', '--with-data', stack, String(checkpointRevision))}`;
+      : `to return to revision ${checkpointRevision} with its data and set the later writes aside, run: ${tsctl('stack', 'rollback', '--with-data', stack, String(checkpointRevision))}`;
   if (rollback?.error !== undefined) {
     const { params } = deploymentFaultOf(rollback.error);
     const isOfPull = 'cause' in params && params.cause === 'pull-failed';
