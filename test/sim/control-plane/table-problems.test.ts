@@ -47,7 +47,8 @@ test('each stack sees only its own backup failures, and missing data hides no ot
   const show = `tsctl backup ls ${id}`;
   assert.deepEqual(entryOf(''), [`dump of crm_db: exit 1; data: ${lost.error}`, show, undefined]);
   assert.deepEqual(entryOf('crm'), ['dump of crm_db: exit 1', show, undefined]);
-  assert.deepEqual(entryOf('gone'), [`data: ${lost.error}`, 'tsctl backup restore data', undefined]);
+  const warning = 'the command loses the writes that its copy lacks';
+  assert.deepEqual(entryOf('gone'), [`data: ${lost.error}; ${warning}`, 'tsctl backup restore data', undefined]);
   assert.equal(entryOf('shop'), undefined);
   const whole = notified.problems().find(({ kind }) => kind === 'backup-failed') ?? assert.fail();
   assert.deepEqual(whole.affected?.volumes, ['data']);
