@@ -60,10 +60,11 @@ export function listRevisions(
     const namesOf = (kind: 'secrets' | 'configs'): string[] =>
       services.flatMap(({ task }) => task.container[kind].map(({ source }) => source));
     const passwords = services.flatMap(({ labels }) => passwordSecretsOf(labels));
-    const current = matches(record, live) || matches(asScaled(record), live);
+    const current = matches(record, live);
     return {
       ...record.summary,
       ...(current && disproof(view, record, running)),
+      ...(!current && matches(asScaled(record), live) && { isCurrentAsScaled: true }),
       current,
       images: Object.fromEntries(services.map(({ name, task }) => [name, task.container.image])),
       secrets: [...new Set([...namesOf('secrets'), ...passwords])],

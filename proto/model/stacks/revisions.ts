@@ -26,14 +26,13 @@ export function lastWorking(revisions: Revisions): StackRevision | undefined {
 /** The revision that `stack rollback` restores by default. The last revision is never chosen, because it describes the stack as it is. */
 function defaultTarget(revisions: Revisions): StackRevision | undefined {
   const [before, last] = [revisions.at(-2), revisions.at(-1)];
-  // A deploy that has succeeded has nothing left to write. What it may have changed besides the specs is the data of a checkpoint.
-  const isSettled = last?.status === 'healthy' && last.current && before?.checkpoint === undefined;
   // Detect a deploy that has not changed anything yet. A detached deploy gets its revision before it writes its first change.
-  const isUnwritten = last?.action === 'deploy' && !isSettled && before?.current === true && before.status !== 'failed';
+  const isUnwritten = last?.action === 'deploy' && before?.current === true && before.status !== 'failed';
   // Normally, skip revisions that equal the current state. Do not skip them after a failed deploy: services may have rolled themselves
   // back, and the stack must not go back a second step.
   const mustDiffer = last?.status !== 'failed' && last?.action !== 'untracked' && !isUnwritten;
-  const isRedundant = ({ current, revision }: StackRevision): boolean => current || revision === last?.restored;
+  const isRedundant = ({ current, isCurrentAsScaled, revision }: StackRevision): boolean =>
+    current || isCurrentAsScaled === true || revision === last?.restored;
   return lastWorking(revisions.slice(0, -1).filter((one) => !mustDiffer || !isRedundant(one)));
 }
 

@@ -69,6 +69,10 @@ export interface StackRevisionInput {
    * What `error` describes. Read it with `revisionFaultOf`.
    */
   'fault'?: (_tallship_v1_FaultInput);
+  /**
+   * True if the revision is not `current`, but was scaled to what the stack has now. A rollback to it would change nothing.
+   */
+  'isCurrentAsScaled'?: (boolean);
 }
 
 /**
@@ -135,4 +139,8 @@ export interface StackRevision {
    * What `error` describes. Read it with `revisionFaultOf`.
    */
   'fault'?: (_tallship_v1_Fault);
+  /**
+   * True if the revision is not `current`, but was scaled to what the stack has now. A rollback to it would change nothing.
+   */
+  'isCurrentAsScaled'?: (boolean);
 }
