@@ -3,6 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { checkFeatures } from '../proto/model/health/host-checks.ts';
+import { parseFacts } from '../proto/model/health/host-facts.ts';
 import { skipUnless } from '../proto/testing/requirements.ts';
 
 /* Needs root. */
@@ -94,6 +96,16 @@ describe('the table of requirements', { skip: skipUnless(existsSync(configs), 'r
   it('needs no tar before the installation if dnf can install it', () => {
     assert.equal(check({ without: ['tar', 'tsagent'] }, '--list'), 'exit 0');
     assert.equal(check({ without: ['tar', 'tsagent', 'dnf'] }, '--list'), 'missing-program tar\nexit 0');
+  });
+
+  it("shows a missing runtime in doctor, but leaves its entry in the list to the agent's host tests", () => {
+    const findingWithout = (name: string) => checkFeatures(parseFacts(check({ without: [name] }, '--list')));
+    for (const name of ['crun', 'conmon']) {
+      const detail = `without ${name} this host cannot run containers: install ${name}`;
+      assert.deepEqual(findingWithout(name), { check: 'features', status: 'warning', detail, isAdvice: true });
+    }
+    const { status, isAdvice } = findingWithout('nft');
+    assert.deepEqual([status, isAdvice], ['warning', undefined]);
   });
 
   it('requires the OCI runtime that the agent will use', () => {

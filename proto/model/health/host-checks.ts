@@ -14,7 +14,7 @@ export interface Verdict {
   readonly detail: string;
   /** Set if the check applies to the host, but could not run. `doctor` then fails, because the host may have the fault. */
   readonly isUnchecked?: true;
-  /** Set for a warning about a host that works, and that neither time nor a failure makes worse. The leader's list leaves it out. */
+  /** Set for a warning that the leader's list leaves out, because it does no harm, or because the harm is a problem of its own. */
   readonly isAdvice?: true;
 }
 
@@ -123,7 +123,8 @@ export function runChecks(subject: Subject): Finding[] {
  */
 export function checkFeatures({ missingFeatures }: Facts): Finding {
   const verdict = combine(missingFeatures.map(warning), 'nothing is missing');
-  // An optional feature that is missing harms nothing until it is used, and then its failure is a problem of its own.
+  // An optional feature that is missing harms nothing until it is used, and then its failure is a problem of its own. So is a missing
+  // container runtime, which the agent's host tests report as `host-sick`.
   const isOptional = verdict.status !== 'ok' && !verdict.detail.includes('cannot work as a node');
   return { check: 'features', ...(isOptional ? advice(verdict.detail) : verdict) };
 }
