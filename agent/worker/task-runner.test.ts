@@ -263,6 +263,28 @@ describe('TaskRunner', () => {
     assert.equal(stops, 1);
   });
 
+  it('reports why a fenced task is unhealthy while its container is still stopping', async () => {
+    const fence = {
+      leaseFile: '',
+      hold: async () => undefined,
+      leave: mock.fn(),
+      release: mock.fn(),
+      explains: () => false,
+    };
+    const { runner, reached, runtime } = run('RUNNING', { fence });
+    runtime.stop = async () => undefined;
+    await reached('RUNNING');
+    assert.ok(runtime.container);
+    const probe = { start: '', end: '', exitCode: -1, output: 'exceeded timeout (5s)' };
+    runner.observe({ ...runtime.container, health: { status: 'unhealthy', failingStreak: 3, log: [probe] } });
+    await setImmediate();
+    const { state, healthy, error } = runner.task.status;
+    assert.deepEqual([state, healthy], ['RUNNING', false]);
+    assert.match(error, /unhealthy: exceeded timeout \(5s\)/);
+    runtime.exit(137);
+    assert.equal((await reached('FAILED')).status.error, error);
+  });
+
   it('tells the leader that a Compose task has failed its health check', async () => {
     const { runner, reached, runtime } = run('RUNNING');
     const options = decode('ServiceOptions', encode('ServiceOptions', { compose: true }));

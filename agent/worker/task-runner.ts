@@ -413,6 +413,8 @@ export class TaskRunner {
     if (this.#shutdown.signal.aborted || this.#detached.signal.aborted) return;
     const fault = typeof reason === 'string' ? thrownFault(reason, 'aborted') : reason;
     this.#failure = faultStatus(fault, { failsCheck });
+    // Report the fault at once, because the stop may take its whole grace period.
+    if (this.#task.status.state === 'RUNNING') this.#setUnready(faultStatus(fault));
     this.#shutdown.abort(new AppError('cancelled', describeFault(fault)));
   }
 
@@ -557,10 +559,7 @@ export class TaskRunner {
     const fault = unhealthyFault(this.#task, container.health?.log.at(-1), container.oomKilled);
     // The verdict tells the leader to start the task's replacement in a new container from the image.
     const failsCheck = this.#task.options?.compose === true;
-    if (this.#ports.fence !== undefined) {
-      this.#markUnhealthy();
-      return this.#abandon(fault, failsCheck);
-    }
+    if (this.#ports.fence !== undefined) return this.#abandon(fault, failsCheck);
     this.#set('FAILED', { message: 'failed', ...faultStatus(fault, { failsCheck }) });
     // Stop the container through the shutdown signal. The leader shuts the task down too, and the shared signal stops the container only
     // once.
