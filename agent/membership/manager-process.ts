@@ -240,7 +240,7 @@ export class ManagerProcess {
     const died = child.exited.then(({ code, signal }) => {
       throw new AppError(
         'unavailable',
-        `tsmanager exited during startup (${signal ?? `exit code ${code}`})${fatalError ? `: ${fatalError}` : '; see the agent log for details'}`,
+        `tsmanager exited during startup (${signal ?? `exit code ${code}`})${fatalError ? `: ${fatalError}` : '; to see why, run `sudo journalctl -u tsagent -n 50` on that host'}`,
       );
     });
     await Promise.race([ready, died]);

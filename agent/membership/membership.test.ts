@@ -81,7 +81,10 @@ describe('a node that is a manager', () => {
 
   it('leaves the cluster and reports the error if tsmanager fails its first start', async () => {
     const membership = open('exit 1');
-    await assert.rejects(membership.init({ ...addresses, spec: {} }), /exit code 1.*see the agent log/);
+    await assert.rejects(
+      membership.init({ ...addresses, spec: {} }),
+      /exit code 1.*run `sudo journalctl -u tsagent -n 50`/,
+    );
     assert.equal(membership.member, undefined);
   });
 
