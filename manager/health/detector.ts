@@ -66,6 +66,7 @@ const roomRetryMs = 60_000;
 const catchUpMs = 30_000;
 /** How long a consequence may take to recover after the announced problem is over. After that, it is announced as a problem of its own. */
 export const recoveryMs = 15 * 60_000;
+const ceased: Verdict = { state: 'ok', cause: 'it is over' };
 
 /**
  * Runs the health checks on the subjects that have changed, and lists the problems. For the notification targets, it also stores each
@@ -227,7 +228,7 @@ export class Detector {
     const judged = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
     const moved = this.#updateTrees(view, clock.now());
     const problems = { get: (id: string) => view.get('PROBLEM', id), values: () => view.list('PROBLEM').values() };
-    const due = judged.flatMap((one) => this.#findingOf(view, problems, one, clock.now()) ?? []);
+    const due = judged.flatMap((one) => this.#findingsOf(view, problems, one, clock.now()));
     const listings = this.#listingsOf(view, clock.now());
     this.#dirty.clear();
     const needed = this.#list.needed(clock.now());
@@ -284,8 +285,8 @@ export class Detector {
     return { id, check, verdict };
   }
 
-  /** Returns a finding if the verdict is news that has held for long enough. Otherwise it schedules the next look at the problem. */
-  #findingOf(view: View, problems: Problems, { id, check, verdict }: Judged, nowMs: number): Finding | undefined {
+  /** Returns what to record if the verdict is news that has held for long enough. Otherwise it schedules the next look at the problem. */
+  #findingsOf(view: View, problems: Problems, { id, check, verdict }: Judged, nowMs: number): Finding[] {
     const stored = view.get('PROBLEM', id);
     const finding = { id, kind: check.kind, verdict, sinceMs: nowMs, tree: this.#trees.get(id) };
     const { state, expiresAtMs = Infinity } = verdict;
@@ -297,17 +298,19 @@ export class Detector {
       const isRelapse = state === 'failing' && stored !== undefined && this.#list.hasLeft(stored, nowMs);
       if (!isRelapse || this.#pending.get(id)?.state !== 'ok') this.#pending.delete(id);
       this.#timers.set(id, Math.min(expiresAtMs, isRelapse ? this.#list.dueAtMs(id, nowMs) : Infinity));
-      return undefined;
+      return [];
     }
     const pending = this.#pending.get(id);
     const awaited = isOutlasted(news) ? 'outlasted' : state;
     const sinceMs = pending?.state === awaited ? Math.min(pending.sinceMs, nowMs) : nowMs;
     this.#pending.set(id, { state: awaited, sinceMs });
+    if (news.type === 'ceased')
+      return news.problems.map((one) => ({ id: one.id, kind: one.start.kind, verdict: ceased, sinceMs }));
     const dueMs = sinceMs + (isOutlasted(news) ? recoveryMs : delayMsOf(view, check, verdict));
     // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
-    if (nowMs >= dueMs || (news.type === 'join' && this.#list.has(id, nowMs))) return { ...finding, sinceMs };
+    if (nowMs >= dueMs || (news.type === 'join' && this.#list.has(id, nowMs))) return [{ ...finding, sinceMs }];
     this.#timers.set(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));
-    return undefined;
+    return [];
   }
 
   /** Runs a check. An error in it makes only that subject unknown, so that the other checks still run. */

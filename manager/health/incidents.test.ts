@@ -73,6 +73,26 @@ test('a service that also fails on a sound node does not stand under a sick one'
   await notified.expect(2 * minuteMs, ['started host-sick a', 'started tasks-failing db']);
 });
 
+test('an incident that has left the list ends as over, although a worse fault follows at once', async (t) => {
+  const { notified, store, setTask } = await start(t);
+  const setSecond = (healthy: boolean): Promise<unknown> =>
+    store.update((tx) => {
+      const status = { state: 'RUNNING', healthy, error: healthy ? '' : 'unhealthy' } as const;
+      tx.put('TASK', { id: 'db2', serviceId: 'db', slot: 2, nodeId: 'b', desiredState: 'RUNNING', status });
+    });
+  await setSecond(false);
+  await notified.expect(2 * minuteMs, ['started tasks-failing db']);
+  await setSecond(true);
+  await notified.expectListed(15_000, []);
+  await setTask('db', 'a', false);
+  await store.update((tx) => tx.remove('TASK', 'db2'));
+  await notified.expect(1000, ['ended tasks-failing db']);
+  assert.equal(notified.payloads().at(-1)?.cause, 'it is over');
+  await notified.expect(2 * minuteMs, ['started tasks-failing db']);
+  const severities = notified.payloads().map(({ severity }) => severity);
+  assert.deepEqual(severities, ['warning', 'warning', 'critical']);
+});
+
 test('a node that goes down does not explain what was failing before', async (t) => {
   const { notified, setTask } = await start(t);
   await setTask('db', 'a', false);

@@ -39,6 +39,8 @@ export type News =
   | { readonly type: 'concluded' }
   /** The stored problem describes something else than the verdict does, and must make room for it. */
   | { readonly type: 'outdated'; readonly why: 'repeated' | 'eased' | 'worse' }
+  /** The problems of an incident that only waits out the delay of its end, and that must end now, because a worse fault has begun. */
+  | { readonly type: 'ceased'; readonly problems: readonly Problem[] }
   | { readonly type: 'start' }
   /** The entry belongs to an open incident, which sends no message. */
   | { readonly type: 'join'; readonly carrier: Problem }
@@ -77,8 +79,14 @@ function newsOfProblem(problems: Problems, finding: FailingFinding): News | unde
   const { description } = finding.verdict;
   const [stored, carrier] = [problems.get(finding.id), incidentOf(problems, finding)];
   if (carrier === undefined) return { type: 'start' };
+  const isWorse = levelOf(description) > storedLevelOf(carrier);
+  // The end is delayed to spare the targets a relapse's messages. A worse fault is announced anyway, so it does not revive the incident.
+  if (isWorse && carrier.hasLeft === true) {
+    const members = membersOf(problems, carrier);
+    if (members.every(({ hasLeft }) => hasLeft === true)) return { type: 'ceased', problems: [...members, carrier] };
+  }
   if (stored?.start.problemId !== carrier.start.problemId) return { type: 'join', carrier };
-  if (levelOf(description) > storedLevelOf(carrier)) return { type: 'restart', why: 'worse', carrier };
+  if (isWorse) return { type: 'restart', why: 'worse', carrier };
   if (levelOf(description) > storedLevelOf(stored)) return { type: 'join', carrier };
   // What was announced is over, and this consequence does not recover by itself, as a failed backup does not.
   const isLeftOver = stored === carrier && !isNamedBy(carrier, finding) && description.wait === undefined;
