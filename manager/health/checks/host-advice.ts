@@ -19,7 +19,7 @@ const nodePrefix = need('node', '');
 const findings: Partial<Record<SignOfLife, string>> = {
   agent: 'its agent runs, but has no session with the leader',
   host: 'the host answers, so its agent has probably stopped; its containers cannot look up names',
-  nothing: 'the host does not answer; start it or repair its network',
+  nothing: 'the host does not answer the leader, so it is off or only cut off; start it or repair its network',
 };
 
 /** The replacement of a host that has long been down. While services wait for data on the host, their own entries have the next step. */
@@ -39,7 +39,9 @@ function domainsText(view: View, node: Node): string | undefined {
   const settings = ingressSettingsOf(view);
   if (view.routedServices().length === 0 || !isIngressNode(node, settings)) return undefined;
   const hasOther = view.list('NODE').some((one) => one.status.state !== 'DOWN' && isIngressNode(one, settings));
-  return hasOther ? 'every domain fails for the visitors sent to it' : 'every domain is down';
+  const effect = hasOther ? 'every domain fails for the visitors sent to it' : 'every domain is down';
+  // A host that went silent may only be cut off from the other nodes, and still serve its visitors.
+  return isExpectedBack(node) ? effect : `if the host is off, ${effect}`;
 }
 
 /** Adds to the check of `node-down` how much of the host still answers, and the step that follows from that. */
@@ -64,8 +66,8 @@ export function withHostState(check: Check, probes: HostProbes): Check {
       const replacement = !revival && sign === 'nothing' ? replacementOf(view, node, context.nowMs) : undefined;
       const clauses = [
         verdict.description.cause,
-        !isHostUp && domainsText(view, node),
         !isExpectedBack(node) && findings[sign],
+        !isHostUp && domainsText(view, node),
         replacement && 'if it is lost for good, replace it',
       ];
       const description = {

@@ -34,7 +34,7 @@ test('the advice for a node that is down follows how much of it still answers', 
   const commands = (): string[] => [entry('node-down').command, entry('tasks-failing').command];
   agent.powerOff();
   await cluster.clock.advance(60_000);
-  assert.match(entry('node-down').cause, /the host does not answer; start it/);
+  assert.match(entry('node-down').cause, /the host does not answer the leader, so it is off or only cut off; start it/);
   assert.equal(entry('tasks-failing').cause, `volume data is on ${name}, which is down`);
   const ways = await type(entry('tasks-failing').command);
   assert.match(ways, new RegExp(`^data +${name} +unavailable +db`, 'm'));
@@ -52,6 +52,18 @@ test('the advice for a node that is down follows how much of it still answers', 
 
   agent.powerOn();
   await notified.expectListed(30_000, []);
+});
+
+test('a host that is only cut off is not said to be off, or to fail its visitors', async (t) => {
+  const { cluster, agent, entry } = await start(t);
+  const labels = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80' };
+  await cluster.store.update((tx) => {
+    const { id, spec } = tx.view.list('SERVICE')[0] ?? assert.fail();
+    tx.patch('SERVICE', id, { spec: { ...spec, labels: { ...spec.labels, ...labels } } });
+  });
+  agent.cut(true);
+  await cluster.clock.advance(60_000);
+  assert.match(entry('node-down').cause, /it is off or only cut off; .*; if the host is off, every domain fails/);
 });
 
 test('a host that was shut down is awaited, until it is overdue', async (t) => {

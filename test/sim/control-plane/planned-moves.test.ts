@@ -160,7 +160,7 @@ test('an upgraded cluster moves nothing, and its status names the setting', asyn
     return `${cause} | ${command}`;
   };
   await cluster.power(2, 'on');
-  assert.match(down(), /does not answer; start it .*\| tsctl node ps/);
+  assert.match(down(), /off or only cut off; start it .*\| tsctl node ps/);
   await cluster.sim.clock.advance(600_000);
   assert.match(down(), /\| tsctl machine replace node3$/);
   assert.deepEqual(cluster.nodesOf('web'), [1, 1, 1]);
