@@ -1,10 +1,19 @@
 import type { Failover } from '../../proto/gen/tallship/v1/Failover.ts';
 
+/**
+ * Says how far the loss of a failover may reach. `lostMs` is no upper limit, because it ends when the owner's failure is noticed. Only an
+ * automatic failover is sure to have a fence.
+ */
+export function describeLossEnd({ from, lostMs, isAutomatic }: Failover): string {
+  const noticed = `the failure of ${from} was noticed ${Math.ceil(lostMs / 1000)}s after that time`;
+  const end = isAutomatic ? 'its fence stopped it' : 'it was stopped';
+  return `${noticed}, but if it was only cut off, it may have accepted writes until ${end}`;
+}
+
 /** Describes a volume failover for `tsctl events` and the timeline. */
-export function describeFailover({ from, to, snapshotAtMs, lostMs, divergedVolume }: Failover): string {
-  // The message gives the copy's age rather than how much was lost, because a host that is only partitioned keeps writing until it is
-  // fenced.
-  const copy = `the copy is from ${new Date(snapshotAtMs).toISOString()}, ${Math.ceil(lostMs / 1000)}s before ${from} was lost`;
-  const rest = `later writes are missing, and ${from} keeps them in volume ${divergedVolume} if it returns`;
-  return `from ${from} to ${to}; ${copy}; ${rest}`;
+export function describeFailover(failover: Failover): string {
+  const { from, to, snapshotAtMs, divergedVolume } = failover;
+  const copy = `the copy is from ${new Date(snapshotAtMs).toISOString()}, and later writes are missing`;
+  const kept = `${from} keeps them in volume ${divergedVolume} if it returns`;
+  return `from ${from} to ${to}; ${copy}; ${describeLossEnd(failover)}; ${kept}`;
 }

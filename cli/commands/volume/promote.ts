@@ -63,7 +63,7 @@ function promote(context: Context, request: PromoteVolumeRequestInput): Promise<
  * Describes the writes that a promotion loses. The duration is not an upper limit, because a host that is only cut off continues to write.
  */
 function describeLoss({ from, snapshotAtMs, lostMs }: PromotionStatus): string {
-  return `the writes after ${timestamp(snapshotAtMs)}, ${Math.ceil(lostMs / 1000)}s before ${from} failed`;
+  return `the writes after ${timestamp(snapshotAtMs)} (${Math.ceil(lostMs / 1000)}s of them, or more if ${from} was only cut off)`;
 }
 
 function describePlan(status: PromotionStatus): string {

@@ -3,10 +3,11 @@ import { isSick } from '../../../proto/model/health/conditions.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { volumeOptionsOf, type ReplicationOptions } from '../../../proto/model/data/replication-options.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
+import { describeLossEnd } from '../../store/describe-failover.ts';
 import type { View } from '../../store/index.ts';
 import { lossOf, placeOf, unavailabilityOf } from '../../volumes/placement/data-faults.ts';
 import { Volumes } from '../../volumes/volumes.ts';
-import { durationText, flapMs, nameOf, need, suggest, timeText, unknown, type Check, type Verdict } from '../check.ts';
+import { flapMs, nameOf, need, suggest, timeText, unknown, type Check, type Verdict } from '../check.ts';
 import { copyNodesOf } from '../disks.ts';
 import type { Probes } from '../remedies/index.ts';
 import { stepRecheckMs, withStep } from '../remedies/ways.ts';
@@ -141,7 +142,7 @@ export const failover: Check = {
       current.length + 1 >= copies
         ? `the volume has ${copies} copies again, but still lacks the writes after ${timeText(last.snapshotAtMs)}`
         : undefined;
-    const lost = `the writes after ${timeText(last.snapshotAtMs)}, ${durationText(last.lostMs)} before the failure of ${last.from} was noticed, are missing`;
+    const lost = `the writes after ${timeText(last.snapshotAtMs)} are missing; ${describeLossEnd(last)}`;
     const kept = last.divergedVolume && `; if ${last.from} returns, its data is kept as volume ${last.divergedVolume}`;
     const end = copies === 1 ? notReplicated : restored;
     const description = {

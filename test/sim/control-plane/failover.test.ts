@@ -55,7 +55,7 @@ test('a power failure that also takes the leader is over within a minute, and th
   assert.deepEqual([cluster.standbys(), cluster.pool(1).snapshotsOf('data')], [['node1'], [['a', 'b']]]);
   assert.match(
     events.join('\n'),
-    /^failover from node1 to node2; the copy is from \S+, \d+s before [^]*^diverge node1 keeps [^]*^add-copy node1 /m,
+    /^failover from node1 to node2; the copy is from \S+, and later writes are missing; .* until its fence stopped it; [^]*^diverge node1 keeps [^]*^add-copy node1 /m,
   );
   cluster.agent(2).cut(true);
   await untilOn(cluster, 1, 40);

@@ -65,7 +65,7 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
     await withCli(cluster, async (run) => {
       assert.match(
         await run('volume promote --dry-run data'),
-        /^data would start from the copy on node2, and lose the writes after .* UTC, \d+s before node1 failed\n$/,
+        /^data would start from the copy on node2, and lose the writes after .* UTC \(\d+s of them, or more if node1 was only cut off\)\n$/,
       );
       assert.match(await run('volume promote data', 1), /node1 does not answer.*--host-is-off/);
       assert.match(await run('volume promote --host-is-off data node3', 1), /node3 has no complete standby copy/);

@@ -187,6 +187,15 @@ test('lost writes are listed from the failover until their diverged volume is de
   assert.deepEqual(await listed(), []);
 });
 
+test('the alert of a failover says that an owner which was cut off may have written until its fence', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const { entry } = await watch(t, cluster);
+  await cluster.setAvailability(3, 'PAUSE');
+  cluster.agent(1).cut(true);
+  await cluster.wait(60);
+  assert.match(entry('failover').cause, /after \S+Z are missing; .* accepted writes until its fence stopped it; /);
+});
+
 test('an automatic failover without enough managers is a risk, in the words of the notes of stack status', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, 'tallship.backup': 'false' } });
   const { store } = cluster.sim;
