@@ -168,8 +168,9 @@ export interface DivergedVolume {
 /** The volumes that keep, or will keep, writes that a replicated volume lacks. */
 export function divergedVolumesOf(source: string, view: View): DivergedVolume[] {
   const { lastFailover: last, cleanups = [], kept = [] } = view.get('REPLICATION', source) ?? {};
-  const cleanup = cleanups.find(({ keepAs }) => keepAs === last?.divergedVolume);
-  const pending = last && cleanup && { name: cleanup.keepAs, nodeId: cleanup.nodeId, hostname: last.from };
+  const pending = cleanups
+    .filter(({ keepAs, snapshotAtMs }) => snapshotAtMs !== undefined || keepAs === last?.divergedVolume)
+    .map(({ keepAs: name, nodeId, hostname }) => ({ name, nodeId, hostname, isPending: true }));
   const present = kept.flatMap(({ name, hostname }) =>
     view
       .nodesWithHostname(hostname)
@@ -177,7 +178,7 @@ export function divergedVolumesOf(source: string, view: View): DivergedVolume[] 
       .filter((node) => stateOn(view, node, name) === 'STORAGE_USED')
       .map(({ id: nodeId }) => ({ name, nodeId, hostname, isPending: false })),
   );
-  return pending === undefined ? present : [{ ...pending, isPending: true }, ...present];
+  return [...pending, ...present];
 }
 
 /** The items of the restorable backups by source, newest first. They are indexed again only when a backup run changes. */

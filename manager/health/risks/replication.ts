@@ -1,3 +1,4 @@
+import type { KeptVolume } from '../../../proto/gen/tallship/v1/KeptVolume.ts';
 import type { Replication, Service } from '../../../proto/model/index.ts';
 import { groupKeyOf } from '../../../proto/model/services/service-options.ts';
 import { dataCopiesOfServices } from '../../backups/index.ts';
@@ -14,10 +15,19 @@ function usersOf(view: View, source: string): Service[] {
   return (view.get('VOLUME', source)?.claims ?? []).flatMap(({ service }) => view.byName('SERVICE', service) ?? []);
 }
 
+type Divergence = Pick<KeptVolume, 'hostname' | 'snapshotAtMs'>;
+
+/** The data that nodes keep or will keep, by the name of its volume. Before format version 6, only the last failover has a time. */
+function divergencesOf(record: Replication | undefined): Map<string, Divergence> {
+  const { kept = [], cleanups = [], lastFailover: last } = record ?? {};
+  const found = new Map<string, Divergence>(kept.map((one) => [one.name, one]));
+  for (const one of cleanups) if (one.snapshotAtMs !== undefined) found.set(one.keepAs, one);
+  if (last?.divergedVolume) found.set(last.divergedVolume, { hostname: last.from, snapshotAtMs: last.snapshotAtMs });
+  return found;
+}
+
 function divergedSubjects(record: Replication | undefined): string[] {
-  if (record === undefined) return [];
-  const names = [...record.kept.map(({ name }) => name), record.lastFailover?.divergedVolume ?? ''];
-  return names.flatMap((name) => (name === '' ? [] : `${record.id}/${name}`));
+  return record === undefined ? [] : [...divergencesOf(record).keys()].map((name) => `${record.id}/${name}`);
 }
 
 /** Detects writes that a failover has left behind, until the user removes them. Its subjects are `VOLUME/DIVERGED_VOLUME`. */
@@ -26,9 +36,7 @@ export function lostWrites(): Check {
   const byHostname = new Map<string, Set<string>>();
   const judge = (view: View, subject: string): Verdict => {
     const [source = '', object = ''] = subject.split('/');
-    const record = view.get('REPLICATION', source);
-    const last = record?.lastFailover?.divergedVolume === object ? record.lastFailover : undefined;
-    const hostname = record?.kept.find(({ name }) => name === object)?.hostname ?? last?.from;
+    const { hostname, snapshotAtMs } = divergencesOf(view.get('REPLICATION', source)).get(object) ?? {};
     if (hostname === undefined) {
       for (const subjects of byHostname.values()) subjects.delete(subject);
       return { state: 'removed', cause: 'the volume was removed or is no longer replicated' };
@@ -37,7 +45,7 @@ export function lostWrites(): Check {
     const found = divergedVolumesOf(source, view).find(({ name }) => name === object);
     const node = found && view.get('NODE', found.nodeId);
     if (found === undefined || !isMember(node)) return { state: 'ok', cause: 'no node keeps these writes any longer' };
-    const writes = last === undefined ? 'writes' : `the writes after ${timeText(last.snapshotAtMs)}`;
+    const writes = snapshotAtMs === undefined ? 'some writes' : `the writes after ${timeText(snapshotAtMs)}`;
     const entry = { object, serviceIds: usersOf(view, source).map(({ id }) => id), nodeIds: [node.id] };
     const needs = [need('node', node.id)];
     if (found.isPending)

@@ -66,8 +66,8 @@ function afterCleanup(
   cleanup: ReplicaCleanup,
   name: string | undefined,
 ): Replication {
-  const { nodeId, hostname, action } = cleanup;
-  const record = withKept(stored, name, hostname, tx.nowMs);
+  const { nodeId, action } = cleanup;
+  const record = withKept(stored, name, cleanup, tx.nowMs);
   const ownerId = tx.get('VOLUME', record.id)?.ownerNodeId ?? '';
   const isSettled = nodeId === ownerId || standbyOn(record, nodeId) !== undefined || hasCleanupOn(record, nodeId);
   if (action === 'CLEANUP_DELETE_SNAPSHOTS' || isSettled) return record;

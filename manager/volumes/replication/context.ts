@@ -100,7 +100,7 @@ export async function activate(
     type: 'activate',
     keepAs: keptName(name, hostname, startedAtMs),
   });
-  await update(context, (tx) => edit(tx, name, (record) => withKept(record, kept, hostname, tx.nowMs)));
+  await update(context, (tx) => edit(tx, name, (record) => withKept(record, kept, { hostname }, tx.nowMs)));
 }
 
 /** Waits until the target of a move or a promotion reports its new copies, because they would otherwise count as missing or removed. */

@@ -263,7 +263,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
     const newer = record.standbys.filter(({ snapshot }) => createdAtMsOf(snapshot?.id) > createdAtMsOf(snapshotId));
     const rest = withoutStandby(newer.reduce(withDivergedStandby, withFreshOwner(record)), to.id);
     tx.update('REPLICATION', {
-      ...withCleanup(rest, old, { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId }),
+      ...withCleanup(rest, old, { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId, snapshotAtMs }),
       sourceNodeId: to.id,
       isFenced: false,
       lastFailover: {

@@ -103,9 +103,19 @@ export function withCleanup(
 }
 
 /** Notes the volume in which a node has kept diverged data, if it had any. */
-export function withKept(record: Replication, name: string | undefined, hostname: string, atMs: number): Replication {
+export function withKept(
+  record: Replication,
+  name: string | undefined,
+  { hostname, snapshotAtMs }: Pick<ReplicaCleanup, 'hostname' | 'snapshotAtMs'>,
+  atMs: number,
+): Replication {
   if (name === undefined || record.kept.some((kept) => kept.name === name)) return record;
-  return { ...record, kept: [...record.kept, { name, hostname, atMs }].slice(-keptMax) };
+  return {
+    ...record,
+    kept: [...record.kept, { name, hostname, atMs, ...(snapshotAtMs !== undefined && { snapshotAtMs }) }].slice(
+      -keptMax,
+    ),
+  };
 }
 
 /** The names of the volumes in which a node has set aside its own data for these sources since `sinceMs`. */

@@ -187,6 +187,23 @@ test('lost writes are listed from the failover until their diverged volume is de
   assert.deepEqual(await listed(), []);
 });
 
+for (const isBack of [true, false])
+  test(`lost writes keep their time after another failover, ${isBack ? 'once' : 'before'} their host is back`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, 'tallship.backup': 'false' } });
+    const { notified } = await watch(t, cluster);
+    cluster.write(1, 'late');
+    await cluster.power(1, 'off');
+    await cluster.wait(90);
+    const { id, divergedVolume, snapshotAtMs } = cluster.record().lastFailover ?? assert.fail();
+    if (isBack) await cluster.power(1, 'on');
+    await cluster.wait(60);
+    await cluster.power(cluster.nodesOf('db')[0] ?? assert.fail(), 'off');
+    await cluster.wait(90);
+    assert.notEqual(cluster.record().lastFailover?.id, id);
+    const { cause = '' } = notified.risks().find(({ object }) => object === divergedVolume) ?? {};
+    assert.match(cause, new RegExp(`the writes after ${new Date(snapshotAtMs).toISOString().slice(0, 19)}Z`));
+  });
+
 test('the alert of a failover says that an owner which was cut off may have written until its fence', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: auto });
   const { entry } = await watch(t, cluster);

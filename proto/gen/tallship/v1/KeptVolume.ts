@@ -10,6 +10,10 @@ export interface KeptVolumeInput {
   'name'?: (string);
   'hostname'?: (string);
   'atMs'?: (number | string | Long);
+  /**
+   * Set if a failover left the data behind; see Failover.snapshot_at_ms.
+   */
+  'snapshotAtMs'?: (number | string | Long);
 }
 
 /**
@@ -19,4 +23,8 @@ export interface KeptVolume {
   'name': (string);
   'hostname': (string);
   'atMs': (number);
+  /**
+   * Set if a failover left the data behind; see Failover.snapshot_at_ms.
+   */
+  'snapshotAtMs'?: (number);
 }

@@ -2,6 +2,7 @@
 // Original file: replication.proto
 
 import type { CleanupActionInput as _tallship_v1_CleanupActionInput, CleanupAction as _tallship_v1_CleanupAction } from '../../tallship/v1/CleanupAction.ts';
+import type { Long } from '@grpc/proto-loader';
 
 /**
  * A cleanup that a node has yet to perform on data that is no longer current. Until it is done, the node gets no new copy of the volume.
@@ -23,6 +24,10 @@ export interface ReplicaCleanupInput {
    * The error of the last cleanup attempt.
    */
   'error'?: (string);
+  /**
+   * Set if the node was the owner in a failover; see Failover.snapshot_at_ms.
+   */
+  'snapshotAtMs'?: (number | string | Long);
 }
 
 /**
@@ -45,4 +50,8 @@ export interface ReplicaCleanup {
    * The error of the last cleanup attempt.
    */
   'error': (string);
+  /**
+   * Set if the node was the owner in a failover; see Failover.snapshot_at_ms.
+   */
+  'snapshotAtMs'?: (number);
 }
