@@ -5,7 +5,7 @@ import type { RouteFaultKind } from '../../proto/gen/tallship/v1/RouteFaultKind.
 import { commandOf, type Remedy } from '../../proto/model/health/remedy.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
-import type { ChangeEvent, View } from '../store/index.ts';
+import type { ChangeEvent, Transaction, View } from '../store/index.ts';
 import type { Disk } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
 import type { Need } from './needs.ts';
@@ -104,6 +104,8 @@ export type Verdict = (
 ) & {
   /** The time at which the subject must be checked again, because the verdict can change without any event. */
   readonly expiresAtMs?: number;
+  /** Stores a finding that has to outlast the entry. It is set only while the store lacks it, because the subject is then judged again. */
+  readonly record?: (tx: Transaction) => void;
 };
 
 export const unknown: Verdict = { state: 'unknown' };

@@ -241,10 +241,12 @@ export class Detector {
       if (!fits) this.#timers.set(id, clock.now() + roomRetryMs);
       return fits;
     });
-    if (findings.length + listings.length === 0) return;
+    const recording = judged.filter(({ verdict }) => verdict.record !== undefined);
+    if (findings.length + listings.length + recording.length === 0) return;
     // Mark the findings to be judged again, whether or not the write succeeds.
-    for (const { id } of [...findings, ...listings]) this.#dirty.add(id);
+    for (const { id } of [...findings, ...listings, ...recording]) this.#dirty.add(id);
     await store.update((tx) => {
+      for (const { verdict } of recording) verdict.record?.(tx);
       recordListings(tx, listings);
       recordFindings(tx, findings);
     });

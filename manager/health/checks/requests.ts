@@ -16,6 +16,7 @@ import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import { countRequests, type RequestStats } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
+import { recordOf } from '../../orchestrator/index.ts';
 import type { Bucket, RequestHistory } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
@@ -217,7 +218,8 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
             const waiting = { ...described, ...calmAdvice(service, 'a node or a link has come back') };
             return { state: 'failing', description: waiting, delayMs: undecidedDelayMs, expiresAtMs };
           }
-          if (isPast)
+          // A release that has failed before may be the very one that got those requests.
+          if (isPast && recordOf(service) === undefined)
             return {
               state: 'failing',
               description: { ...described, ...calmAdvice(service, earlierRelease) },

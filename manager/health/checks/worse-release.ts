@@ -1,14 +1,26 @@
 /** Goes on comparing a service's release with the previous one after the update has completed. */
+import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
+import { orFlawless } from '../../../proto/model/health/request-health.ts';
 import { measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import { judge } from '../../../proto/model/health/verdict.ts';
+import { judge, raisesDoubt, type Sample } from '../../../proto/model/health/verdict.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { compare, versionsOf, visitsPerMs, type Comparison } from '../../orchestrator/index.ts';
+import {
+  compare,
+  goesBetter,
+  recordOf,
+  releaseOf,
+  versionsOf,
+  visitsPerMs,
+  withFailedRelease,
+  type Comparison,
+} from '../../orchestrator/index.ts';
 import { countOfRelease, detailMs, pastMs, recoveryMs, type RequestHistory } from '../../routes/index.ts';
-import type { View } from '../../store/index.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { flapMs, need, unknown, type Check, type Description } from '../check.ts';
 import { withStep } from '../remedies/ways.ts';
 import { allServices, serviceRemoved } from './services.ts';
@@ -17,6 +29,13 @@ import { allServices, serviceRemoved } from './services.ts';
 const comparedMs = detailMs;
 /** An entry ends as soon as the requests of this last period pass. */
 const latestMs = 60_000;
+
+/** The requests to a release since its update, beside those to its predecessor. */
+interface Requests {
+  readonly switchedAtMs: number;
+  readonly count: (fromMs: number, untilMs?: number) => RequestCounts;
+  readonly of: (measure: Measure, next: RequestCounts) => Comparison;
+}
 
 export function releaseWorse(history: RequestHistory): Check {
   return {
@@ -36,12 +55,20 @@ export function releaseWorse(history: RequestHistory): Check {
       if (service.update.state === 'UPDATING' || service.update.state === 'ROLLING_BACK') return unknown;
       if (ageMsOf(service, nowMs) >= (isOpen ? pastMs : comparedMs))
         return { state: 'ok', cause: 'that release is no longer compared' };
-      const found = findWorse(view, service, history, { nowMs, isOpen });
+      const requests = requestsOf(view, service, history, nowMs);
+      const found = requests && findWorse(service, requests, { nowMs, isOpen });
+      const failed = recordOf(service);
       const expiresAtMs = nowMs + reportPeriodMs;
-      if (found !== undefined) return { state: 'failing', description: describe(view, service, found), expiresAtMs };
-      return history.isLoading
-        ? { ...unknown, expiresAtMs }
-        : { state: 'ok', cause: 'its requests go as well as before' };
+      if (found !== undefined) {
+        const isNews = failed === undefined && clusterVersion(view) >= 6;
+        const record = isNews && { record: (tx: Transaction) => setRecord(tx, service, found.evidence) };
+        return { state: 'failing', description: describe(view, service, found.cause), expiresAtMs, ...record };
+      }
+      if (history.isLoading) return { ...unknown, expiresAtMs };
+      // The entry also ends when the visitors leave, which says nothing in the release's favour.
+      const isRefuted = failed !== undefined && requests !== undefined && hasRecovered(failed, requests, nowMs);
+      const record = isRefuted && { record: (tx: Transaction) => setRecord(tx, service, undefined) };
+      return { state: 'ok', cause: 'its requests go as well as before', ...record };
     },
   };
 }
@@ -55,12 +82,12 @@ function ageMsOf(service: Service | undefined, nowMs: number): number {
   return isCompared ? Math.abs(nowMs - lastBaseline.switchedAtMs) : Infinity;
 }
 
-function findWorse(
+function requestsOf(
   view: View,
   { id, spec, lastBaseline }: Service,
   history: RequestHistory,
-  { nowMs, isOpen }: { readonly nowMs: number; readonly isOpen: boolean },
-): string | undefined {
+  nowMs: number,
+): Requests | undefined {
   const { releases: [baseline] = [], switchedAtMs = 0 } = { ...lastBaseline };
   if (baseline === undefined) return undefined;
   const [buckets, versions] = [history.buckets(id), versionsOf(spec.task, view.tasksOfService(id))];
@@ -69,12 +96,19 @@ function findWorse(
       buckets.filter(({ atMs }) => atMs >= fromMs && atMs < untilMs),
       versions,
     );
+  const rate = visitsPerMs(buckets, Math.max(switchedAtMs, nowMs - comparedMs), nowMs);
+  const standard = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
+  return { switchedAtMs, count, of: (measure, next) => compare(measure, { next }, standard) };
+}
+
+function findWorse(
+  { spec }: Service,
+  { switchedAtMs, count, of }: Requests,
+  { nowMs, isOpen }: { readonly nowMs: number; readonly isOpen: boolean },
+): { readonly cause: string; readonly evidence: RequestEvidence } | undefined {
   const settledAtMs = switchedAtMs + recoveryMs;
   const [start, settled] = [count(0, settledAtMs), count(settledAtMs)];
   const [late, latest] = [count((switchedAtMs + nowMs) / 2), count(nowMs - latestMs)];
-  const rate = visitsPerMs(buckets, Math.max(switchedAtMs, nowMs - comparedMs), nowMs);
-  const standard = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
-  const of = (measure: Measure, next: RequestCounts): Comparison => compare(measure, { next }, standard);
   // Until there are enough requests from after its start, a release is judged by its first ones.
   const hasBegunBadly = (measure: Measure): boolean =>
     nowMs < settledAtMs + latestMs && of(measure, count(0, switchedAtMs + reportPeriodMs)).isDoubtful;
@@ -90,7 +124,32 @@ function findWorse(
   );
   if (worse === undefined) return undefined;
   const { candidate, reference } = of(worse, hasSettledBadly(worse) ? settled : count(0));
-  return [worse.describe(candidate, reference), worse.advice].filter(Boolean).join('; ');
+  const cause = [worse.describe(candidate, reference), worse.advice].filter(Boolean).join('; ');
+  return { cause, evidence: { measure: worse.name, candidate, reference } };
+}
+
+/** Compares with the record's own counts, because after a restart the baseline is the failed release's past. */
+function hasRecovered(
+  { evidence, atMs }: FailedRelease,
+  { switchedAtMs, count, of }: Requests,
+  nowMs: number,
+): boolean {
+  const measure = Object.values(measures).find(({ name }) => name === evidence.measure);
+  if (measure === undefined) return false;
+  const since = (fromMs: number): Sample => of(measure, count(Math.max(fromMs, atMs))).candidate;
+  const [late, latest] = [since((switchedAtMs + nowMs) / 2), since(nowMs - latestMs)];
+  const reference = orFlawless(evidence.reference);
+  return (
+    judge(latest, reference, measure.worseBy) === 'pass' ||
+    (goesBetter(evidence, late, measure) && !raisesDoubt(late, reference, measure.worseBy))
+  );
+}
+
+/** Stores the evidence against the release that was judged, even if it has been replaced since. Without evidence, removes its record. */
+function setRecord(tx: Transaction, { id, spec }: Service, evidence: RequestEvidence | undefined): void {
+  const [service, release] = [tx.get('SERVICE', id), releaseOf(spec)];
+  if (service === undefined) return;
+  tx.update('SERVICE', withFailedRelease(service, release, evidence && { release, atMs: tx.nowMs, evidence }));
 }
 
 function describe(view: View, service: Service, cause: string): Description {

@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { lenientAlarms, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { judge, type Sample } from '../../../proto/model/health/verdict.ts';
 import { optionsOf, type Service } from '../../../proto/model/index.ts';
 import { runtimePart } from '../../../proto/model/services/up-to-date.ts';
 import type { Plan } from '../action.ts';
@@ -11,9 +13,20 @@ const releasesMax = 10;
 
 /** The record of the release that the service is being updated to, if that has failed before. */
 export function failedReleaseOf(service: Service): FailedRelease | undefined {
-  if (service.failedReleases === undefined) return undefined;
-  const release = newReleaseOf(service);
-  return service.failedReleases.releases.find((one) => one.release === release);
+  const failed = recordOf(service);
+  return failed && newReleaseOf(service) !== undefined ? failed : undefined;
+}
+
+/** The record of the release in the service's spec, even if the last change has kept that release. */
+export function recordOf({ spec, failedReleases }: Service): FailedRelease | undefined {
+  if (failedReleases === undefined) return undefined;
+  const release = releaseOf(spec);
+  return failedReleases.releases.find((one) => one.release === release);
+}
+
+/** Whether the rule finds the requests that have failed a release worse than its new ones. */
+export function goesBetter(evidence: RequestEvidence, sample: Sample, { worseBy }: Measure): boolean {
+  return judge(evidence.candidate, sample, worseBy, lenientAlarms) === 'fail';
 }
 
 /** Stores the first evidence against the release that the service is being updated to. */
@@ -45,7 +58,7 @@ function newReleaseOf({ spec, previousSpec }: Service): string | undefined {
 }
 
 /** A digest of what decides the responses: the containers and the routes to them. A forced restart, a canary or a log changes none. */
-function releaseOf(spec: ServiceSpec): string {
+export function releaseOf(spec: ServiceSpec): string {
   const domain = { ...optionsOf(spec).domain, canary: undefined, accessLog: undefined };
   const text = JSON.stringify([runtimePart({ ...spec.task, forceUpdate: 0 }), domain], withSortedKeys);
   return createHash('sha256').update(text).digest('hex');

@@ -17,7 +17,6 @@ import {
   type Measure,
 } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import { judge } from '../../../proto/model/health/verdict.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { doubtMsMax, thorough } from '../../../proto/model/services/release-watch.ts';
@@ -25,7 +24,7 @@ import { countOfTasks, type Report, type RequestHistory } from '../../routes/ind
 import { isGood } from '../slot.ts';
 import { compare, usualVisitsPerMs, type Period, type Standard } from './comparison.ts';
 import { periodsOf, type Periods, type Releases } from './periods.ts';
-import { failedReleaseOf } from './failed-releases.ts';
+import { failedReleaseOf, goesBetter } from './failed-releases.ts';
 import { adviseOnLogs, warningsOf } from './warnings.ts';
 
 export interface WatchContext extends Releases {
@@ -138,11 +137,9 @@ function unrefutedFinding(
 ): Finding | undefined {
   const finding = unpassed.find(({ measure }) => measure.name === evidence.measure);
   if (finding === undefined) return undefined;
-  const goesBetter = (period: Period): boolean => {
-    const { candidate } = compare(finding.measure, period, standard);
-    return judge(evidence.candidate, candidate, finding.measure.worseBy, lenientAlarms) === 'fail';
-  };
-  return goesBetter(whole) || goesBetter(late) ? undefined : { ...finding, evidence };
+  const refutes = (period: Period): boolean =>
+    goesBetter(evidence, compare(finding.measure, period, standard).candidate, finding.measure);
+  return refutes(whole) || refutes(late) ? undefined : { ...finding, evidence };
 }
 
 function causeOf(finding: Finding, { service, update }: WatchContext): string {

@@ -68,6 +68,51 @@ for (const [name, release, remedy] of [
     assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
   });
 
+/** Deploys `v2`, which passes the brief watch, and waits until the status lists it. */
+async function deployWorse(cluster: Installation): Promise<void> {
+  cluster.programs.set('v2', flaky(10_000));
+  await cluster.deploy(shop('v2'));
+  await cluster.eventually(async () => assert.match(await cluster.tsctl('status', { code: 1 }), /is worse/));
+}
+
+const sequels: Record<string, (cluster: Installation) => Promise<unknown>> = {
+  'at once': async () => undefined,
+  'after its visitors have left': async (cluster) => {
+    cluster.visited.clear();
+    await cluster.wait(300_000);
+    assert.doesNotMatch((await cluster.type('tsctl status')).stdout, /is worse/);
+  },
+  'after a restart': async (cluster) => {
+    cluster.programs.set('v2', flaky(0));
+    await cluster.wait(60_000);
+    await cluster.tsctl('service update --force shop_web');
+    await cluster.wait(180_000);
+  },
+};
+
+for (const [name, sequel] of Object.entries(sequels))
+  test(`a worse release that is rolled back ${name} does not pass without visitors`, async (t) => {
+    const cluster = await start(t);
+    await deployWorse(cluster);
+    await sequel(cluster);
+    cluster.visited.clear();
+    await cluster.tsctl('stack rollback shop 1');
+    await cluster.deploy(shop('v2'), { code: 1 });
+    const status = await cluster.tsctl('status', { code: 1 });
+    assert.match(status.replaceAll(/\s+/g, ' '), /an earlier try of the same release/);
+    assert.doesNotMatch(status, /went to an earlier release/);
+  });
+
+test('a worse release that recovers while it serves is not held against its next deploy', async (t) => {
+  const cluster = await start(t);
+  await deployWorse(cluster);
+  cluster.programs.delete('v2');
+  await cluster.wait(180_000);
+  cluster.visited.clear();
+  await cluster.tsctl('stack rollback shop 1');
+  await cluster.deploy(shop('v2'));
+});
+
 test('the status names no rollback that would undo only a later change of labels', async (t) => {
   const cluster = await start(t);
   cluster.programs.set('v2', flaky(10_000));
