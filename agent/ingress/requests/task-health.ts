@@ -40,7 +40,7 @@ const firstRequestsMsMax = 20_000;
 
 export const failingRequests: Failure = {
   kind: 'errors',
-  reason: 'most requests end with a 5xx status or without a response',
+  reason: 'many requests end with a 5xx status or without a response',
 };
 
 /**
