@@ -111,7 +111,7 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
   const { watchMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
   const tasks = slots.flatMap((slot) => slot.tasks);
-  const watched = { service, update, tasks, isDirty, startEndOf, watchMs, nowMs };
+  const watched = { service, update, tasks, isDirty, startEndOf, watchMs, isDeploying, nowMs };
   const judged =
     service.baseline === undefined || requests === undefined || watchMs === 0
       ? undefined
@@ -137,7 +137,8 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
     proxies().length > 0 &&
     !proxies().some(hasReported);
   const check = (task: Task): ReturnType<RegressionCheck> => {
-    if (isRerouting(task)) return { isFinal: false };
+    // Any other service's change makes the proxies lag for a moment, which must not interrupt a wait for requests.
+    if (isRerouting(task)) return watch.state === 'waiting' ? verdictOn(task) : { isFinal: false };
     const cause = regressionOf(service, task, { old, baseline }, proxies());
     if (cause !== undefined) return { cause, isOfProbe: true, isFinal: plan.isDue(startEndOf(task), nowMs) };
     const isProbing = (old.length > 0 || baseline !== undefined) && awaitsVerdict([task], proxies());

@@ -8,6 +8,7 @@
  *
  * A release that has failed before is the exception. It waits even without visitors, and fails again unless it has clearly done better.
  */
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import {
   countVisits,
@@ -32,6 +33,7 @@ export interface WatchContext extends Releases {
   readonly requests: RequestHistory;
   /** See `releaseWatchMsOf`. */
   readonly watchMs: number;
+  readonly isDeploying: boolean | undefined;
   readonly nowMs: number;
 }
 
@@ -65,9 +67,6 @@ const recentMs = 30_000;
 /** A start with errors fails the whole period by itself. Only the confirmation protects such a release, so the measures share its false alarms. */
 const confirmationAlarms = lenientAlarms / Object.keys(measures).length;
 
-const retryAdvice =
-  'these requests are from an earlier try of the same release; if the cause is gone, deploy again and use the site while the deploy waits';
-
 export function watchRequests(context: WatchContext): Watch {
   const { service, baseline, update, requests, nowMs } = context;
   const reports = requests.reports(service.id, update.startedAtMs);
@@ -100,7 +99,7 @@ export function watchRequests(context: WatchContext): Watch {
   }
 
   if (repeated !== undefined)
-    return { state: 'failed', cause: `${causeOf(repeated, context)}; ${retryAdvice}`, isRepeated: true };
+    return { state: 'failed', cause: `${causeOf(repeated, context)}; ${adviseOnRetry(context)}`, isRepeated: true };
   const text = doubt && describeEvidence(doubt.evidence);
   return { state: 'accepted', doubt: text, warnings: warningsOf({ ...context, ...periods, reports, doubt: text }) };
 }
@@ -145,6 +144,14 @@ function unrefutedFinding(
 function causeOf(finding: Finding, { service, update }: WatchContext): string {
   const logs = finding.measure === measures.rejections ? adviseOnLogs(service, update.startedAtMs) : undefined;
   return [describeEvidence(finding.evidence), logs, finding.measure.advice].filter(Boolean).join('; ');
+}
+
+/** A deploy tries a paused update again, whereas `service update` does nothing unless it changes the spec. */
+function adviseOnRetry({ service: { spec }, update, isDeploying }: WatchContext): string {
+  const rollsBack = spec.update.failureAction === 'FAILURE_ROLLBACK' || update.canary?.state === 'CANARY_RUNNING';
+  const updating = rollsBack ? 'repeat the update' : `run \`${tsctl('service', 'update', '--force', spec.name)}\``;
+  const retry = isDeploying ? 'deploy again' : updating;
+  return `these requests are from an earlier try of the same release; if the cause is gone, ${retry} and use the site while it waits`;
 }
 
 /** Whether a service has enough visitors for any verdict: a release that spoilt all requests for half of the longest watch would fail. */

@@ -1,7 +1,9 @@
 /** A release that visitors' requests have rejected needs better requests to pass. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { releaseWatchMsDefault } from '../../../proto/model/services/release-watch.ts';
 import { site, start } from './visited-site.ts';
 
 type Site = Awaited<ReturnType<typeof start>>;
@@ -9,6 +11,7 @@ type Site = Awaited<ReturnType<typeof start>>;
 const stands = /\(40.0%\) failed on the new version, .*an earlier try of the same release; if the cause is gone/;
 const canary = { 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '30s' };
 const startFirst = { update: { order: 'START_FIRST' } } as const;
+const oneByOne = { replicas: 2, update: { parallelism: 1, monitorMs: 5000 } };
 
 async function rollBack({ stack }: Site, timeoutMs = 0, image = 'e40'): Promise<void> {
   assert.ok((await stack.deploy(site(image), { rollbackOnFailure: true, timeoutMs })).rollback);
@@ -134,4 +137,44 @@ test('an unfinished upgrade fails a release as before, and stores neither its do
   await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
   assert.match(await update('e80'), /^update paused/);
   assert.equal(web().failedReleases?.releases.length, 1);
+});
+
+for (const version of [5, formatVersion])
+  test(`a release that is found worse after its update is listed with format version ${version}`, async (t) => {
+    const { stack, clock, traffic, web } = await start(t, site('v1'), 30);
+    const { cluster } = stack;
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: version }));
+    const notified = await Notified.start(t, cluster.store, clock, cluster);
+    cluster.stats.subscribe((report) => notified.stats.notify(report));
+    await clock.advance(60_000);
+    traffic.visitors = 0;
+    await stack.mustDeploy(site('e40'));
+    traffic.visitors = 30;
+    await clock.advance(180_000);
+    assert.ok(notified.problems().some(({ kind }) => kind === 'release-worse'));
+    assert.equal(web().failedReleases?.releases.length, version === 5 ? undefined : 1);
+  });
+
+test('a retry keeps saying why it waits while the proxies catch up with their configuration', async (t) => {
+  const { stack, clock, traffic, web } = await start(t, site('v1', {}, oneByOne), 30);
+  const { cluster } = stack;
+  assert.ok((await stack.deploy(site('e40', {}, oneByOne))).error);
+  traffic.visitors = 0;
+  await stack.submit({ desired: site('e40', {}, oneByOne) });
+  await stack.until(() => web().update.message.startsWith('waiting for requests'));
+  const { proxies } = cluster;
+  cluster.proxies = () => (proxies?.() ?? []).map((proxy) => ({ ...proxy, current: false }));
+  await clock.advance(5000);
+  assert.match(web().update.message, /^waiting for requests/);
+});
+
+test('requests that hang during the brief watch keep a release from the replicas that it adds', async (t) => {
+  const { stack, images } = await start(t, site('v1', {}, oneByOne), 30);
+  await stack.cluster.store.update((tx) => {
+    const { spec } = tx.get('CLUSTER', 'c') ?? assert.fail();
+    tx.patch('CLUSTER', 'c', { spec: { ...spec, releaseWatchMs: releaseWatchMsDefault } });
+  });
+  const { error } = await stack.deploy(site('h25', {}, { ...oneByOne, replicas: 4 }));
+  assert.match(error?.message ?? '', /got no complete response/);
+  assert.equal(images().filter((image) => image === 'h25').length, 1);
 });

@@ -113,6 +113,19 @@ test('a worse release that recovers while it serves is not held against its next
   await cluster.deploy(shop('v2'));
 });
 
+test('the command that a rejected service update names tries the release again', async (t) => {
+  const cluster = await start(t);
+  await deployWorse(cluster);
+  cluster.visited.clear();
+  await cluster.tsctl('service rollback shop_web');
+  const { stderr } = await cluster.type(`tsctl ${update}`);
+  const [, retry = assert.fail(stderr)] = /is gone, run `tsctl (.*?)`/.exec(stderr.replaceAll(/\s+/g, ' ')) ?? [];
+  cluster.programs.delete('v2');
+  cluster.visited.add('shop.test');
+  await cluster.tsctl(retry);
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
 test('the status names no rollback that would undo only a later change of labels', async (t) => {
   const cluster = await start(t);
   cluster.programs.set('v2', flaky(10_000));
