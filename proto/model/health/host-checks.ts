@@ -121,7 +121,7 @@ export function runChecks(subject: Subject): Finding[] {
  * Warns about optional features that the host lacks. This check is not in `checkNames`, because it never keeps a host from joining, and its
  * result is complete only after the installation.
  */
-export function checkFeatures({ missingFeatures }: Facts): Finding {
+export function checkFeatures({ missingFeatures }: Pick<Facts, 'missingFeatures'>): Finding {
   const verdict = combine(missingFeatures.map(warning), 'nothing is missing');
   // An optional feature that is missing harms nothing until it is used, and then its failure is a problem of its own. So is a missing
   // container runtime, which the agent's host tests report as `host-sick`.
