@@ -96,7 +96,7 @@ export class RevisionVerifier {
   }
 }
 
-function isUnfinishedJob(view: View, { id, spec }: Service, { awaitedJobs = [] }: Revision): boolean {
+function isUnfinishedJob(view: View, { id, spec }: Service, { awaitedJobs }: Revision): boolean {
   const mustComplete = isJob(spec.mode) || awaitedJobs.includes(spec.name);
   return mustComplete && optionsOf(spec).schedule === undefined && view.tasksOfService(id).some(isActive);
 }
