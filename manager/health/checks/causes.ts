@@ -2,6 +2,7 @@
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isSick } from '../../../proto/model/health/conditions.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
+import { describeEvidence } from '../../../proto/model/health/request-measures.ts';
 import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
 import { isUndone } from '../../../proto/model/stacks/deployment.ts';
@@ -11,9 +12,10 @@ import type { ChangeEvent, View } from '../../store/index.ts';
 import { endWithAdvice, need, type Check, type Description, type Need } from '../check.ts';
 import type { DnsServerCheck } from '../network/dns-servers.ts';
 import type { Traffic } from '../network/traffic.ts';
-import { taskStep } from '../remedies/ways.ts';
+import { taskStep, withStep } from '../remedies/ways.ts';
 import { namesText } from '../risks/risk.ts';
 import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
+import { doubtedTasks } from './failed-requests.ts';
 import { isCrashing } from './services.ts';
 
 /** A service needs another one if it has used it since this long before its entry began. A new leader must watch the flows for as long. */
@@ -24,8 +26,13 @@ export function withCauses(check: Check, traffic: Traffic, ofDns: DnsServerCheck
   /** Since when each service has been failing. */
   const failing = new Map<string, number>();
   let watchedSinceMs = Infinity;
-  const dependenciesOf = (view: View, service: Service, nowMs: number): Dependency[] => {
-    const used = usedServices(view, service, traffic, (failing.get(service.id) ?? nowMs) - usedMs);
+  const dependenciesOf = (
+    view: View,
+    service: Service,
+    { suspectTaskIds = [] }: Description,
+    nowMs: number,
+  ): Dependency[] => {
+    const used = usedServices(view, service, traffic, (failing.get(service.id) ?? nowMs) - usedMs, suspectTaskIds);
     // The configuration says only what a service may use, so it counts only while the flows cannot say what it does use.
     const configured = nowMs < watchedSinceMs + usedMs ? configuredServices(view, service) : [];
     const unseen = configured.filter(({ id }) => !used.some((one) => one.service.id === id));
@@ -57,7 +64,7 @@ export function withCauses(check: Check, traffic: Traffic, ofDns: DnsServerCheck
       const description =
         own.logSource === undefined
           ? stated
-          : withDependencies(view, service, stated, dependenciesOf(view, service, nowMs), nowMs);
+          : withDependencies(view, service, stated, dependenciesOf(view, service, own, nowMs), nowMs);
       const needs = [
         ...(description.needs ?? []),
         ...ofDns.neededBy(id),
@@ -130,11 +137,12 @@ function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {
 
 function withDependencies(
   view: View,
-  { id }: Service,
+  service: Service,
   description: Description,
   dependencies: readonly Dependency[],
   nowMs: number,
 ): Description {
+  const { id } = service;
   const explained = dependencies.flatMap((one) => {
     const explanation = explain(view, one, nowMs);
     return explanation === undefined ? [] : { name: one.service.spec.name, ...explanation };
@@ -144,7 +152,7 @@ function withDependencies(
     ...(description.needs ?? []),
     ...explained.flatMap((one) => one.needs),
     need('connections', id),
-    ...called.flatMap(({ service }) => [need('domains', service.id), need('responses', service.id)]),
+    ...called.flatMap((one) => [need('domains', one.service.id), need('responses', one.service.id)]),
   ];
   const first = explained.find(({ remedy }) => remedy !== undefined) ?? explained[0];
   const calls =
@@ -154,13 +162,25 @@ function withDependencies(
     : calls.length > 0
       ? `it may be waiting for ${namesText(calls)}`
       : undefined;
-  return {
+  const described = {
     ...description,
     cause: endWithAdvice(description.cause, finding),
     remedy: first?.remedy ?? description.insteadOfLog ?? description.remedy,
     needs,
-    writerIds: [id, ...dependencies.map(({ service }) => service.id)],
+    writerIds: [id, ...dependencies.map((one) => one.service.id)],
   };
+  return first === undefined ? withDoubtedUpdate(view, service, described) : described;
+}
+
+/** Names a running update and its way back, if the fault shows only on its new tasks and the update is in doubt. */
+function withDoubtedUpdate(view: View, service: Service, description: Description): Description {
+  const { suspectTaskIds = [], wait } = description;
+  const { doubt } = service.update;
+  if (wait !== undefined || suspectTaskIds.length === 0) return description;
+  if (doubtedTasks(view, service, suspectTaskIds).length < suspectTaskIds.length) return description;
+  const detail = doubt === undefined ? 'the failures are on its new tasks' : describeEvidence(doubt);
+  const cause = endWithAdvice(description.cause, `the running update is the likely cause: ${detail}`);
+  return withStep({ ...description, cause }, { kind: 'requests-failed', params: { detail } }, { view, service });
 }
 
 /** The update, deploy or rollback which gave the service its current spec, if it has failed. */

@@ -5,10 +5,11 @@ import { hasBadDisk } from '../../../proto/model/health/conditions.ts';
 import { isFinal, isJob, isWanted, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
+import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
 import { nameOf, need, type Need, type Remedy } from '../check.ts';
-import { ruleOf, type Connection, type Traffic } from '../network/traffic.ts';
+import { ruleOf, type Connection, type Traffic, type Users } from '../network/traffic.ts';
 import { startRemedy } from './start-advice.ts';
 
 export interface Dependency {
@@ -42,10 +43,26 @@ export function configuredServices(view: View, { id, spec }: Service): Service[]
   });
 }
 
-/** The services that a client has connected to, or has failed to look up, since a time. */
-export function usedServices(view: View, client: Service, traffic: Traffic, sinceMs: number): Dependency[] {
+/**
+ * The services that a client has connected to, or has failed to look up, since a time. If `taskIds` names any of its tasks, only their
+ * releases count, because another release may use other services.
+ */
+export function usedServices(
+  view: View,
+  client: Service,
+  traffic: Traffic,
+  sinceMs: number,
+  taskIds: readonly string[],
+): Dependency[] {
+  const tasks = view.tasksOfService(client.id);
+  const affected = tasks.filter(({ id }) => taskIds.includes(id));
+  const others = tasks.filter(
+    (task) => affected.length > 0 && !affected.some(({ spec }) => hasSameRuntime(spec, task.spec)),
+  );
+  const otherVersions = new Set(others.map(({ specVersion }) => specVersion));
   const { connections, lookups } = { ...traffic.clientOf(client.id) };
-  const isRecent = ({ seenAtMs }: { readonly seenAtMs: number }): boolean => seenAtMs >= sinceMs;
+  const isRecent = ({ users }: { readonly users: Users }): boolean =>
+    users.entries().some(([version, atMs]) => atMs >= sinceMs && !otherVersions.has(version));
   const calls = [...(connections?.values() ?? [])].filter((one) => one.isService && isRecent(one));
   const missing = [...(lookups?.values() ?? [])].filter(isRecent).map(({ name }) => name);
   const names = [

@@ -19,6 +19,7 @@ import {
   noIngressNode,
   proxyErrorOf,
   servedRoutes,
+  type RequestHistory,
   type RouteFault,
 } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
@@ -34,6 +35,7 @@ import {
   type Verdict,
 } from '../check.ts';
 import type { Denials } from './denials.ts';
+import { refineFault } from './failed-requests.ts';
 import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
@@ -129,7 +131,12 @@ export function proxyFailed(reports: ProxyReports): Check {
  * Detects services whose domains are not served properly. It leaves out what `proxy-failed`, `tasks-failing` and `crash-loop` report.
  * `erring` has the IDs of the services that `requests-failing` reports.
  */
-export function domainFailing(reports: ProxyReports, denials: Denials, erring: ReadonlySet<string>): Check {
+export function domainFailing(
+  reports: ProxyReports,
+  history: RequestHistory,
+  denials: Denials,
+  erring: ReadonlySet<string>,
+): Check {
   return {
     kind: 'domain-failing',
     delayMs: () => flapMs,
@@ -191,11 +198,16 @@ export function domainFailing(reports: ProxyReports, denials: Denials, erring: R
         return confirmed(fault.error, traceRemedy(service, fault.route));
       const denial = denials.get(id, nowMs);
       if (denial === undefined) {
-        const hangs = fault.kind === 'ROUTE_FAULT_STALLED';
+        const isStalled = fault.kind === 'ROUTE_FAULT_STALLED';
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
-        if (!hangs && fault.health === 'degraded' && erring.has(id))
+        if (!isStalled && fault.health === 'degraded' && erring.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
-        const verdict = hangs ? hanging(fault.error) : confirmed(fault.error, logsRemedy(name), { logSource: id });
+        const refined = refineFault(history, service, fault, nowMs);
+        const { error, hangs } = refined ?? { error: fault.error, hangs: isStalled };
+        const verdict = {
+          ...(hangs ? hanging(error) : confirmed(error, logsRemedy(name), { logSource: id })),
+          ...(refined && { expiresAtMs: nowMs + reportPeriodMs }),
+        };
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
         const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;
         return mayBeDown ? { ...verdict, listDelayMs: proxyLagMs } : verdict;

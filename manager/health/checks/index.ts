@@ -62,7 +62,7 @@ export function createChecks({
   const ofDns = dnsServerDown();
   const ofService = (check: Check): Check => withCauses(check, traffic, ofDns);
   const erring = new Set<string>();
-  const ofDomains = domainFailing(proxyReports, denials, erring);
+  const ofDomains = domainFailing(proxyReports, requests, denials, erring);
   const probes = probesOf(hostProbes, repositoryProbe);
   const checks: Check[] = [
     withHostState(nodeDown, hostProbes),

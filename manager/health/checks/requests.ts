@@ -34,6 +34,7 @@ import {
   type Measure,
   type Symptom,
 } from '../request-incident.ts';
+import { areMostlyUnanswered, failedTasksSince } from './failed-requests.ts';
 import { isCrashing, routesText } from './services.ts';
 
 interface Kind {
@@ -209,9 +210,13 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, earlierMs);
           const durationMs = nowMs - (recent.errors > 0 ? fromMs : earlierMs);
           const isRecent = Math.abs(nowMs - (timeouts.get(id) ?? -Infinity)) < timedOutMs;
+          // Slow responses are not counted by task, and an update's failing tasks cannot explain those that began before it.
+          const { state, startedAtMs: updatedAtMs } = service.update;
+          const isOlder =
+            kind.symptom !== errors && state === 'UPDATING' && incident.startMs + reportPeriodMs < updatedAtMs;
           const described = {
             ...describe(service, kind, incident, counts, durationMs, isRecent),
-            suspectTaskIds: failedTasksSince(history, id, nowMs - durationMs),
+            suspectTaskIds: isOlder ? [] : failedTasksSince(view, history, service, nowMs - durationMs),
           };
           const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
           if (sequel === 'undecided') {
@@ -241,7 +246,7 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
             state: 'failing',
             description: {
               ...describe(service, kind, since, counts, aftermathWindowMs),
-              suspectTaskIds: failedTasksSince(history, id, nowMs - aftermathWindowMs),
+              suspectTaskIds: failedTasksSince(view, history, service, nowMs - aftermathWindowMs),
             },
             expiresAtMs,
           };
@@ -252,12 +257,6 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
       },
     };
   });
-}
-
-/** The IDs of a service's tasks that have failed a request since a time. */
-function failedTasksSince(history: RequestHistory, serviceId: string, sinceMs: number): string[] {
-  const counted = history.reports(serviceId, sinceMs).flatMap(({ tasks }) => Object.entries(tasks));
-  return [...new Set(counted.flatMap(([id, { errors: failed }]) => (failed > 0 ? id : [])))];
 }
 
 function isInMaintenance(view: View, service: Service): boolean {
@@ -320,7 +319,7 @@ function describe(
 ): Description {
   const { id, spec, update } = service;
   const percent = (one: RequestCounts): string => `${Number((100 * errorShare(one)).toPrecision(2))}%`;
-  const hangs = 2 * (counts.unanswered ?? 0) > counts.errors;
+  const hangs = areMostlyUnanswered(counts);
   const failed = hangs ? 'failed, mostly by waiting for an answer in vain' : 'got a 5xx status or no response';
   const stats = suggest('service stats', '--since', '1h', spec.name);
   const what = slowMs === undefined ? failed : `took longer than ${slowMs / 1000}s`;

@@ -4,6 +4,9 @@ import type { View } from '../../store/index.ts';
 import { FailureStreak, silenceMs } from './failure-streak.ts';
 import { FrozenTasks } from './frozen-tasks.ts';
 
+/** When the tasks of each `specVersion` last did something. A container that is not a known task counts under 0. */
+export type Users = Map<number, number>;
+
 /** A service's connections to one port of a service, node or external address. */
 export interface Connection {
   readonly streak: FailureStreak;
@@ -12,6 +15,7 @@ export interface Connection {
   readonly isService: boolean;
   readonly port: number;
   readonly protocol: string;
+  readonly users: Users;
   hasWorked: boolean;
   seenAtMs: number;
   /** The latest flow that failed. */
@@ -28,6 +32,7 @@ export interface Lookup {
   readonly isNew: boolean;
   /** Whether the name first failed just after the service was changed. */
   readonly followsUpdate: boolean;
+  readonly users: Users;
   code: string;
   /** The name of the container whose lookup failed last. */
   container: string;
@@ -48,6 +53,7 @@ export interface Client {
 const pastMsMin = 5 * 60_000;
 /** The most destinations and names that are tracked for a service. Connections to services that work are tracked beyond that. */
 const trackedMax = 64;
+const usersMax = 8;
 const prunePeriodMs = 10 * 60_000;
 const keptMs = 24 * 3600_000;
 /** How long an unused external address is kept. Those of cloud services change all the time. */
@@ -76,18 +82,18 @@ export class Traffic {
       // Without a denial, only TCP shows whether an attempt failed. Many UDP protocols never reply.
       const counts = flow.denial === undefined ? flow.protocol === 'tcp' : !flow.denial.audit;
       const service = counts ? view.byName('SERVICE', flow.source.service) : undefined;
-      return service === undefined ? [] : this.#addFlow(service, flow, nowMs);
+      return service === undefined ? [] : this.#addFlow(view, service, flow, nowMs);
     });
   }
 
   addLookups(view: View, { dnsFailures }: Pick<NodeReport, 'dnsFailures'>, nowMs: number): string[] {
     return dnsFailures.flatMap((failure) => {
       const service = view.byName('SERVICE', failure.source.service);
-      return service === undefined ? [] : this.#addLookup(service, failure, nowMs);
+      return service === undefined ? [] : this.#addLookup(view, service, failure, nowMs);
     });
   }
 
-  #addFlow(service: Service, flow: Flow, nowMs: number): string[] {
+  #addFlow(view: View, service: Service, flow: Flow, nowMs: number): string[] {
     const { destination, port, protocol, denial, connections: attempts } = flow;
     const client = this.#client(service, nowMs);
     const isService = destination.service !== '';
@@ -102,10 +108,20 @@ export class Traffic {
         client.crowdedAtMs = nowMs;
         return [];
       }
-      connection = { streak: new FailureStreak(), host, isService, port, protocol, hasWorked: false, seenAtMs: nowMs };
+      connection = {
+        streak: new FailureStreak(),
+        host,
+        isService,
+        port,
+        protocol,
+        users: new Map(),
+        hasWorked: false,
+        seenAtMs: nowMs,
+      };
       client.connections.set(subject, connection);
     }
     connection.seenAtMs = nowMs;
+    addUser(view, connection.users, flow.source, nowMs);
     connection.hasWorked ||= works;
     if (failures > 0) connection.failed = flow;
     if (denial !== undefined) connection.denial = { rule: denial.rule, atMs: nowMs };
@@ -114,7 +130,7 @@ export class Traffic {
     return wasActive || connection.streak.isActive(nowMs) ? [subject] : [];
   }
 
-  #addLookup(service: Service, { source, name: given, code, count }: DnsFailure, nowMs: number): string[] {
+  #addLookup(view: View, service: Service, { source, name: given, code, count }: DnsFailure, nowMs: number): string[] {
     const client = this.#client(service, nowMs);
     const name = given.toLowerCase().replace(/\.$/, '');
     // A container can put any bytes into a name, and the name ends up in a command.
@@ -125,10 +141,20 @@ export class Traffic {
       if (client.lookups.size >= trackedMax) return [];
       const isNew = nowMs - client.firstSeenMs >= pastMsMin;
       const followsUpdate = nowMs - service.updatedAtMs < pastMsMin;
-      lookup = { streak: new FailureStreak(), name, isNew, followsUpdate, code, container: '', seenAtMs: nowMs };
+      lookup = {
+        streak: new FailureStreak(),
+        name,
+        isNew,
+        followsUpdate,
+        users: new Map(),
+        code,
+        container: '',
+        seenAtMs: nowMs,
+      };
       client.lookups.set(subject, lookup);
     }
     [lookup.code, lookup.container, lookup.seenAtMs] = [code, source.name, nowMs];
+    addUser(view, lookup.users, source, nowMs);
     lookup.streak.add({ attempts: count, failures: count, successes: 0 }, nowMs);
     return [subject];
   }
@@ -154,6 +180,11 @@ export class Traffic {
       if (nowMs - seenAtMs > lookupKeptMs) client.lookups.delete(subject);
     return client;
   }
+}
+
+function addUser(view: View, users: Users, { name }: Flow['source'], nowMs: number): void {
+  users.set(view.get('TASK', name.slice(name.lastIndexOf('.') + 1))?.specVersion ?? 0, nowMs);
+  if (users.size > usersMax) users.delete(Math.min(...users.keys()));
 }
 
 export function serviceIdOf(subject: string): string {

@@ -40,6 +40,8 @@ export class Installation implements OnCall {
   readonly bucket: Bucket;
   /** The domains that have visitors. */
   readonly visited = new Set<string>();
+  /** Whether the request that a program is answering is a visitor's, and not a probe. */
+  isVisiting = false;
   /** The variables of the terminal. */
   readonly env: Record<string, string> = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
   /** What is typed at the next prompts. Any later one is confirmed. */
@@ -239,7 +241,9 @@ export class Installation implements OnCall {
     this.#programs.step();
     const proxies = this.#servers.flatMap(({ host, ingress }) => (host.isOn ? ingress.proxy : []));
     for (const proxy of proxies) proxy.check();
+    this.isVisiting = true;
     for (const domain of this.visited)
       for (let count = 0; count < visitsPerSecond; count += 1) this.#world.pick(proxies)?.forward(domain, 'page');
+    this.isVisiting = false;
   }
 }

@@ -7,6 +7,8 @@ export interface Run extends Instance {
   readonly ageMs: number;
   log(line: string): void;
   exit(code: number, line?: string): void;
+  /** Opens a connection to a running task of a service, which accepts it. */
+  connect(serviceName: string): void;
 }
 
 export interface Program {
@@ -83,6 +85,10 @@ export class Programs extends Applications {
       if (line !== undefined) log(line);
       instance.host.containers.exit(instance.container.id, code);
     };
-    return { ...instance, ageMs: atMs - instance.startedAtMs, log, exit };
+    const connect = (serviceName: string): void => {
+      const to = this.running().find(({ task }) => task.serviceName === serviceName);
+      if (to !== undefined) this.connections.push({ from: instance, to, outcome: 'answered' });
+    };
+    return { ...instance, ageMs: atMs - instance.startedAtMs, log, exit, connect };
   }
 }

@@ -22,6 +22,8 @@ import type { Node } from '../../../proto/model/index.ts';
 import { encode, type Credentials } from '../../../proto/rpc/index.ts';
 import type { Typed } from '../../remedies/follow-remedy.ts';
 import { serveBackups } from '../agent/backups.ts';
+import type { RequestStats } from '../../../proto/model/routes/request-stats.ts';
+import { UnansweredRequests } from '../../../proto/model/routes/unanswered.ts';
 import type { AgentExtension, RunningAgent, SimulatedHost } from '../agent/host.ts';
 import { stateDirectory } from '../control-plane/disk.ts';
 import { processClock } from '../machine/clock.ts';
@@ -181,7 +183,7 @@ export class Server {
   /** Does the job of `NodeTelemetry`. The paths and the requests come from the simulated network and proxy. */
   #report({ node }: RunningAgent, sampler: StatsSampler): void {
     const { host } = this;
-    const { peers, publish } = this.#options;
+    const { peers, programs, publish } = this.#options;
     const runId = String(host.machine.world.count);
     const statfs = (path: string): Parameters<typeof bindUsage>[1][number] => {
       const { totalBytes, usedBytes } = this.#mounts.get(path) ?? { totalBytes: 0, usedBytes: 0 };
@@ -190,15 +192,20 @@ export class Server {
     };
     host.machine.disk.put('/proc/stat', 'cpu 0');
     let sequence = 0;
+    const unanswered = new UnansweredRequests();
+    const seenAt = new WeakMap<object, number>();
     const send = (): void => {
       processClock.after(reportPeriodMs, send);
+      const own = programs.connections.filter(({ from }) => from.host === host);
+      programs.connections = programs.connections.filter(({ from }) => from.host !== host);
       const {
         paths = [],
-        requests = [],
+        flows = [],
+        requests: answered = [],
         stats: disk,
       } = this.ingress.report(
         peers.filter((peer) => peer !== host),
-        [],
+        own,
       );
       if (!host.isReachable) return;
       const { stats, containers } = sampler.sample();
@@ -207,6 +214,16 @@ export class Server {
         ...certificateStats(this.#credentials.certificate),
       };
       const endMs = processClock.now();
+      const waiting = this.ingress.proxy.hanging.map((one, at) => {
+        seenAt.set(one, seenAt.get(one) ?? endMs);
+        return {
+          id: String(at),
+          serviceId: one.backend,
+          taskId: one.taskId,
+          waitedMs: endMs - (seenAt.get(one) ?? endMs),
+        };
+      });
+      const requests = unanswered.count(answered as RequestStats[], waiting, endMs);
       const header = {
         runId,
         sequence: (sequence += 1),
@@ -215,7 +232,7 @@ export class Server {
         endMs,
       };
       const reports: Record<ReportKind, NodeReportInput> = {
-        flow: { paths },
+        flow: { paths, flows },
         stat: { stats: { ...disk, ...stats, ...others }, containers, requests },
       };
       for (const kind of ['flow', 'stat'] as const)

@@ -27,6 +27,8 @@ export class FakeHaproxy {
   /** Whether load balancers send it requests. */
   isAnnounced = false;
   services: IngressConfig['services'] = [];
+  /** The requests that have got no response. */
+  readonly hanging: Pick<Server, 'backend' | 'taskId'>[] = [];
   readonly #host: SimulatedHost;
   readonly #applications: Applications;
   readonly #slots = new Map<string, Slot>();
@@ -89,7 +91,10 @@ export class FakeHaproxy {
         continue;
       }
       const response = this.#applications.respond(target, request);
-      if (response === undefined) return void (counters.inFlight += 1);
+      if (response === undefined) {
+        this.hanging.push({ backend, taskId: counters.taskId });
+        return void (counters.inFlight += 1);
+      }
       counters.answered += 1;
       if (response.status >= 400) counters[response.status >= 500 ? 'answered5xx' : 'answered4xx'] += 1;
       const durationMs = waitedMs + response.durationMs;

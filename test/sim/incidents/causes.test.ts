@@ -1,0 +1,82 @@
+/** What the entries about a domain and its requests name as the cause. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
+import { site } from './compose.ts';
+import { Installation } from './installation.ts';
+import type { Program } from './programs.ts';
+
+/** Two tasks are updated at once, because the proxies would avoid a single one that fails. */
+const shop = (image: string): object => ({
+  services: {
+    web: { ...site(image), deploy: { replicas: 3, update_config: { parallelism: 2, order: 'start-first' } } },
+    db: { image: 'db' },
+  },
+});
+
+const answer = (status: number, durationMs = 20): { status: number; durationMs: number } => ({ status, durationMs });
+
+/** A program that uses the database for each request. */
+function client(respond: NonNullable<Program['respond']>): Program {
+  return {
+    respond(run) {
+      run.connect('shop_db');
+      return respond(run);
+    },
+  };
+}
+
+async function start(t: TestContext): Promise<Installation> {
+  const cluster = await Installation.start(t);
+  cluster.programs.set(
+    'v1',
+    client(() => answer(200)),
+  );
+  await cluster.deploy(shop('v1'));
+  cluster.visited.add('shop.test');
+  await cluster.wait(130_000);
+  return cluster;
+}
+
+function expectEntry(cluster: Installation, kind: string, pattern: RegExp): Promise<void> {
+  return cluster.eventually(async () => {
+    const entries = (await listEntries(cluster)).filter((one) => one.kind === kind);
+    assert.match(entries.map(({ title, cause, command }) => `${title}: ${cause}: ${command}`).join('\n'), pattern);
+  });
+}
+
+/** Makes the proxies' probes pass, as they do if only the visitors' pages need the database. */
+function breakPages(cluster: Installation, respond: NonNullable<Program['respond']>): void {
+  cluster.programs.set(
+    'v1',
+    client((run) => (cluster.isVisiting ? respond(run) : answer(200))),
+  );
+}
+
+test('a domain whose requests hang says so, and names what its tasks wait for', async (t) => {
+  const cluster = await start(t);
+  breakPages(cluster, () => undefined);
+  await expectEntry(
+    cluster,
+    'domain-failing',
+    /is down: \w+ requests end without a response; it may be waiting for shop_db\.1 on node\d: tsctl network trace/,
+  );
+});
+
+test('a domain whose requests get server errors says so, and suggests the log', async (t) => {
+  const cluster = await start(t);
+  breakPages(cluster, () => answer(500));
+  await expectEntry(cluster, 'domain-failing', /is down: \w+ requests end with a 5xx status: tsctl service logs/);
+});
+
+test('an update in doubt is the cause of its failing requests, and not a database that only the old tasks use', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', { respond: () => (cluster.isVisiting ? answer(500, 1500) : answer(200)) });
+  await cluster.deploy(shop('v2'), { flags: '--detach' });
+  const blame = /the running update is the likely cause: .*: tsctl stack rollback shop 1$/;
+  await expectEntry(cluster, 'requests-slow', blame);
+  await expectEntry(cluster, 'requests-failing', blame);
+  assert.doesNotMatch(JSON.stringify(await listEntries(cluster)), /waiting for shop_db/);
+  await followRemedy(cluster, 'requests-failing', 'stack rollback', { ends: true });
+  assert.doesNotMatch(await cluster.tsctl('service ls'), /\bv2\b/);
+});
