@@ -8,7 +8,7 @@ import type { View } from '../../store/index.ts';
 /** How the proxies of every version end their reason for failed requests, whose two kinds they do not tell apart. */
 const eitherWay = 'with a 5xx status or without a response';
 /** The requests of this last period tell how a route fails. */
-const recentMs = 30_000;
+export const recentMs = 30_000;
 
 export function areMostlyUnanswered({ errors, unanswered = 0 }: RequestCounts): boolean {
   return 2 * unanswered > errors;

@@ -6,13 +6,13 @@ import { site } from './compose.ts';
 import { Installation } from './installation.ts';
 import type { Program } from './programs.ts';
 
-/** Two tasks are updated at once, because the proxies would avoid a single one that fails. */
-const shop = (image: string): object => ({
-  services: {
-    web: { ...site(image), deploy: { replicas: 3, update_config: { parallelism: 2, order: 'start-first' } } },
-    db: { image: 'db' },
-  },
-});
+/** The delay keeps an update at its first batch, and the monitor period keeps it running until the first reports. */
+function shop(image: string, parallelism = 2): object {
+  const deploy = { replicas: 3, update_config: { parallelism, delay: '5m', monitor: '1m', order: 'start-first' } };
+  return { services: { web: { ...site(image), deploy }, db: { image: 'db' } } };
+}
+
+const blame = /the running update is the likely cause: .*: tsctl stack rollback shop 1$/;
 
 const answer = (status: number, durationMs = 20): { status: number; durationMs: number } => ({ status, durationMs });
 
@@ -73,10 +73,17 @@ test('an update in doubt is the cause of its failing requests, and not a databas
   const cluster = await start(t);
   cluster.programs.set('v2', { respond: () => (cluster.isVisiting ? answer(500, 1500) : answer(200)) });
   await cluster.deploy(shop('v2'), { flags: '--detach' });
-  const blame = /the running update is the likely cause: .*: tsctl stack rollback shop 1$/;
   await expectEntry(cluster, 'requests-slow', blame);
   await expectEntry(cluster, 'requests-failing', blame);
   assert.doesNotMatch(JSON.stringify(await listEntries(cluster)), /waiting for shop_db/);
   await followRemedy(cluster, 'requests-failing', 'stack rollback', { ends: true });
   assert.doesNotMatch(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('an update in doubt that has replaced all tasks is the cause of the domain being down', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', { respond: () => answer(cluster.isVisiting ? 500 : 200) });
+  await cluster.deploy(shop('v2', 3), { flags: '--detach' });
+  await expectEntry(cluster, 'domain-failing', new RegExp(`is down: .*${blame.source}`));
+  await followRemedy(cluster, 'domain-failing', 'stack rollback', { ends: true });
 });
