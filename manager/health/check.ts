@@ -1,6 +1,7 @@
 import { oneLine } from '../../proto/base/text/one-line.ts';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { RootCause } from '../../proto/gen/tallship/v1/RootCause.ts';
+import type { RequestEvidence } from '../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { RouteFaultKind } from '../../proto/gen/tallship/v1/RouteFaultKind.ts';
 import { commandOf, type Remedy } from '../../proto/model/health/remedy.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
@@ -71,6 +72,8 @@ export interface Description extends Text {
   readonly logSource?: string;
   /** The tasks that show the fault. If `logSource` is a service, the line is quoted from these tasks. */
   readonly suspectTaskIds?: readonly string[];
+  /** Set if the new tasks of a running update have most of the failed requests, and do worse than the old ones. */
+  readonly updateDoubt?: RequestEvidence;
   /** Whether the application is slow or does not answer, as it is while it waits for another service. */
   readonly isWaiting?: boolean;
   /** For an application that hangs, and so seldom logs anything: the command that replaces `service logs` if no dependency is the cause. */

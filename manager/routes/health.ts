@@ -39,6 +39,8 @@ export interface RouteFault {
   readonly nodeIds?: readonly string[];
   /** The tasks that have the fault. */
   readonly taskIds?: readonly string[];
+  /** Set if only failed requests show the fault, and no probe. `prefix` is the part of `error` that names the tasks. */
+  readonly ofRequests?: { readonly prefix: string };
   /** Whether a proxy cannot connect to the task. */
   readonly isUnreachable?: boolean;
   /** Whether some of the route's ready tasks do not have the fault. */
@@ -249,6 +251,12 @@ function judgeRequests(
   // Failed requests say nothing about the other tasks if those that got them are known to differ from their peers.
   const flawed = new Set(flaws.map(({ task }) => task.id));
   const isConfined = flawed.size < ready && reports.every(({ task }) => flawed.has(task.id));
+  const probed = reportsOf(view, service, route, statuses, 'flaws');
+  const isOfRequests = (report: Report): boolean =>
+    reports.includes(report) &&
+    !report.isUnreachable &&
+    (!confirmed.includes(report) ||
+      !probed.some(({ nodeId, task }) => nodeId === report.nodeId && task.id === report.task.id));
   const [worst] = reports;
   if (worst !== undefined && worst.failedRequests > 0 && failed >= failedRequestsMin && !isServed && !isConfined)
     return {
@@ -256,6 +264,7 @@ function judgeRequests(
       error: ofTasks(worst.reason, new Set(reports.map(({ task }) => task.id)).size, ready),
       kind: routeFaultKindOf(worst.kind, worst.reason),
       nodeIds: [...statuses.keys()],
+      ...(isOfRequests(worst) && { ofRequests: { prefix: '' } }),
     };
   // While clients are served, a task that hangs stands out more surely than one with many errors, which may be due to chance.
   const hung = flaws.filter(({ kind }) => kind === 'ROUTE_FAULT_STALLED');
@@ -293,6 +302,7 @@ function judgeRequests(
     taskIds,
     isUnreachable: first.isUnreachable,
     hasSoundTasks: failing < ready,
+    ...(isOfRequests(first) && { ofRequests: { prefix: which } }),
     ...(hungNodeId !== undefined && { hungNodeId }),
     links: unreached.map(({ nodeId, task }) => [nodeId, task.nodeId] as const),
   };

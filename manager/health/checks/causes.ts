@@ -15,7 +15,7 @@ import type { Traffic } from '../network/traffic.ts';
 import { taskStep, withStep } from '../remedies/ways.ts';
 import { namesText } from '../risks/risk.ts';
 import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
-import { doubtedTasks } from './failed-requests.ts';
+import { isNewTask } from './failed-requests.ts';
 import { isCrashing } from './services.ts';
 
 /** A service needs another one if it has used it since this long before its entry began. A new leader must watch the flows for as long. */
@@ -174,11 +174,10 @@ function withDependencies(
 
 /** Names a running update and its way back, if the fault shows only on its new tasks and the update is in doubt. */
 function withDoubtedUpdate(view: View, service: Service, description: Description): Description {
-  const { suspectTaskIds = [], wait } = description;
-  const { doubt } = service.update;
-  if (wait !== undefined || suspectTaskIds.length === 0) return description;
-  if (doubtedTasks(view, service, suspectTaskIds).length < suspectTaskIds.length) return description;
-  const detail = doubt === undefined ? 'the failures are on its new tasks' : describeEvidence(doubt);
+  const { suspectTaskIds = [], updateDoubt, wait } = description;
+  if (updateDoubt === undefined || wait !== undefined) return description;
+  if (!suspectTaskIds.every((id) => isNewTask(view, service, id))) return description;
+  const detail = describeEvidence(updateDoubt);
   const cause = endWithAdvice(description.cause, `the running update is the likely cause: ${detail}`);
   return withStep({ ...description, cause }, { kind: 'requests-failed', params: { detail } }, { view, service });
 }

@@ -35,7 +35,7 @@ import {
   type Verdict,
 } from '../check.ts';
 import type { Denials } from './denials.ts';
-import { failedTasksSince, recentMs, refineFault } from './failed-requests.ts';
+import { recentMs, refineFault, suspectsSince } from './failed-requests.ts';
 import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
@@ -205,13 +205,13 @@ export function domainFailing(
         const refined = refineFault(history, service, fault, nowMs);
         const { error, hangs } = refined ?? { error: fault.error, hangs: isStalled };
         // The proxies name no tasks for a route that is down by its requests.
-        const taskIds = fault.taskIds ?? failedTasksSince(view, history, service, nowMs - recentMs);
+        const suspects = suspectsSince(view, history, service, nowMs - recentMs);
         const { description, ...delays } = hangs
           ? hanging(error)
           : confirmed(error, logsRemedy(name), { logSource: id });
         const verdict = {
           ...delays,
-          description: { ...description, suspectTaskIds: taskIds },
+          description: { ...description, ...suspects, suspectTaskIds: fault.taskIds ?? suspects.suspectTaskIds },
           ...(refined && { expiresAtMs: nowMs + reportPeriodMs }),
         };
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.

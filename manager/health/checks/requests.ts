@@ -34,7 +34,7 @@ import {
   type Measure,
   type Symptom,
 } from '../request-incident.ts';
-import { areMostlyUnanswered, failedTasksSince } from './failed-requests.ts';
+import { areMostlyUnanswered, suspectsSince } from './failed-requests.ts';
 import { isCrashing, routesText } from './services.ts';
 
 interface Kind {
@@ -216,7 +216,7 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
             kind.symptom !== errors && state === 'UPDATING' && incident.startMs + reportPeriodMs < updatedAtMs;
           const described = {
             ...describe(service, kind, incident, counts, durationMs, isRecent),
-            suspectTaskIds: isOlder ? [] : failedTasksSince(view, history, service, nowMs - durationMs),
+            ...(!isOlder && suspectsSince(view, history, service, nowMs - durationMs)),
           };
           const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
           if (sequel === 'undecided') {
@@ -246,7 +246,7 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
             state: 'failing',
             description: {
               ...describe(service, kind, since, counts, aftermathWindowMs),
-              suspectTaskIds: failedTasksSince(view, history, service, nowMs - aftermathWindowMs),
+              ...suspectsSince(view, history, service, nowMs - aftermathWindowMs),
             },
             expiresAtMs,
           };
