@@ -202,7 +202,7 @@ export function domainFailing(
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
         if (!isStalled && fault.health === 'degraded' && erring.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
-        const refined = refineFault(history, service, fault, nowMs);
+        const refined = isStalled ? undefined : refineFault(history, service, fault, nowMs);
         const { error, hangs } = refined ?? { error: fault.error, hangs: isStalled };
         // The proxies name no tasks for a route that is down by its requests.
         const suspects = suspectsSince(view, history, service, nowMs - recentMs);
