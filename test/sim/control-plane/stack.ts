@@ -108,12 +108,11 @@ export class Stack {
   }
 
   async ended(number: number): Promise<DeploymentStatus> {
+    const id = `${this.status(number).stack}/${number}`;
     // Read the stored state, because `status` judges every service.
-    const state = (): unknown =>
-      (this.cluster.store.view().get('DEPLOYMENT', `s/${number}`) ?? assert.fail()).status.state;
+    const state = (): unknown => (this.cluster.store.view().get('DEPLOYMENT', id) ?? assert.fail()).status.state;
     await this.until(() => state() !== 'DEPLOYMENT_RUNNING');
-    const stored =
-      this.cluster.store.view().get('DEPLOYMENT', `${this.status(number).stack}/${number}`) ?? assert.fail();
+    const stored = this.cluster.store.view().get('DEPLOYMENT', id) ?? assert.fail();
     // Released programs must read the same from the fields that they know.
     assert.deepEqual(
       [legacyKind(stored), legacyPhase(stored.status), legacyOutcome(stored)],
