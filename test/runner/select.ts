@@ -28,6 +28,7 @@ const beyondGate = [
   /^agent\/network\/(bandwidth\/shaper|namespaces\/increments|paths\/path-monitor|diagnostics\/tcp-test)\./,
   /^(agent\/(runtime\/resources\/priority|image\/crash)|proto\/http\/distant-server|deploy\/prometheus\/alerts)\./,
   /^cli\/client\/ssh\/ssh-(sharing|timeouts)\./,
+  /\/absent-agent\./,
   /^(manager\/main|test\/api\/docker-api|cli\/client\/remote\/ssh-link)\./,
   /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
   /^manager\/bus\/server-versions\./,
@@ -45,7 +46,7 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(data-rollbacks|release-trial|recovery-advice|stack-ownership|stuck-deploy|agent-stops)\./,
   /^test\/sim\/control-plane\/(stack-variables|backup-rehearsals|anonymous-failover|jobs-and-maintenance)\./,
   /^test\/sim\/control-plane\/(replication-commands|frequent-copies|planned-moves|repairing-deploy|upgrade-choice)\./,
-  /^test\/sim\/control-plane\/(operations|one-outcome|prompt-return|volume-labels)\./,
+  /^test\/sim\/control-plane\/(operations|one-outcome|prompt-return|volume-labels|changed-mounts|added-replicas)\./,
   /^test\/sim\/control-plane\/(replace-floating-ips|stored-faults|waiting-faults|feeds)\./,
   /^test\/sim\/(control-plane\/(placement-groups|volume-preparation)|cluster\/replicated\/fast-failover)\./,
 ];
