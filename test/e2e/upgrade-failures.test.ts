@@ -1,4 +1,4 @@
-/** The way back from an upgrade that breaks a host, on hosts with systemd. `upgrade.test.ts` has the trial of a release that works. */
+/** The way back from an upgrade that breaks a host, on hosts with systemd. `upgrade-trial.test.ts` has the trial of a release that works. */
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { after, before, describe, it } from 'node:test';

@@ -8,7 +8,7 @@ export type Kind = 'pure' | 'unit' | 'integration' | 'static' | 'sim' | 'guest' 
 /** The first match counts. */
 const kindsByPath: readonly (readonly [RegExp, Kind])[] = [
   [
-    /^test\/(e2e\/reboots|e2e\/healing|e2e\/upgrade-failures|e2e\/ubuntu\/\w+|e2e\/import\/(projects|applications)|e2e\/guides\/data|apps\/wordpress)\.test\.ts$/,
+    /^test\/(e2e\/reboots|e2e\/healing|e2e\/upgrade-(failures|trial)|e2e\/ubuntu\/\w+|e2e\/import\/(projects|applications)|e2e\/guides\/data|apps\/wordpress)\.test\.ts$/,
     'long',
   ],
   [/^test\/(e2e|compat)\//, 'lab'],

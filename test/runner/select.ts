@@ -47,7 +47,7 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(stack-variables|backup-rehearsals|anonymous-failover|jobs-and-maintenance)\./,
   /^test\/sim\/control-plane\/(replication-commands|frequent-copies|planned-moves|repairing-deploy|upgrade-choice)\./,
   /^test\/sim\/control-plane\/(operations|one-outcome|prompt-return|volume-labels|changed-mounts|added-replicas)\./,
-  /^test\/sim\/control-plane\/(replace-floating-ips|stored-faults|waiting-faults|feeds)\./,
+  /^test\/sim\/control-plane\/(replace-floating-ips|stored-faults|waiting-faults|feeds|rejected-release|sick-hosts|port-ranges)\./,
   /^test\/sim\/(control-plane\/(placement-groups|volume-preparation)|cluster\/replicated\/fast-failover)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */

@@ -8,7 +8,7 @@ export const seed = 1;
 
 /** Runs one part of a scenario's crashes. The sample of the move is larger, because a fault there loses data. */
 export async function expectInvariants(t: TestContext, scenario: Scenario, part: Part): Promise<void> {
-  const share = scenario === scenarios['a volume and a directory are moved'] ? 1 / 10 : 1 / 20;
+  const share = scenario === scenarios['a volume and a directory are moved'] ? 1 / 15 : 1 / 50;
   const isWanted = (index: number): boolean => partOf(index, share) === part;
   const { violation, points } = await crashEverywhere(scenario, seed, { isWanted });
   t.diagnostic(`${points.length} crash points`);

@@ -9,3 +9,11 @@ for (const seed of [1, 4, 11, 23, 283_880]) {
     assert.ifError((await runDataSafety({ seed })).violation);
   });
 }
+
+test('random maintenance commands lose no acknowledged row', async () => {
+  const { violation, tally = assert.fail() } = await runDataSafety({ seed: 7 });
+  assert.ifError(violation);
+  // The tally counts a refused or unfinished command under another name.
+  for (const kind of ['stop-agent', 'replace-host'])
+    assert.ok(tally.count(kind) > 0, `the seed completes no ${kind}, so choose another:\n${tally.toString()}`);
+});
