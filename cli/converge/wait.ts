@@ -2,7 +2,7 @@
 import type { Clock } from '../../proto/base/clock.ts';
 import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
 import { describeNextSteps, stepForTask } from '../../proto/model/health/task-advice.ts';
-import { isGlobal, isUpToDate, isWanted, occupiesNode, type Service, type Task } from '../../proto/model/index.ts';
+import { isUpToDate, isWanted, occupiesNode, type Service, type Task } from '../../proto/model/index.ts';
 import {
   hasStoppedByFailure,
   judge,
@@ -17,6 +17,7 @@ import { monitoredUntil, unchangedSince } from '../../proto/model/services/monit
 import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { crashHold, type CrashHold } from '../../proto/model/services/release-crashes.ts';
 import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
+import { isScaledToZero, judgeStop, type StopProgress } from '../../proto/model/services/stop-rule.ts';
 import { hasFailed, isActive, isServing } from '../../proto/model/services/task-status.ts';
 import { isPaused, isRecovering } from '../../proto/model/services/update-state.ts';
 import {
@@ -87,7 +88,11 @@ export async function waitForServices(
   const lines = options.lines ?? ownLines;
   const serviceIds = services.map(({ id }) => id);
   const signal = AbortSignal.any([waiter.ended, io.signal]);
-  const kinds = ['SERVICE', 'TASK', ...(services.some(isScaledToZero) ? (['NODE'] as const) : [])] as const;
+  const kinds = [
+    'SERVICE',
+    'TASK',
+    ...(services.some(({ spec }) => isScaledToZero(spec)) ? (['NODE'] as const) : []),
+  ] as const;
   let present: Present = { SERVICE: new Map(), NODE: new Map() };
   let all: readonly Watched[] = [];
   for await (const live of watchLive(control, { kinds: [...kinds], serviceIds }, signal)) {
@@ -145,36 +150,28 @@ function judgeAll(
   return services.map((before) => {
     const [service, tasks] = [present.SERVICE.get(before.id), byService.get(before.id) ?? []];
     const goal = jobs?.includes(before.spec.name) ? 'completed' : until;
-    const isStop = service !== undefined && isScaledToZero(before) && isScaledToZero(service);
-    if (isStop) return { before, service, tasks, goal, progress: judgeStop(tasks, present) };
+    const isStop = service !== undefined && isScaledToZero(before.spec) && isScaledToZero(service.spec);
+    if (isStop) return { before, service, tasks, goal, progress: progressOfStop(stopOf(before, tasks, present)) };
     const progress =
       isRestart && service ? judgeRestart(service, before, tasks) : judgeIn(service, before, tasks, goal);
     return { before, service, tasks, goal, progress };
   });
 }
 
-function isScaledToZero({ spec }: Service): boolean {
-  return spec.replicas === 0 && !isGlobal(spec.mode);
+function stopOf({ spec }: Service, tasks: readonly Task[], { NODE: nodes }: Present): StopProgress {
+  return judgeStop(spec.name, tasks, (id) => nodes.get(id));
 }
 
 /** A service without replicas is done once its containers have exited, because the next command may read its data. */
-function judgeStop(tasks: readonly Task[], { NODE: nodes }: Present): Progress {
-  const isStopping = (task: Task): boolean =>
-    occupiesNode(task) && (nodes.get(task.nodeId)?.status.state ?? 'DOWN') !== 'DOWN';
-  const running = tasks.filter(isStopping).length;
-  if (running === 0 && !tasks.some(isActive)) return { state: 'done', running, wanted: 0, detail: '' };
-  return { state: 'working', running, wanted: 0, detail: 'stopping' };
+function progressOfStop({ stopping }: StopProgress): Progress {
+  if (stopping.length === 0) return { state: 'done', running: 0, wanted: 0, detail: '' };
+  return { state: 'working', running: stopping.filter(occupiesNode).length, wanted: 0, detail: 'stopping' };
 }
 
-/** As in `stack stop`, a task on a node that is down causes only a warning. */
-function warnOfLostTasks(io: Io, all: readonly Watched[], { NODE: nodes }: Present): void {
-  for (const { serviceName, nodeId } of all.flatMap(({ before, tasks }) =>
-    isScaledToZero(before) ? tasks.filter(occupiesNode) : [],
-  )) {
-    const node = nodes.get(nodeId);
-    if (node?.status.state !== 'DOWN') continue;
-    const where = `a task is on node ${node.description.hostname}, which is down`;
-    note(io, `warning: ${serviceName}: ${where}; it may run until the node returns`);
+function warnOfLostTasks(io: Io, all: readonly Watched[], present: Present): void {
+  for (const { before, tasks } of all) {
+    const warning = isScaledToZero(before.spec) ? stopOf(before, tasks, present).warning : '';
+    if (warning !== '') note(io, `warning: ${warning}`);
   }
 }
 

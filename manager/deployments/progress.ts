@@ -2,13 +2,12 @@ import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentSta
 import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import {
-  compareTaskStates,
-  isFinal,
   isGlobal,
   isJob,
   isUpToDate,
   optionsOf,
   type Deployment,
+  type Node,
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
@@ -21,6 +20,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
+import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-rule.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
@@ -136,7 +136,7 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
       const isPause = deployment.steps.some(({ dataChange }) => dataChange !== undefined);
       const isDone = running === undefined && hasReleasedPorts(view, id);
       const working = isPause ? 'stopping' : 'stopping before its successor starts';
-      return simple(condition, isDone, [working, 'stopped'], whereIs(view, running));
+      return simple(condition, isDone, [working, 'stopped'], whereIs(nodeOf(view, running)));
     }
     case 'UNTIL_REMOVED': {
       const service = view.get('SERVICE', id);
@@ -147,7 +147,7 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
         condition,
         service?.removing !== true,
         ['being removed', service === undefined ? 'removed' : 'kept'],
-        whereIs(view, running),
+        whereIs(nodeOf(view, running)),
       );
     }
     case 'UNTIL_NETWORK_REMOVED':
@@ -167,7 +167,7 @@ function assessRunning(view: View, { startVersion }: Deployment, condition: Wait
   const progress = judge(service, tasks, { ...service, version: hasNewFailure ? 0 : startVersion }, 'started');
   const isUp = progress.running > 0 || tasks.some((task) => isActive(task) && task.status.state === 'RUNNING');
   if (isUp || progress.state === 'done' || progress.wanted === 0) return done;
-  const detail = progress.detail || whereIs(view, all.find(isLost));
+  const detail = progress.detail || whereIs(nodeOf(view, all.find(isLost)));
   return {
     condition,
     state: hasNewFailure ? progress.state : 'working',
@@ -178,19 +178,10 @@ function assessRunning(view: View, { startVersion }: Deployment, condition: Wait
   };
 }
 
-/**
- * Assesses whether a service has stopped. A task on a node that is down causes only a warning, so that it does not keep the rest of the
- * stack running.
- */
 function assessStop(view: View, condition: WaitCondition): Assessment {
-  const left = view.tasksOfService(condition.id).filter((task) => !hasEnded(task));
-  const running = left.find(
-    ({ nodeId }) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') !== 'DOWN' || nodeId === '',
-  );
-  const where = whereIs(view, running ?? left[0]);
-  const result = simple(condition, running === undefined, ['stopping', 'stopped'], where);
-  const warning =
-    running === undefined && where !== '' ? `${condition.name}: ${where}; it may run until the node returns` : '';
+  const { id, name } = condition;
+  const { stopping, where, warning } = judgeStop(name, view.tasksOfService(id), (nodeId) => view.get('NODE', nodeId));
+  const result = simple(condition, stopping.length === 0, ['stopping', 'stopped'], where);
   return { ...result, shown: { ...result.shown, warning } };
 }
 
@@ -298,15 +289,8 @@ function hasReleasedPorts(view: View, serviceId: string): boolean {
   return service === undefined || service.removing || !holdsOldPort(service);
 }
 
-/** Whether a task has ended. That includes a task that was told to stop before it had a node, because it never starts. */
-function hasEnded({ status, nodeId, desiredState }: Task): boolean {
-  return isFinal(status.state) || (nodeId === '' && compareTaskStates(desiredState, 'RUNNING') > 0);
-}
-
-function whereIs(view: View, task: Task | undefined): string {
-  const node = view.get('NODE', task?.nodeId ?? '');
-  if (node === undefined) return '';
-  return `a task is on node ${node.description.hostname}${node.status.state === 'DOWN' ? ', which is down' : ''}`;
+function nodeOf(view: View, task: Task | undefined): Node | undefined {
+  return view.get('NODE', task?.nodeId ?? '');
 }
 
 /**

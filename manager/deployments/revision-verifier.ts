@@ -4,7 +4,7 @@ import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import { isJob, optionsOf, type Service } from '../../proto/model/index.ts';
 import { isActive } from '../../proto/model/services/task-status.ts';
 import { settleMs } from '../../proto/model/services/wait-rule.ts';
-import { isScaledToZero } from '../orchestrator/index.ts';
+import { isScaledToZero } from '../../proto/model/services/stop-rule.ts';
 import { awaitsVerdict, liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { lateRevisionOf } from './late.ts';

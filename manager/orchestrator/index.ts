@@ -1,6 +1,6 @@
 export { problemsOfSchedule } from './schedule.ts';
 export { startOrchestrator, type OrchestratorOptions } from './loop.ts';
-export { hasWorked, isScaledToZero, rollbackTarget } from './working-spec.ts';
+export { hasWorked, rollbackTarget } from './working-spec.ts';
 export { acceptRelease, replacesTasks, retainSettings, runsOldTask, withdrawsSettings } from './retention.ts';
 export { beginRecovery, mayRecover } from './recovery.ts';
 export { rollBack } from './apply.ts';

@@ -2,6 +2,7 @@ import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { crashesSinceRelease } from '../../proto/model/services/release-crashes.ts';
+import { isScaledToZero } from '../../proto/model/services/stop-rule.ts';
 import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
 import { isCanary } from './canary.ts';
@@ -22,10 +23,6 @@ export function rollbackTarget(view: View, service: Service, nowMs: number): Ser
   if (runsSameTasks && update.state !== 'UPDATING' && lacksAcceptance(view, service)) return previousSpec;
   if (runsSameTasks || wasRestored || neverRuns) return spec;
   return hasWorked(view, service, nowMs) ? spec : previousSpec;
-}
-
-export function isScaledToZero({ mode, replicas }: ServiceSpec): boolean {
-  return !isGlobal(mode) && replicas === 0;
 }
 
 /**

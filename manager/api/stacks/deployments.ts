@@ -31,7 +31,7 @@ import {
   versionConflictOf,
   statusOf,
 } from '../../deployments/index.ts';
-import { isScaledToZero } from '../../orchestrator/index.ts';
+import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import {

@@ -22,7 +22,8 @@ import {
   updateStack,
   type RecordOptions,
 } from '../../deployments/index.ts';
-import { crashPeriodMsMax, hasWorked, isScaledToZero } from '../../orchestrator/index.ts';
+import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
+import { crashPeriodMsMax, hasWorked } from '../../orchestrator/index.ts';
 import { awaitedJobsAmong, sinceVersion5, type Transaction, type View } from '../../store/index.ts';
 
 const revisionsMax = 10;

@@ -16,7 +16,7 @@ import {
   slotThatMounts,
   wasCarriedOver,
 } from '../../deployments/index.ts';
-import { isScaledToZero } from '../../orchestrator/index.ts';
+import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import type { View } from '../../store/index.ts';
 import { stackOf } from './objects.ts';
 
