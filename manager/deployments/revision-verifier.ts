@@ -1,8 +1,8 @@
 /** Records a revision as healthy once it works, if its deploy stopped waiting for it, or ended with a domain down or unchecked. */
 import type { Clock } from '../../proto/base/index.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import { isJob, optionsOf, type Service } from '../../proto/model/index.ts';
-import { isActive } from '../../proto/model/services/task-status.ts';
+import { optionsOf, type Service } from '../../proto/model/index.ts';
+import { judge } from '../../proto/model/services/convergence.ts';
 import { settleMs } from '../../proto/model/services/wait-rule.ts';
 import { isScaledToZero } from '../../proto/model/services/stop-rule.ts';
 import { awaitsVerdict, liveProxies, type Proxies } from '../routes/index.ts';
@@ -90,13 +90,16 @@ export class RevisionVerifier {
     if (!isLate(revision)) return areRoutesProven(view, revision, names, live);
     const stored = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
     const tasks = stored.flatMap(({ id }) => view.tasksOfService(id));
-    if (stored.some((one) => isUnfinishedJob(view, one, revision)) || awaitsVerdict(tasks, live)) return false;
+    if (!stored.every((one) => hasConverged(view, one, revision)) || awaitsVerdict(tasks, live)) return false;
     // As in a deploy, routes are not judged if no node runs a proxy.
     return live.length === 0 || areRoutesProven(view, revision, names, live);
   }
 }
 
-function isUnfinishedJob(view: View, { id, spec }: Service, { awaitedJobs }: Revision): boolean {
-  const mustComplete = isJob(spec.mode) || awaitedJobs.includes(spec.name);
-  return mustComplete && optionsOf(spec).schedule === undefined && view.tasksOfService(id).some(isActive);
+/** Asks the rule that the deploy was waiting for. */
+function hasConverged(view: View, service: Service, { awaitedJobs }: Revision): boolean {
+  const { id, spec } = service;
+  if (optionsOf(spec).schedule !== undefined) return true;
+  const goal = awaitedJobs.includes(spec.name) ? 'completed' : 'healthy';
+  return judge(service, view.tasksOfService(id), service, goal).state === 'done';
 }

@@ -81,6 +81,17 @@ describe('a release that outlasts the timeout', { concurrency: 4 }, () => {
     assert.match(await shop.run('stack wait shop', { code: notConverged }), /its remaining steps did not run/);
   });
 
+  it('is not verified while replicas that it has added wait for a node', async (t) => {
+    const shop = await start(t);
+    const limited = (replicas: number): object => ({
+      web: { image: 'v1', deploy: { replicas, placement: { max_replicas_per_node: 1 } } },
+    });
+    await shop.deploy(limited(1));
+    await shop.deploy(limited(9), '--timeout 2s', notConverged);
+    await shop.sim.clock.advance(120_000);
+    assert.deepEqual(history(shop), ['healthy', 'healthy', 'failed']);
+  });
+
   it('is not verified while its job is running', async (t) => {
     const shop = await start(t);
     const job = { image: 'v1', deploy: { mode: 'replicated-job' } };
