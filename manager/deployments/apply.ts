@@ -44,6 +44,7 @@ import {
   revisionAfterRollback,
   rollsStackBack,
   upgradedDatabases,
+  wantsStackRollback,
   warningsOfPlainRollback,
 } from './way-back.ts';
 import type { StackWriter } from './writer.ts';
@@ -451,7 +452,7 @@ export class DeploymentUpdate {
     const working = lastWorkingOf(this.#record('failed', error));
     if (phase === 'PHASE_ROLLING_BACK') return this.#end('failed');
     this.#warn(unreadableDatabases(view, status.stack).filter((one) => !status.warnings.includes(one)));
-    const rollsBack = options.rollbackOnFailure && !hasReplacedData;
+    const rollsBack = wantsStackRollback(this.#deployment);
     const upgraded = working === undefined || rollsBack || hasReplacedData ? [] : upgradedDatabases(view, working);
     this.#warn(upgraded.map(describeRollbackHazard));
     // The view lacks the rollbacks of this transaction, but a deploy directly after a revision has started from its specs.

@@ -111,9 +111,15 @@ export function lastWorkingOf(history: readonly Revision[]): Revision | undefine
   return history.find(({ summary }) => summary === working);
 }
 
+/** Whether a failure is to roll the stack back. That would discard the writes to data that the deploy has replaced. */
+export function wantsStackRollback({ options, hasReplacedData = false }: Deployment): boolean {
+  return options.rollbackOnFailure && !hasReplacedData;
+}
+
 /** Whether `--rollback-on-failure` takes the place of the services' own `failure_action`. It needs an earlier revision that worked. */
-export function rollsStackBack(view: View, { options, recorded, status }: Deployment): boolean {
+export function rollsStackBack(view: View, deployment: Deployment): boolean {
+  const { recorded, status } = deployment;
   const isOwn = ({ summary }: Revision): boolean => recorded === 'unverified' && summary.revision === status.revision;
   const earlier = view.lookup('REVISION', 'stack', status.stack).filter((one) => !isOwn(one));
-  return options.rollbackOnFailure && lastWorkingOf(earlier) !== undefined;
+  return wantsStackRollback(deployment) && lastWorkingOf(earlier) !== undefined;
 }

@@ -118,3 +118,31 @@ it('a database with several mounts has only that of its server replaced, or must
     /into a new volume shop_data; /,
   );
 });
+
+it('an app follows its failure_action if replaced data keeps the stack from being rolled back', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  const policy = { update_config: { failure_action: 'rollback', monitor: '1s' } };
+  const services = (image: string, database: string): object => ({
+    app: { image, deploy: policy },
+    slow: { image: `slow-${image}`, deploy: { replicas: 2, update_config: { delay: '40s' } } },
+    ...db(database),
+  });
+  await shop.deploy(services('v1', 'postgres:15'));
+  shop.write('shop_data', 'row');
+  await shop.sim.clock.advance(20_000);
+  const app = () => shop.sim.store.view().byName('SERVICE', 'shop_app') ?? assert.fail();
+  const { containers } = shop.host;
+  const crashAfterUpdate = (): void => {
+    const { spec, update } = app();
+    if (spec.task.container.image === 'v2' && update.state === 'UPDATE_COMPLETED')
+      for (const { id, status, config } of containers.list())
+        if (status === 'running' && shop.sim.store.view().get('TASK', config.taskId ?? '')?.serviceId === app().id)
+          containers.exit(id, 1);
+    if (update.state !== 'ROLLBACK_COMPLETED') cancel = shop.sim.clock.after(500, crashAfterUpdate);
+  };
+  let cancel = shop.sim.clock.after(500, crashAfterUpdate);
+  t.after(() => cancel());
+  const said = await shop.deploy(services('v2', 'postgres:17'), '--upgrade-data --rollback-on-failure', 1);
+  assert.match(said, /stack shop is not rolled back/);
+  assert.equal(app().spec.task.container.image, 'v1');
+});
