@@ -201,6 +201,19 @@ test('a standby can be promoted if the owner that was rolled back is also sick',
   assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
 });
 
+for (const lost of ['data', 'wal'])
+  test(`a standby can be promoted if its sick owner has lost the volume ${lost} of a group`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: often, volumes: ['data', 'wal'] });
+    const { disk, faults, containers } = cluster.agent(1);
+    faults.break('runtime', 'crun is missing');
+    for (const { id } of containers.list()) containers.exit(id, 1);
+    await cluster.wait(30);
+    disk.states.delete(lost);
+    await cluster.wait(120);
+    await runOn(cluster.sim, 'volume promote --force data');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a']]);
+  });
+
 test('an owner that was rolled back overwrites no copy, which can be promoted or is kept by adopt', async (t) => {
   for (const choice of ['promote', 'adopt']) {
     const cluster = await ReplicatedCluster.create(t, { labels: often });
