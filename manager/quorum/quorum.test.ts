@@ -105,7 +105,7 @@ for (const third of [undefined, 'busy', 'old'] as const) {
 async function createStore(clock = new VirtualClock()): Promise<Store> {
   const store = createMemoryStore({ now: () => clock.now() });
   await store.update((tx) => {
-    tx.create('CLUSTER', { id: 'c', formatVersion: 5 });
+    tx.create('CLUSTER', { id: 'c', formatVersion: 6 });
     for (const id of [...ids, 'h4'])
       tx.create('NODE', {
         id,
@@ -262,3 +262,20 @@ for (const [name, [own, peers, told]] of Object.entries(outages)) {
     if (told) assert.match(`${queue[0]?.title}: ${queue[0]?.cause}`, told);
   });
 }
+
+test('an outage ends with its announcement while a leader of 0.4.0 could take over', async () => {
+  const clock = new VirtualClock();
+  const store = await createStore(clock);
+  await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 5 }));
+  await clock.advance(600_000);
+  const monitor = { period: () => restarted(90_000), periodsOfPeers: async () => [] };
+  const detector = { recoverySince: () => 'recovering' as const };
+  const report = startOutageReport({ store, clock, log, ownNodeId: 'h1', monitor, detector });
+  await clock.advance(1000);
+  await report.stop();
+  const queue = store.view().get('NOTIFY_TARGET', 'chat')?.queue ?? [];
+  assert.deepEqual(
+    queue.map(({ event }) => event),
+    ['started', 'ended'],
+  );
+});

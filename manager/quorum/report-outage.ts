@@ -11,7 +11,7 @@ import {
   type Detector,
   type Finding,
 } from '../health/index.ts';
-import type { Store, View } from '../store/index.ts';
+import { clusterVersion, type Store, type View } from '../store/index.ts';
 import { hostnames } from './describe-loss.ts';
 import type { PeriodOfManager, QuorumMonitor } from './quorum-monitor.ts';
 
@@ -102,7 +102,9 @@ function findOutage(
   const title = `the managers had no quorum for ${durationText(durationMs)}`;
   const wait = 'the managers have a leader again, and start what has stopped';
   const description = { object: 'cluster', title, cause, wait, remedy: suggest('status'), isCritical: true };
-  const verdict = { state: 'failing', description, occurrence: { id: String(atMs), atMs, end: undefined } } as const;
+  // A leader of 0.4.0 would never end the entry.
+  const end = clusterVersion(view) < 6 ? cause : undefined;
+  const verdict = { state: 'failing', description, occurrence: { id: String(atMs), atMs, end } } as const;
   return { ...entry, verdict, sinceMs: atMs };
 }
 
