@@ -9,6 +9,8 @@ import { replicationProtocol } from '../proto/model/data/replication-steps.ts';
 import { restoreProtocol } from '../proto/model/backups/restore.ts';
 import type { Steps } from '../proto/model/data/steps.ts';
 import { moveProtocol, type MoveReply, type MoveStep } from '../proto/model/data/volume-move.ts';
+import { resendSubject } from '../proto/model/health/telemetry.ts';
+import { encode } from '../proto/rpc/index.ts';
 import { submitDeployment } from './api/stacks/deployments.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import {
@@ -124,7 +126,11 @@ export function startLeading({
   const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
   const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
   const restoring = { ...common('restores'), steps: relay.steps(restoreProtocol), writer: stackWriter(raft) };
-  const requests = new RequestHistory(clock, stats, store, pastStats);
+  const statsSource = stats && {
+    subscribe: stats.subscribe.bind(stats),
+    flush: (nodeId: string): void => publish(resendSubject(nodeId), encode('ResendRequest', { flush: true })),
+  };
+  const requests = new RequestHistory(clock, statsSource, store, pastStats);
   const notifier = startNotifier({
     ...common('notifications'),
     reports,

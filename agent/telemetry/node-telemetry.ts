@@ -6,6 +6,7 @@ import type { NodeStats } from '../../proto/gen/tallship/v1/NodeStats.ts';
 import type { PathHealth } from '../../proto/model/network/path-health.ts';
 import type { RequestStats } from '../../proto/model/routes/request-stats.ts';
 import {
+  flushedPeriodMsMin,
   reportPeriodMs,
   reportSubject,
   resendSubject,
@@ -66,6 +67,8 @@ export class NodeTelemetry {
   readonly #sampler: StatsSampler;
   readonly #auditor: HostAuditor;
   readonly #stopping = new AbortController();
+  /** Aborted when the leader asks for the present interval's report. */
+  #flush = new AbortController();
   #running: Promise<Publishers> | undefined;
 
   constructor(nodeId: string, bus: Bus, options: TelemetryOptions) {
@@ -117,21 +120,36 @@ export class NodeTelemetry {
     const warn = (error: unknown): void => this.#options.log.warn({ err: error }, 'failed to publish telemetry');
     const publishers = { flow: await this.#openPublisher('flow'), stat: await this.#openPublisher('stat') };
     this.#bus.subscribe(resendSubject(this.#nodeId), (data) => {
-      Promise.try(() => Object.values(publishers).forEach((one) => one.resend(decode('ResendRequest', data)))).catch(
-        warn,
-      );
+      Promise.try(() => {
+        const request = decode('ResendRequest', data);
+        if (request.flush === true) this.#flush.abort();
+        else for (const publisher of Object.values(publishers)) publisher.resend(request);
+      }).catch(warn);
     });
     if (this.#collector === undefined) await removeFlowTables(model);
     else for (const containerId of Array.from(model.sandboxes.keys())) await this.#collector.sync(containerId);
     this.#sampler.sample();
     for (let startMs = clock.now(); !signal.aborted;) {
       const steps = Math.min(stepsMax, 1 + Math.floor(model.nodes.length / nodesPerStep));
-      await sleep(clock, steps * reportPeriodMs, signal).catch(() => undefined);
+      await this.#endOfInterval(steps);
       const endMs = clock.now();
       await this.#report(publishers, Math.min(startMs, endMs), endMs).catch(warn);
       startMs = endMs;
     }
     return publishers;
+  }
+
+  async #endOfInterval(steps: number): Promise<void> {
+    const [{ clock }, { signal }] = [this.#options, this.#stopping];
+    const flushing = this.#flush;
+    const flush = (): void => flushing.abort();
+    signal.addEventListener('abort', flush);
+    await Promise.allSettled([
+      sleep(clock, steps * flushedPeriodMsMin, signal),
+      sleep(clock, steps * reportPeriodMs, flushing.signal),
+    ]);
+    signal.removeEventListener('abort', flush);
+    this.#flush = new AbortController();
   }
 
   async #report({ flow, stat }: Publishers, startMs: number, endMs: number): Promise<void> {

@@ -87,12 +87,13 @@ export function startOrchestrator({
       },
     },
   });
-  const unsubscribe = proxies?.changes?.subscribe(() => {
+  const onReport = (): void => {
     if (services.observeProxies(clock.now())) following.wake();
-  });
+  };
+  const subscriptions = [proxies?.changes, requests.changes].flatMap((input) => input?.subscribe(onReport) ?? []);
   return {
     stop() {
-      unsubscribe?.();
+      for (const unsubscribe of subscriptions) unsubscribe();
       return following.stop();
     },
   };

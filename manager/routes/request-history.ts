@@ -13,6 +13,12 @@ import type { Store } from '../store/index.ts';
 /** Reads the statistics reports that this manager has stored since a time. */
 export type PastReports = (sinceMs: number) => AsyncIterable<NodeReport>;
 
+export interface StatsSource {
+  subscribe(onReport: (report: NodeReport) => void): () => void;
+  /** Asks a node to send its next report early. */
+  flush?(nodeId: string): void;
+}
+
 /** One proxy's report about a service. */
 export interface Report extends Pick<RequestStats, 'latencies' | 'tasks'> {
   readonly atMs: number;
@@ -45,7 +51,7 @@ export const detailMs = 30 * 60_000;
 const coarseMs = 10 * 60_000;
 /** The reports of this last period are kept as they came, with the counts of each task. */
 const reportsMs = 5 * 60_000;
-/** A node's open requests are dropped if it has sent no report for this long. */
+/** If a node has sent no report for this long, its open requests are dropped and its next report is not awaited. */
 const staleMs = 3 * reportPeriodMs;
 
 /**
@@ -54,7 +60,7 @@ const staleMs = 3 * reportPeriodMs;
  */
 export class RequestHistory {
   readonly startedAtMs: number;
-  /** Announces each report that has requests. */
+  /** Announces each report that has requests or is awaited. */
   readonly changes = new Notifier();
   /** Whether the stored reports are still being read. */
   isLoading = false;
@@ -63,18 +69,19 @@ export class RequestHistory {
   readonly #services = new Map<string, ServiceHistory>();
   /** The open requests in each node's last report, if it had any. */
   readonly #open = new Map<string, { readonly atMs: number; readonly byService: ReadonlyMap<string, number> }>();
+  /** When each node's last report arrived. */
+  readonly #reportedAtMs = new Map<string, number>();
+  /** The nodes that have been asked for a report since their last one. */
+  readonly #flushing = new Set<string>();
+  readonly #stats: StatsSource | undefined;
   readonly #unsubscribe: (() => void) | undefined;
   #pastReports: PastReports | undefined;
   #compactedAtMs = 0;
 
   /** Follows the nodes' statistics in `stats` until `stop` is called. Forgets the services that are removed from `store`. */
-  constructor(
-    clock: Clock,
-    stats?: { subscribe(onReport: (report: NodeReport) => void): () => void },
-    store?: Pick<Store, 'view'>,
-    pastReports?: PastReports,
-  ) {
+  constructor(clock: Clock, stats?: StatsSource, store?: Pick<Store, 'view'>, pastReports?: PastReports) {
     this.#clock = clock;
+    this.#stats = stats;
     this.#store = store;
     this.#pastReports = pastReports;
     this.startedAtMs = clock.now();
@@ -87,6 +94,8 @@ export class RequestHistory {
 
   observe({ requests, nodeId = '' }: Pick<NodeReport, 'requests'> & Partial<Pick<NodeReport, 'nodeId'>>): void {
     const atMs = this.#clock.now();
+    const isAwaited = this.#flushing.delete(nodeId);
+    this.#reportedAtMs.set(nodeId, atMs);
     const own = new Map(requests.flatMap(({ serviceId, open }) => (open ? [[serviceId, open] as const] : [])));
     if (own.size > 0) this.#open.set(nodeId, { atMs, byService: own });
     else this.#open.delete(nodeId);
@@ -104,7 +113,7 @@ export class RequestHistory {
       while (Math.abs(atMs - (history.reports[0]?.atMs ?? atMs)) > reportsMs) history.reports.shift();
     }
     if (Math.abs(atMs - this.#compactedAtMs) >= coarseMs) this.#compact(atMs);
-    if (requests.length > 0) this.changes.notify();
+    if (requests.length > 0 || isAwaited) this.changes.notify();
   }
 
   /** Starts to read the stored reports, unless that has been done. A cluster without domains never needs them. */
@@ -124,6 +133,22 @@ export class RequestHistory {
     return this.#services.get(serviceId)?.reports.filter(({ atMs }) => atMs >= sinceMs) ?? [];
   }
 
+  /** The time up to which all of these nodes have reported their requests. A node that has gone silent holds nothing up. */
+  reportedUntilMs(nodeIds: readonly string[]): number {
+    const nowMs = this.#clock.now();
+    const times = nodeIds.map((id) => this.#lastReportMs(id)).filter((atMs) => Math.abs(nowMs - atMs) <= staleMs);
+    return Math.min(nowMs, ...times);
+  }
+
+  /** Asks for an early report from each of these nodes that has not reported up to a time. */
+  flush(nodeIds: readonly string[], untilMs: number): void {
+    for (const id of nodeIds) {
+      if (this.#lastReportMs(id) >= untilMs || this.#flushing.has(id)) continue;
+      this.#flushing.add(id);
+      this.#stats?.flush?.(id);
+    }
+  }
+
   /** The number of requests that a service has open; see `RequestStats.open`. */
   openRequests(serviceId: string): number {
     const nowMs = this.#clock.now();
@@ -138,6 +163,10 @@ export class RequestHistory {
 
   forget(serviceId: string): void {
     this.#services.delete(serviceId);
+  }
+
+  #lastReportMs(nodeId: string): number {
+    return this.#reportedAtMs.get(nodeId) ?? this.startedAtMs;
   }
 
   async #load(pastReports: PastReports): Promise<void> {
@@ -196,6 +225,7 @@ export class RequestHistory {
 
   #compact(nowMs: number): void {
     this.#compactedAtMs = nowMs;
+    for (const [id, atMs] of this.#reportedAtMs) if (nowMs - atMs > reportsMs) this.#reportedAtMs.delete(id);
     for (const [id, history] of this.#services) {
       const buckets = [...history.buckets.values()];
       history.buckets = new Map();

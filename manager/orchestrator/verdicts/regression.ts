@@ -111,7 +111,8 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
   const { watchMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
   const tasks = slots.flatMap((slot) => slot.tasks);
-  const watched = { service, update, tasks, isDirty, startEndOf, watchMs, isDeploying, nowMs };
+  const proxyIds = proxies().map(({ nodeId }) => nodeId);
+  const watched = { service, update, tasks, isDirty, startEndOf, proxyIds, watchMs, isDeploying, nowMs };
   const judged =
     service.baseline === undefined || requests === undefined || watchMs === 0
       ? undefined
@@ -149,7 +150,10 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
     if (found !== undefined) plan.wakeAt(nowMs + pollMs);
     return found;
   };
-  if (watch.state === 'waiting') plan.wakeAt(watch.untilMs);
+  if (watch.state === 'waiting' && plan.isDue(watch.untilMs, nowMs)) {
+    requests?.flush(proxyIds, watch.untilMs);
+    plan.wakeAt(nowMs + pollMs);
+  }
   if (watch.state !== 'accepted') return checkNew;
   return Object.assign(checkNew, { warning: watch.warnings.join('; ') || undefined, doubt: watch.doubt });
 }

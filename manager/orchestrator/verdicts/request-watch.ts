@@ -4,7 +4,7 @@
  * 1. Each measure (server errors, 4xx responses, unanswered requests) compares the new release with the previous one. If one fails, and the
  *    requests after the tasks' start confirm that, so does the update.
  * 2. Until all have passed, the update waits: for the cluster's watch, longer in a doubt, and not at all if too few visitors come.
- * 3. When the time is up, the release is accepted.
+ * 3. When the time is up, and every proxy has reported the requests of that time, the release is accepted.
  *
  * A release that has failed before is the exception. It waits even without visitors, and fails again unless it has clearly done better.
  */
@@ -31,6 +31,8 @@ import { adviseOnLogs, warningsOf } from './warnings.ts';
 export interface WatchContext extends Releases {
   readonly service: Service;
   readonly requests: RequestHistory;
+  /** The nodes that run a proxy. */
+  readonly proxyIds: readonly string[];
   /** See `releaseWatchMsOf`. */
   readonly watchMs: number;
   readonly isDeploying: boolean | undefined;
@@ -45,6 +47,7 @@ export type Watch = { readonly evidence?: RequestEvidence | undefined } & (
   | { readonly state: 'failed'; readonly cause: string; readonly isRepeated?: true }
   | {
       readonly state: 'waiting';
+      /** The end of the watched time. If it has passed, only the reports about that time are awaited. */
       readonly untilMs: number;
       readonly reason?: string | undefined;
       readonly doubt?: RequestEvidence | undefined;
@@ -89,8 +92,12 @@ export function watchRequests(context: WatchContext): Watch {
   const untilMs = Math.max(sinceMs, trialEndMs(context)) + (doubt === undefined ? watchMs : doubtMsMax);
   const isUndecided = doubt !== undefined || (unpassed.length > 0 && update.canary?.state !== 'CANARY_RUNNING');
   const perMs = Math.max(standard.visitsPerMs, usualVisitsPerMs(baseline), unservedVisitsPerMs(context));
-  const expectsVerdict = isUndecided && perMs * (untilMs - nowMs) >= 1 && couldFail(perMs, standard);
-  if (expectsVerdict || (repeated !== undefined && nowMs < untilMs)) {
+  // The part of the watched time whose requests are still unknown. It runs out with the reports, and not with the clock.
+  const unseenMs = untilMs - Math.max(sinceMs, requests.reportedUntilMs(context.proxyIds));
+  const expectsRequests = perMs * unseenMs >= 1 && couldFail(perMs, standard);
+  // Even a service without known visitors waits for the reports once the time is up, because they take only a moment.
+  const expectsVerdict = isUndecided && (expectsRequests || nowMs >= untilMs);
+  if (unseenMs > 0 && (expectsVerdict || repeated !== undefined)) {
     const reason = doubt
       ? `watching the requests, because more of them ${doubt.measure.symptom}`
       : repeated && 'waiting for requests, because those of an earlier try rejected this release';

@@ -11,6 +11,8 @@ export type { TopologySnapshot } from '../../gen/tallship/v1/TopologySnapshot.ts
 export type { DnsFailure, Flow, FlowPeer };
 
 export const reportPeriodMs = 5000;
+/** The shortest interval that a report covers when the leader asks for it early. The CPU usage of a shorter one would be mostly noise. */
+export const flushedPeriodMsMin = 1000;
 export const historyMs = 24 * 3600_000;
 /** An agent answers a resend request with at most this many reports. */
 export const reportsPerResend = 24;

@@ -2,7 +2,7 @@
 import type { ClusterSpec } from '../../gen/tallship/v1/ClusterSpec.ts';
 import type { Service } from '../objects.ts';
 
-/** The setting of a new cluster. It brings one report from each proxy, and overlaps the default monitor period. */
+/** The setting of a new cluster. It overlaps the default monitor period. */
 export const releaseWatchMsDefault = 5000;
 /** The setting of a cluster from an earlier release, and the least for a deploy with `--rollback-on-failure` and for a retry. */
 export const thoroughWatchMs = 60_000;

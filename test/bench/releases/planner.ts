@@ -4,7 +4,7 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../../proto/base/index.ts';
 import type { ServiceSnapshot, planService } from '../../../manager/orchestrator/plan.ts';
-import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
+import type { StatsSource } from '../../../manager/routes/request-history.ts';
 import type { UnansweredRequests } from '../../../proto/model/routes/unanswered.ts';
 
 export const project = join(import.meta.dirname, '../../..');
@@ -13,7 +13,7 @@ export interface Planner {
   readonly planService: typeof planService;
   readonly History: new (
     clock: Clock,
-    stats: { subscribe(onReport: (report: NodeReport) => void): () => void },
+    stats: StatsSource,
     store: { view(): { get(kind: string, id: string): unknown } },
   ) => ServiceSnapshot['requests'];
   /** The agent's part. Release 0.4.0 has none. */

@@ -68,9 +68,10 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   let nowMs = ageMs === 0 ? deployMs : deployMs - phaseMs - ageMs;
   const site = new Site(serviceOf(replicas, one.hasCanary === true), nowMs);
   const listeners: ((report: NodeReport) => void)[] = [];
+  let isFlushing = false;
   const requests = new planner.History(
     { ...systemClock, now: () => nowMs },
-    { subscribe: (listener) => (listeners.push(listener), () => undefined) },
+    { subscribe: (listener) => (listeners.push(listener), () => undefined), flush: () => void (isFlushing = true) },
     { view: () => ({ get: (kind, id) => (kind === 'TASK' ? site.tasks.get(id) : site.service) }) },
   );
   const agent = planner.UnansweredRequests && new planner.UnansweredRequests();
@@ -78,8 +79,10 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   const advance = (ms: number): void => {
     traffic.run(site.servers(one), nowMs, nowMs + ms);
     nowMs += ms;
-    if (nowMs - reportedAtMs < reportPeriodMs) return;
-    reportedAtMs = nowMs;
+    if (nowMs - reportedAtMs >= reportPeriodMs) sendReport();
+  };
+  const sendReport = (): void => {
+    [reportedAtMs, isFlushing] = [nowMs, false];
     const { stats, waiting } = traffic.take(nowMs);
     const counted = agent?.count([stats], waiting, nowMs) ?? [stats];
     for (const listener of listeners) listener({ ...report, requests: counted });
@@ -107,7 +110,8 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
       const { state, message, warning } = site.service.update;
       if (state !== 'UPDATING')
         return { hasFailed: state !== 'UPDATE_COMPLETED', tookMs: nowMs - deployMs, text: warning ?? message };
-      isDue = actions.length > 0;
+      isDue = actions.length > 0 || isFlushing;
+      if (isFlushing) sendReport();
     }
   }
   throw new Error(`${one.name}: the update with the seed ${seed} has not ended`);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import * as orchestrator from '../../../manager/orchestrator/plan.ts';
 import { RequestHistory } from '../../../manager/routes/index.ts';
 import { UnansweredRequests } from '../../../proto/model/routes/unanswered.ts';
+import { releaseWatchMsDefault } from '../../../proto/model/services/release-watch.ts';
 import { badCases, goodCases, type Case } from '../../bench/releases/cases.ts';
 import type { Planner } from '../../bench/releases/planner.ts';
 import { runTrial, type Result } from '../../bench/releases/trial.ts';
@@ -25,6 +26,12 @@ for (const one of badCases)
       assert.equal(hasFailed, !isWarnedOf, text);
     }
   });
+
+test('the brief watch sees the requests of its whole time, whenever the periodic report is due', () => {
+  const one = { name: '', next: { errors: 0.25 }, ...visited };
+  const settings = { watch: { watchMs: releaseWatchMsDefault } };
+  for (let seed = 0; seed < 20; seed++) assert.ok(runTrial(planner, one, seed, settings).hasFailed, `seed ${seed}`);
+});
 
 test('a release that is only slower passes with a warning', () => {
   for (const { hasFailed, text } of run({ name: '', next: { long: { share: 0.5, takesMs: 3000 } }, ...visited }))

@@ -9,7 +9,8 @@ import type { TestContext } from 'node:test';
 import { serveTunnel } from '../../../cli/testing/serve-tunnel.ts';
 import { certificateLifetimeMs } from '../../../manager/ca/authority.ts';
 import { sleep } from '../../../proto/base/index.ts';
-import type { Implementation, Implementations } from '../../../proto/rpc/index.ts';
+import { resendSubject } from '../../../proto/model/health/telemetry.ts';
+import { decode, type Implementation, type Implementations } from '../../../proto/rpc/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../../proto/rpc/tls/certificates.ts';
 import type { OnCall, Typed } from '../../remedies/follow-remedy.ts';
 import { SimulatedHost } from '../agent/host.ts';
@@ -224,7 +225,13 @@ export class Installation implements OnCall {
 
   async #startManager(init: ManagerOptions['init']): Promise<void> {
     const process = this.#machine.start('manager');
-    const manager = await this.#world.runUntil(process.run(() => startManager({ init, programs: this.#programs })));
+    const publish: ManagerOptions['publish'] = (subject, data) => {
+      const server = this.#servers.find(({ host }) => subject === resendSubject(host.nodeId));
+      if (server !== undefined && !this.offBus.has(server.host.nodeId) && decode('ResendRequest', data).flush)
+        process.after(1, () => server.flush());
+    };
+    const options = { init, programs: this.#programs, publish };
+    const manager = await this.#world.runUntil(process.run(() => startManager(options)));
     const Tunnel: Implementation<'Control'>['Tunnel'] = (stream) => {
       const up = this.#servers.filter(({ host }) => host.hasAgent && host.isReachable);
       return serveTunnel(stream, Object.fromEntries(up.map((server) => [server.host.nodeId, server])));

@@ -25,6 +25,8 @@ export interface ManagerOptions {
   /** Set for the first start, which founds the cluster. `node1` is the manager's own node. */
   readonly init?: { readonly root: KeyAndCertificate; readonly workerIds: readonly string[] } | undefined;
   readonly programs: Programs;
+  /** Receives what the manager publishes on the bus. */
+  readonly publish: Bus['publish'];
 }
 
 export interface SimulatedManager {
@@ -36,7 +38,7 @@ export interface SimulatedManager {
 }
 
 /** Call it in the manager's process. */
-export async function startManager({ init, programs }: ManagerOptions): Promise<SimulatedManager> {
+export async function startManager({ init, programs, publish }: ManagerOptions): Promise<SimulatedManager> {
   const credentials = () => ({ key: '', certificate: '', root: '' });
   const onFailure = assert.ifError;
   const { store, raft, lease, metrics } = await openState({
@@ -45,7 +47,7 @@ export async function startManager({ init, programs }: ManagerOptions): Promise<
     credentials,
     onFailure,
   });
-  const { bus, ...reports } = openBus(store, programs);
+  const { bus, ...reports } = openBus(store, programs, publish);
   const log = createLog({ component: 'manager' });
   const leader = new LeaderClient(raft, credentials);
   const audit = new AuditLog({ store, raft, leader, clock: processClock, log });
@@ -111,7 +113,11 @@ function configOf(init: ManagerOptions['init']): ManagerConfig {
 }
 
 /** The bus keeps the nodes' reports in memory only, and reads the logs from the programs. */
-function openBus(store: Store, programs: Programs): { bus: Bus } & Record<ReportKind, ReportLog> {
+function openBus(
+  store: Store,
+  programs: Programs,
+  publish: Bus['publish'],
+): { bus: Bus } & Record<ReportKind, ReportLog> {
   const archive: Pick<Archive, 'last' | 'write' | 'read'> = {
     last: async () => undefined,
     write: () => true,
@@ -131,6 +137,6 @@ function openBus(store: Store, programs: Programs): { bus: Bus } & Record<Report
   const readLogs: Bus['readLogs'] = async function* ({ serviceIds, taskIds, tail }) {
     yield* programs.logsOf(taskIds.length > 0 ? taskIds : serviceIds, tail);
   };
-  const bus = { publish: () => undefined, addresses: () => [], readLogs, telemetry: { flow, stat, reports, stats } };
+  const bus = { publish, addresses: () => [], readLogs, telemetry: { flow, stat, reports, stats } };
   return { bus: bus as unknown as Bus, flow, stat };
 }

@@ -1,6 +1,7 @@
 /** How long a new cluster watches the requests to a release, and what its status says afterwards. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
 import { site } from './compose.ts';
 import { Installation } from './installation.ts';
@@ -46,6 +47,21 @@ test('a doubt extends the brief watch until the release fails', async (t) => {
   await cluster.deploy(shop('v2', 3), { code: 1 });
   assert.match(await cluster.tsctl('status', { code: 1 }), /failed on the new version/);
 });
+
+// With these delays, the proxies' periodic reports come just after the new tasks have started, and then not again within the watch.
+for (const [percent, delayMs] of [
+  [100, 4000],
+  [25, 3000],
+] as const)
+  test(`the brief watch catches ${percent}% errors that no periodic report has yet`, async (t) => {
+    const cluster = await start(t, 2);
+    let count = 0;
+    const fails = (): boolean => cluster.isVisiting && (count += 1) % (100 / percent) === 0;
+    cluster.programs.set('v2', { respond: () => ({ status: fails() ? 500 : 200, durationMs: 5 }) });
+    await cluster.wait(reportPeriodMs - (cluster.clock.now() % reportPeriodMs) + delayMs);
+    const deploy = { replicas: 2, update_config: { parallelism: 0 } };
+    await cluster.deploy({ services: { web: { ...site('v2'), deploy } } }, { code: 1 });
+  });
 
 test('--rollback-on-failure watches for longer', async (t) => {
   const cluster = await start(t);

@@ -17,7 +17,7 @@ import { StatsSampler } from '../../../agent/telemetry/stats-sampler.ts';
 import { bindUsage } from '../../../agent/worker/disk/bind-usage.ts';
 import { createLog, Reconciler, SerialQueue } from '../../../proto/base/index.ts';
 import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
-import { reportPeriodMs, type ReportKind } from '../../../proto/model/health/telemetry.ts';
+import { flushedPeriodMsMin, reportPeriodMs, type ReportKind } from '../../../proto/model/health/telemetry.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { encode, type Credentials } from '../../../proto/rpc/index.ts';
 import type { Typed } from '../../remedies/follow-remedy.ts';
@@ -51,6 +51,7 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #mounts = new Map<string, { readonly totalBytes: number; readonly usedBytes: number }>();
   #credentials: Credentials;
+  #flush: (() => void) | undefined;
   #engine: ReturnType<typeof makeServer> | undefined;
 
   constructor(host: SimulatedHost, options: ServerOptions) {
@@ -76,6 +77,11 @@ export class Server {
     const runtime = this.#measured(agent);
     this.#serveEngine(agent, runtime);
     this.#report(agent, new StatsSampler(runtime));
+  }
+
+  /** Delivers the leader's request for an early report. */
+  flush(): void {
+    if (this.host.hasAgent && this.host.isReachable) this.host.inAgent(() => this.#flush?.());
   }
 
   /** Lets a connection to the Engine API in. */
@@ -194,8 +200,14 @@ export class Server {
     let sequence = 0;
     const unanswered = new UnansweredRequests();
     const seenAt = new WeakMap<object, number>();
+    let lastMs = processClock.now();
     const send = (): void => {
-      processClock.after(reportPeriodMs, send);
+      const startMs = Math.max(
+        Math.min(lastMs, processClock.now() - flushedPeriodMsMin),
+        processClock.now() - reportPeriodMs,
+      );
+      lastMs = processClock.now();
+      cancel = processClock.after(reportPeriodMs, send);
       const own = programs.connections.filter(({ from }) => from.host === host);
       programs.connections = programs.connections.filter(({ from }) => from.host !== host);
       const {
@@ -228,7 +240,7 @@ export class Server {
         runId,
         sequence: (sequence += 1),
         oldestSequence: sequence,
-        startMs: endMs - reportPeriodMs,
+        startMs,
         endMs,
       };
       const reports: Record<ReportKind, NodeReportInput> = {
@@ -238,6 +250,10 @@ export class Server {
       for (const kind of ['flow', 'stat'] as const)
         publish(kind, encode('NodeReport', { ...header, ...reports[kind] }));
     };
-    processClock.after(reportPeriodMs, send);
+    let cancel = processClock.after(reportPeriodMs, send);
+    this.#flush = (): void => {
+      cancel();
+      cancel = processClock.after(Math.max(0, flushedPeriodMsMin - Math.abs(processClock.now() - lastMs)), send);
+    };
   }
 }

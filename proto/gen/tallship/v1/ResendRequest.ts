@@ -10,6 +10,10 @@ export interface ResendRequestInput {
   'subject'?: (string);
   'runId'?: (string);
   'fromSequence'?: (number | string | Long);
+  /**
+   * Asks instead for the next report, ahead of its period. The leader sets it alone, so agents that do not know it find nothing to resend.
+   */
+  'flush'?: (boolean);
 }
 
 /**
@@ -19,4 +23,8 @@ export interface ResendRequest {
   'subject': (string);
   'runId': (string);
   'fromSequence': (number);
+  /**
+   * Asks instead for the next report, ahead of its period. The leader sets it alone, so agents that do not know it find nothing to resend.
+   */
+  'flush'?: (boolean);
 }
