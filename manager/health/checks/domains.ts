@@ -40,6 +40,7 @@ import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
 import { faultOf, isCrashing, routesText } from './services.ts';
+import { downText } from './silent-proxies.ts';
 import { scaleRemedy } from './start-advice.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
@@ -176,10 +177,16 @@ export function domainFailing(
       const affected = faults.filter(({ health }) => health === fault.health).map(({ route }) => route);
       const health = isStandby(view, service, fault.route) ? 'standby' : fault.health;
       if (fault.nodeIds === undefined)
-        return failing(service, affected, { ...fault, health }, suggest('ingress inspect', formatRoute(fault.route)));
+        return failing(
+          view,
+          service,
+          affected,
+          { ...fault, health },
+          suggest('ingress inspect', formatRoute(fault.route)),
+        );
       // List a task's fault without a delay, because the proxy has already confirmed it.
       const confirmed = (error: string, remedy: Remedy, more: Partial<Description> = {}): Failing => {
-        const { description } = failing(service, affected, { ...fault, error }, remedy);
+        const { description } = failing(view, service, affected, { ...fault, error }, remedy);
         return { state: 'failing', description: { ...description, ...more }, listDelayMs: 0 };
       };
       const hanging = (error: string): Failing => {
@@ -238,7 +245,7 @@ function judgeOutage(
 ): Verdict {
   if (isCrashing(view, service) || faultOf(view, service, nowMs) !== undefined) return covered;
   const { name, mode, replicas } = service.spec;
-  const verdict = (remedy: Remedy): Failing => failing(service, fault.routes, fault, remedy);
+  const verdict = (remedy: Remedy): Failing => failing(view, service, fault.routes, fault, remedy);
   if (!isGlobal(mode) && replicas === 0) return verdict(scaleRemedy(view, service));
   const isStarting = view.tasksOfService(service.id).some(isActive);
   return { ...verdict(suggest('service ps', '--no-trunc', name)), ...(isStarting && slowStart) };
@@ -249,12 +256,12 @@ type Failing = Extract<Verdict, { state: 'failing' }>;
 const states = {
   inactive: 'not served',
   standby: 'served by another service',
-  down: 'down',
   degraded: 'failing in part',
 };
 
 function failing(
-  { id, spec }: Service,
+  view: View,
+  service: Service,
   routes: readonly DomainRoute[],
   {
     health,
@@ -263,10 +270,11 @@ function failing(
     nodeIds = [],
     taskIds = [],
     links = [],
-  }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
+  }: Omit<RouteFault, 'health'> & { health: keyof typeof states | 'down' },
   remedy: Remedy,
 ): Failing {
-  const title = `${routesText(routes)} ${states[health]}`;
+  const { id, spec } = service;
+  const title = `${routesText(routes)} ${health === 'down' ? downText(view, service) : states[health]}`;
   const description = {
     object: spec.name,
     title,

@@ -26,6 +26,7 @@ import { isVerifiedLate } from '../../deployments/index.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
+import { downText } from './silent-proxies.ts';
 import type { Present, Probes } from '../remedies/index.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
 import {
@@ -83,7 +84,7 @@ export function outageText(view: View, service: Service): string {
   const routes = options?.routes.filter((route) => needsTasks(view, route) && !isStandby(view, service, route)) ?? [];
   return routes.length === 0 || view.tasksOfService(service.id).some(isServing)
     ? ''
-    : `, so ${routesText(routes)} down`;
+    : `, so ${routesText(routes)} ${downText(view, service)}`;
 }
 
 /** Whether a task was rejected, or failed before it had a container, as when its image cannot be pulled. */

@@ -1,9 +1,6 @@
 /** Judges what the proxy of a node without an agent serves. That proxy avoids its node's tasks, but knows only its last list of the others. */
 import type { Node, Service } from '../../../proto/model/index.ts';
-import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
-import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
-import { isExpectedBack } from '../../../proto/model/cluster/shutdown.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
@@ -12,6 +9,7 @@ import { nameOf, need, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes } from '../host-probes.ts';
 import { revivalOf } from '../remedies/nodes.ts';
 import { routesText } from './services.ts';
+import { silentIngressNodes } from './silent-proxies.ts';
 
 /** Adds to the check of the domains that a proxy which still runs on a node that is down uses an outdated list of a service's tasks. */
 export function withStaleProxies(check: Check, probes: HostProbes): Check {
@@ -43,12 +41,6 @@ export function withStaleProxies(check: Check, probes: HostProbes): Check {
       return { ...verdict, expiresAtMs };
     },
   };
-}
-
-function silentIngressNodes(view: View): Node[] {
-  const isSilent = (node: Node): boolean =>
-    node.status.state === 'DOWN' && node.status.hasLeft !== true && !isExpectedBack(node);
-  return view.list('NODE').filter((node) => isSilent(node) && runsProxy(node, ingressSettingsOf(view)));
 }
 
 /** Returns undefined if the node's proxy knows a task elsewhere that is still ready, because it then uses that one. */
