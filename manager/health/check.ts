@@ -76,6 +76,8 @@ export interface Description extends Text {
   readonly updateDoubt?: RequestEvidence;
   /** Whether the application is slow or does not answer, as it is while it waits for another service. */
   readonly isWaiting?: boolean;
+  /** Whether the proxies get no response, which their links to the tasks can cause as well as the application. */
+  readonly isUnanswered?: boolean | undefined;
   /** For an application that hangs, and so seldom logs anything: the command that replaces `service logs` if no dependency is the cause. */
   readonly insteadOfLog?: Remedy;
 }

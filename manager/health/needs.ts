@@ -37,7 +37,7 @@ const breakages: Partial<Record<ProblemKind, Breakage>> = {
   'disk-low': { breaks: 'disk' },
   'pool-low': { breaks: 'pool' },
   'link-down': { breaks: 'link' },
-  'link-degraded': { breaks: 'link' },
+  'link-degraded': { breaks: 'link', isBearable: true },
   'dns-server-down': { breaks: 'dns', lagMs: 2 * minuteMs },
   'crash-loop': { breaks: 'tasks' },
   restarting: { breaks: 'tasks', lagMs: soonMs },

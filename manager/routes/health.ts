@@ -43,6 +43,8 @@ export interface RouteFault {
   readonly ofRequests?: { readonly prefix: string };
   /** Whether a proxy cannot connect to the task. */
   readonly isUnreachable?: boolean;
+  /** Whether the proxies connect to the tasks, but get no response. */
+  readonly isUnanswered?: boolean;
   /** Whether some of the route's ready tasks do not have the fault. */
   readonly hasSoundTasks?: boolean;
   /** The node of a task to which every proxy's connections time out, while that is not so for all tasks. */
@@ -191,7 +193,7 @@ function judgeVersions(view: View, service: Service): RouteFault | undefined {
   return { health: old.length === proxies.length ? 'down' : 'degraded', error };
 }
 
-type Report = TaskFault & { readonly nodeId: string; readonly task: Task };
+type Report = TaskFault & { readonly nodeId: string; readonly task: Task; readonly isDropped?: true };
 
 function isTimeout({ kind, reason }: Report): boolean {
   return routeFaultKindOf(kind, reason) === 'ROUTE_FAULT_TIMEOUT';
@@ -223,7 +225,8 @@ function reportsOf(
  */
 function evidentFlaws(view: View, service: Service, route: DomainRoute, statuses: ProxyStatuses): Report[] {
   const drops = reportsOf(view, service, route, statuses, 'drops');
-  if (drops.reduce((sum, { failedRequests }) => sum + failedRequests, 0) >= failedRequestsMin) return drops;
+  if (drops.reduce((sum, { failedRequests }) => sum + failedRequests, 0) >= failedRequestsMin)
+    return drops.map((drop) => ({ ...drop, isDropped: true }));
   const flaws = reportsOf(view, service, route, statuses, 'flaws');
   const flawed = new Set(flaws.map(({ task }) => task.id));
   return view.tasksOfService(service.id).some((task) => isServing(task) && !flawed.has(task.id)) ? flaws : [];
@@ -301,6 +304,7 @@ function judgeRequests(
     nodeIds,
     taskIds,
     isUnreachable: first.isUnreachable,
+    ...((first.isDropped === true || first.kind === 'ROUTE_FAULT_STALLED') && { isUnanswered: true }),
     hasSoundTasks: failing < ready,
     ...(isOfRequests(first) && { ofRequests: { prefix: which } }),
     ...(hungNodeId !== undefined && { hungNodeId }),

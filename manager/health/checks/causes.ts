@@ -1,10 +1,12 @@
-/** Connects the problem of a service to what has caused it: its nodes, its data, a service that it uses, or a failed release. */
+/** Connects the problem of a service to what has caused it: its nodes, their links, its data, a service that it uses, or a failed release. */
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { isSick } from '../../../proto/model/health/conditions.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
 import { describeEvidence } from '../../../proto/model/health/request-measures.ts';
 import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
+import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
+import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
 import { isUndone } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
@@ -16,13 +18,19 @@ import { taskStep, withStep } from '../remedies/ways.ts';
 import { namesText } from '../risks/risk.ts';
 import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
 import { isNewTask } from './failed-requests.ts';
+import type { LinkCheck } from './links.ts';
 import { isCrashing } from './services.ts';
 
 /** A service needs another one if it has used it since this long before its entry began. A new leader must watch the flows for as long. */
 const usedMs = 120_000;
 
 /** Adds the objects that a service needs to the verdicts of a check whose subjects are services. */
-export function withCauses(check: Check, traffic: Traffic, ofDns: DnsServerCheck): Check {
+export function withCauses(
+  check: Check,
+  traffic: Traffic,
+  ofDns: DnsServerCheck,
+  links: readonly LinkCheck[] = [],
+): Check {
   /** Since when each service has been failing. */
   const failing = new Map<string, number>();
   let watchedSinceMs = Infinity;
@@ -46,7 +54,9 @@ export function withCauses(check: Check, traffic: Traffic, ofDns: DnsServerCheck
       const records = failing.size === 0 ? [] : [...report.flows, ...report.dnsFailures];
       const names = new Set(records.map(({ source }) => source.service));
       const clients = [...names].flatMap((name) => view.byName('SERVICE', name)?.id ?? []);
-      return [...(check.observeFlows?.(view, report, nowMs) ?? []), ...clients.filter((id) => failing.has(id))];
+      const hasFaultyLink = links.some((one) => one.faultyPeersOf(report.nodeId).length > 0);
+      const changed = hasFaultyLink ? failing.keys() : clients.filter((id) => failing.has(id));
+      return [...(check.observeFlows?.(view, report, nowMs) ?? []), ...changed];
     },
     judge(view, id, context) {
       const { nowMs } = context;
@@ -58,18 +68,19 @@ export function withCauses(check: Check, traffic: Traffic, ofDns: DnsServerCheck
       }
       failing.set(id, failing.get(id) ?? nowMs);
       const own = verdict.description;
-      const ofNodes = needsOfNodes(view, nodesOfFault(view, service, own, nowMs));
-      const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
+      const nodeIds = nodesOfFault(view, service, own, nowMs);
+      const stated = { ...own, needs: [...needsOfNodes(view, nodeIds), ...(own.needs ?? [])] };
+      const isOfApplication = own.logSource !== undefined;
+      const dependencies =
+        isOfApplication || own.isUnanswered === true ? dependenciesOf(view, service, own, nowMs) : [];
       // Other services and full disks can explain only a failure of the application itself.
-      const description =
-        own.logSource === undefined
-          ? stated
-          : withDependencies(view, service, stated, dependenciesOf(view, service, own, nowMs), nowMs);
+      const description = isOfApplication ? withDependencies(view, service, stated, dependencies, nowMs) : stated;
       const needs = [
         ...(description.needs ?? []),
         ...ofDns.neededBy(id),
         ...failedReleases(view, service),
         ...volumesOf(view, id),
+        ...needsOfLinks(view, links, { service, description: own, nodeIds, dependencies }),
       ];
       return { ...verdict, description: { ...description, needs } };
     },
@@ -83,6 +94,44 @@ export function needsOfNodes(view: View, nodeIds: readonly string[]): Need[] {
     return node !== undefined && (node.status.state === 'DOWN' || isSick(node));
   });
   return areUnwell ? [...new Set(nodeIds)].map((id) => need('node', id)) : [];
+}
+
+interface ServiceFault {
+  readonly service: Service;
+  readonly description: Description;
+  /** The nodes on which the fault shows. It is empty if that is unknown, as for slow responses. */
+  readonly nodeIds: readonly string[];
+  readonly dependencies: readonly Dependency[];
+}
+
+/**
+ * The faulty links that a service's traffic crosses. Like nodes, they explain its fault only if it shows on no node whose links work. A link
+ * to a proxy can delay or lose a response, but cannot make the application answer with an error.
+ */
+function needsOfLinks(
+  view: View,
+  links: readonly LinkCheck[],
+  { service, description, nodeIds, dependencies }: ServiceFault,
+): Need[] {
+  if (description.updateDoubt !== undefined) return [];
+  const nodesOf = ({ id }: Service): string[] =>
+    view
+      .tasksOfService(id)
+      .filter(isServing)
+      .map(({ nodeId }) => nodeId);
+  const called = new Set(dependencies.flatMap((one) => nodesOf(one.service)));
+  const isUsed = (peerId: string): boolean => {
+    const node =
+      description.isWaiting === true || description.isUnanswered === true ? view.get('NODE', peerId) : undefined;
+    return called.has(peerId) || (node !== undefined && runsProxy(node, ingressSettingsOf(view)));
+  };
+  const byNode = [...new Set(nodeIds.length > 0 ? nodeIds : nodesOf(service))].map((id) =>
+    links
+      .flatMap((one) => one.faultyPeersOf(id))
+      .filter(isUsed)
+      .map((peerId) => need('link', id, peerId)),
+  );
+  return nodeIds.length > 0 && byNode.some((own) => own.length === 0) ? [] : byNode.flat();
 }
 
 /** The IDs of the nodes of the tasks that show a service's fault. */

@@ -60,7 +60,8 @@ export function createChecks({
   const denials = new Denials();
   const traffic = new Traffic();
   const ofDns = dnsServerDown();
-  const ofService = (check: Check): Check => withCauses(check, traffic, ofDns);
+  const links = [new LinkCheck('link-down'), new LinkCheck('link-degraded')];
+  const ofService = (check: Check): Check => withCauses(check, traffic, ofDns, links);
   const erring = new Set<string>();
   const ofDomains = domainFailing(proxyReports, requests, denials, erring);
   const probes = probesOf(hostProbes, repositoryProbe);
@@ -69,8 +70,7 @@ export function createChecks({
     hostSick,
     managerUnreachable(raft),
     managerNotVoting,
-    new LinkCheck('link-down'),
-    new LinkCheck('link-degraded'),
+    ...links,
     diskLow(),
     poolLow(),
     reportsMissing(busNodeId),

@@ -53,6 +53,11 @@ export class LinkCheck implements Check {
     });
   }
 
+  /** The IDs of the nodes to which a node has a link with this fault. */
+  faultyPeersOf(nodeId: string): string[] {
+    return [...(this.#faulty.get(nodeId) ?? [])].flatMap((subject) => subject.split('/').filter((id) => id !== nodeId));
+  }
+
   subjects(): string[] {
     return [];
   }

@@ -115,6 +115,11 @@ export class Installation implements OnCall {
     return this.#terminal.directory;
   }
 
+  /** The hosts that lose packets. Their probes show that, and a program says what it means for its requests. */
+  get lossyHosts(): Set<SimulatedHost> {
+    return this.#programs.lossyHosts;
+  }
+
   server(number: number): Server {
     return this.#servers[number - 1] ?? assert.fail(`no node${number}`);
   }

@@ -46,6 +46,8 @@ export class Applications {
   exitsWithoutDatabase = false;
   /** Whether a run of the job has completed since one began to hang. */
   hasJobResumed = false;
+  /** The hosts that lose a share of the packets from other hosts. */
+  readonly lossyHosts = new Set<SimulatedHost>();
   readonly #sim: ApplicationHosts;
   readonly #instances = new Map<string, Instance>();
   readonly #rows = new Map<string, number>();
@@ -87,6 +89,10 @@ export class Applications {
   /** Whether packets pass between two hosts. */
   reaches(from: SimulatedHost, to: SimulatedHost): boolean {
     return from === to || (this.isOnline(from) && this.isOnline(to) && !this.#isBroken(from, to));
+  }
+
+  isLossy(from: SimulatedHost, to: SimulatedHost): boolean {
+    return from !== to && (this.lossyHosts.has(from) || this.lossyHosts.has(to));
   }
 
   isOnline(host: SimulatedHost): boolean {

@@ -47,8 +47,10 @@ export class IngressHost {
     const { host } = this;
     host.inAgent(() => this.#read());
     const paths = peers.map((peer) => {
-      const isDown = this.#silent.has(peer);
-      return { peerNodeId: peer.nodeId, state: isDown ? 'down' : 'healthy', loss: isDown ? 1 : 0 };
+      const { nodeId: peerNodeId } = peer;
+      if (this.#silent.has(peer)) return { peerNodeId, state: 'down', loss: 1 };
+      const isLossy = this.#applications.isLossy(host, peer);
+      return { peerNodeId, state: isLossy ? 'lossy' : 'healthy', loss: isLossy ? 0.3 : 0 };
     });
     this.#silent = new Set(peers.filter((peer) => !peer.hasAgent || !this.#applications.reaches(host, peer)));
     const used = (this.#applications.isDiskFull(host) ? 1 : 0.3) * diskBytes;
