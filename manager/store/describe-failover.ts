@@ -1,10 +1,12 @@
 import type { Failover } from '../../proto/gen/tallship/v1/Failover.ts';
 
 /**
- * Says how far the loss of a failover may reach. `lostMs` is no upper limit, because it ends when the owner's failure is noticed. Only an
- * automatic failover is sure to have a fence.
+ * Says how far the loss of a failover may reach. For a silent owner, `lostMs` is no upper limit, because it ends when the failure is
+ * noticed. Only an automatic failover is sure to have a fence.
  */
-export function describeLossEnd({ from, lostMs, isAutomatic }: Failover): string {
+export function describeLossEnd({ from, lostMs, isAutomatic, isOwnerConnected }: Failover): string {
+  if (isOwnerConnected === true)
+    return `${from} may have accepted writes for ${Math.ceil(lostMs / 1000)}s after that time`;
   const noticed = `the failure of ${from} was noticed ${Math.ceil(lostMs / 1000)}s after that time`;
   const end = isAutomatic ? 'its fence stopped it' : 'it was stopped';
   return `${noticed}, but if it was only cut off, it may have accepted writes until ${end}`;

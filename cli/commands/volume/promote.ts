@@ -60,10 +60,11 @@ function promote(context: Context, request: PromoteVolumeRequestInput): Promise<
 }
 
 /**
- * Describes the writes that a promotion loses. The duration is not an upper limit, because a host that is only cut off continues to write.
+ * Describes the writes that a promotion loses. For a silent host, the duration is no upper limit, because it may still be writing.
  */
-function describeLoss({ from, snapshotAtMs, lostMs }: PromotionStatus): string {
-  return `the writes after ${timestamp(snapshotAtMs)} (${Math.ceil(lostMs / 1000)}s of them, or more if ${from} was only cut off)`;
+function describeLoss({ from, snapshotAtMs, lostMs, isOwnerConnected }: PromotionStatus): string {
+  const doubt = isOwnerConnected === true ? '' : `, or more if ${from} was only cut off`;
+  return `the writes after ${timestamp(snapshotAtMs)} (${Math.ceil(lostMs / 1000)}s of them${doubt})`;
 }
 
 function describePlan(status: PromotionStatus): string {

@@ -109,9 +109,15 @@ export function explainNoPromotion(group: Group): string | undefined {
  * The period of writes that promoting a snapshot would lose: from the snapshot to the last moment at which any of the volumes could be
  * written. If the owner node is up with outdated data, that moment is now, because its tasks keep running.
  */
-export function lostMsOf(group: Group, takenAtMs: number, nowMs: number): number {
+function lostMsOf(group: Group, takenAtMs: number, nowMs: number): number {
   const ends = group.records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
   return Math.max(0, Math.max(...ends, lastSickWriteMs(group, nowMs)) - takenAtMs);
+}
+
+/** What a promotion of a snapshot loses, and whether the leader can know that, because the owner still reports. */
+export function lossOf(group: Group, takenAtMs: number, nowMs: number): { lostMs: number; isOwnerConnected?: true } {
+  const isConnected = group.view.get('NODE', group.ownerId)?.status.state === 'READY';
+  return { lostMs: lostMsOf(group, takenAtMs, nowMs), ...(isConnected && { isOwnerConnected: true }) };
 }
 
 /**
@@ -273,7 +279,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
         to: to.description.hostname,
         isAutomatic,
         snapshotAtMs,
-        lostMs: lostMsOf(group, snapshotAtMs, tx.nowMs),
+        ...lossOf(group, snapshotAtMs, tx.nowMs),
         divergedVolume: keepAs,
         generation,
         sources,

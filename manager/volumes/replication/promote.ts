@@ -10,7 +10,7 @@ import { descriptionsOf } from '../inventory/node-inventory.ts';
 import { beginMove } from '../move/begin.ts';
 import { requireOff, type LatestReports } from '../recovery/other-writer.ts';
 import { Volumes } from '../volumes.ts';
-import { beginPromotion, chooseTarget, explainNoPromotion, lostMsOf } from './failover.ts';
+import { beginPromotion, chooseTarget, explainNoPromotion, lossOf } from './failover.ts';
 import { isBehindFence } from './fence.ts';
 import { canHandOver, explainBusy, groupOf, type Group } from './group.ts';
 import { activePromotion, hostnameOf, keptSince } from './state.ts';
@@ -60,7 +60,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   const isSafe = !needsConsent && (!isSilent || isConfirmed || isBehindFence(group));
   if (isConfirmed && !isBehindFence(group)) requireOff(group.ownerId, view, request.reports);
   if (isSafe && !dryRun) beginPromotion(tx, group, target, { id, isConfirmed, isAutomatic: false });
-  const loss = { snapshotAtMs: target.takenAtMs, lostMs: lostMsOf(group, target.takenAtMs, tx.nowMs) };
+  const loss = { snapshotAtMs: target.takenAtMs, ...lossOf(group, target.takenAtMs, tx.nowMs) };
   if (needsConsent) return { ...status, ...loss, phase: 'PROMOTION_UNCONFIRMED', isOwnerSick: true };
   return { ...status, ...loss, phase: isSafe ? 'PROMOTION_FENCING' : 'PROMOTION_UNCONFIRMED' };
 }
@@ -88,7 +88,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   });
   if (move !== undefined) return { ...status, ...ends(move), phase: 'PROMOTION_MOVE' };
   if (lastFailover?.id === id) {
-    const { from, to, snapshotAtMs, lostMs, sources } = lastFailover;
+    const { from, to, snapshotAtMs, lostMs, sources, isOwnerConnected } = lastFailover;
     const names = sources.map((one) => [one, view.get('REPLICATION', one)?.lastFailover?.divergedVolume ?? '']);
     return {
       ...status,
@@ -97,6 +97,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
       to,
       snapshotAtMs,
       lostMs,
+      ...(isOwnerConnected === true && { isOwnerConnected }),
       divergedVolumes: Object.fromEntries(names),
       setAside: keptSince(sources, to, snapshotAtMs, view),
       phase: 'PROMOTION_DONE',
@@ -106,12 +107,12 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   const { snapshotAtMs, error, generation } = promotion;
   const step = generation === 0 ? 'PROMOTION_FENCING' : 'PROMOTION_ACTIVATING';
   // A volume without a group cannot be promoted any more, so nothing is lost.
-  const lostMs = group === undefined ? 0 : lostMsOf(group, snapshotAtMs, nowMs);
+  const loss = group === undefined ? { lostMs: 0 } : lossOf(group, snapshotAtMs, nowMs);
   return {
     ...status,
     ...ends(promotion),
     snapshotAtMs,
-    lostMs,
+    ...loss,
     error,
     setAside: keptSince(promotion.sources, hostnameOf(view, promotion.toId), snapshotAtMs, view),
     phase: error === '' ? step : 'PROMOTION_FAILED',

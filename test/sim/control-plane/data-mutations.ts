@@ -15,7 +15,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a failover reports too short a loss',
     seed: 2,
     file: `${replication}/failover.ts`,
-    find: 'lostMs: lostMsOf(group, snapshotAtMs, tx.nowMs),',
+    find: '...lossOf(group, snapshotAtMs, tx.nowMs),',
     replace: 'lostMs: 0,',
   },
   {

@@ -1,6 +1,7 @@
 /** Hosts whose agents answer, but whose disks or runtime do not work. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { describeFailover } from '../../../manager/store/describe-failover.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { groupOf } from '../../../manager/volumes/replication/group.ts';
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
@@ -258,6 +259,8 @@ test('with manual failover and a bad pool, the entry and the command say what a 
   assert.deepEqual([refused.code, cluster.record().promotion], [1, undefined]);
   const forced = await cli.tsctl('volume promote --force data');
   assert.deepEqual([forced.code, cluster.nodesOf('db'), cluster.rows(2)], [0, [2], ['a']], forced.err);
+  assert.match(forced.err, /lost the writes after .* \(\d+s of them\)/);
+  assert.doesNotMatch(refused.err + describeFailover(cluster.record().lastFailover ?? assert.fail()), /cut off/);
 });
 
 for (const command of ['volume move data node2', 'volume promote data']) {

@@ -35,6 +35,10 @@ export interface FailoverInput {
    * All the volumes that failed over together.
    */
   'sources'?: (string)[];
+  /**
+   * True if the old owner still reported to the leader, so it cannot have written unseen after `lost_ms`.
+   */
+  'isOwnerConnected'?: (boolean);
 }
 
 export interface Failover {
@@ -69,4 +73,8 @@ export interface Failover {
    * All the volumes that failed over together.
    */
   'sources': (string)[];
+  /**
+   * True if the old owner still reported to the leader, so it cannot have written unseen after `lost_ms`.
+   */
+  'isOwnerConnected'?: (boolean);
 }

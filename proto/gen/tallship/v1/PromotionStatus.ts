@@ -39,6 +39,10 @@ export interface PromotionStatusInput {
    * True if the owner answers, but is too sick to hand its data over. Set with PROMOTION_UNCONFIRMED.
    */
   'isOwnerSick'?: (boolean);
+  /**
+   * As in Failover.
+   */
+  'isOwnerConnected'?: (boolean);
 }
 
 export interface PromotionStatus {
@@ -76,4 +80,8 @@ export interface PromotionStatus {
    * True if the owner answers, but is too sick to hand its data over. Set with PROMOTION_UNCONFIRMED.
    */
   'isOwnerSick'?: (boolean);
+  /**
+   * As in Failover.
+   */
+  'isOwnerConnected'?: (boolean);
 }
