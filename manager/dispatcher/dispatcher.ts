@@ -19,7 +19,7 @@ import { relayContent } from './tunnels/content-relay.ts';
 import { ContentReplicator, type ContentReplicatorOptions } from './tunnels/content-replicator.ts';
 import { Drains } from './routes/drains.ts';
 import { AffectedObjects } from './affected-objects.ts';
-import { HostClaims, isSameHost, type HostClaimsOptions } from './liveness/host-claims.ts';
+import { HostClaims, isSameHost, isUnannouncedReboot, type HostClaimsOptions } from './liveness/host-claims.ts';
 import { Leases, type LeaseOptions } from './liveness/leases.ts';
 import { Liveness } from './liveness/liveness.ts';
 import { NetworkStateCache } from './network/network-state-cache.ts';
@@ -376,6 +376,7 @@ export class Dispatcher implements Running {
       const next: Partial<Node> = {
         description: putInventory(tx, node, description),
         ...(host && { host }),
+        ...(isUnannouncedReboot(node, claim) && { unannouncedRebootAtMs: tx.nowMs }),
         status: { state: 'READY', message: '', address, ...(shutdown && { shutdown }), ...exit },
         network: { ...node.network, vtepAddress, vtepPort: tx.view.cluster()?.spec.dataPathPort ?? 0 },
       };

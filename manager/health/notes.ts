@@ -3,9 +3,24 @@ import { ingressSettingsId } from '../../proto/model/routes/ingress-settings.ts'
 import { coversRoute } from '../../proto/model/routes/maintenance.ts';
 import { activeRoutes, ownerOf } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
-import { commandOf, tsctl } from './check.ts';
+import { commandOf, nameOf, timeText, tsctl } from './check.ts';
 import { outageText } from './checks/services.ts';
 import { startRemedy } from './checks/start-advice.ts';
+import { namesText } from './risks/risk.ts';
+
+/** How long the status mentions a reboot, which is long enough for someone whom an alert has called. */
+const rebootShownMs = 3600_000;
+
+/** Names the hosts that have lately rebooted without notice. That explains an outage whose entries have ended. */
+export function rebootNotes(view: View, nowMs: number): string[] {
+  const nodes = view
+    .list('NODE')
+    .filter(({ unannouncedRebootAtMs = -Infinity }) => nowMs - unannouncedRebootAtMs < rebootShownMs);
+  if (nodes.length === 0) return [];
+  const backMs = Math.max(...nodes.map(({ unannouncedRebootAtMs = 0 }) => unannouncedRebootAtMs));
+  const names = namesText(nodes.map(nameOf).toSorted());
+  return [`${names} rebooted without notice, as after a power cut or a crash, and had rejoined by ${timeText(backMs)}`];
+}
 
 /** One reminder for each domain in maintenance: in the cluster, or in one stack. */
 export function maintenanceNotes(view: View, stack: string): string[] {

@@ -1,6 +1,6 @@
 import { newId } from '../../../proto/base/index.ts';
 import { NotLeaderError, type Implementation } from '../../../proto/rpc/index.ts';
-import { maintenanceNotes, stoppedNotes, type HealthList } from '../../health/index.ts';
+import { maintenanceNotes, rebootNotes, stoppedNotes, type HealthList } from '../../health/index.ts';
 import {
   findTarget,
   overviewOf,
@@ -48,7 +48,9 @@ export function notificationsService(
     async ListProblems({ stack }) {
       const current = leading();
       // A stack's own status has a row for each stopped service, so it needs no note about them.
-      const notes = [...maintenanceNotes(store.view(), stack), ...(stack === '' ? stoppedNotes(store.view()) : [])];
+      const view = store.view();
+      const ofCluster = stack === '' ? [...stoppedNotes(view), ...rebootNotes(view, Date.now())] : [];
+      const notes = [...maintenanceNotes(view, stack), ...ofCluster];
       return { ...current.list(stack), gap: current.gap(), notes };
     },
     async Acknowledge({ name, undo }, context) {

@@ -208,6 +208,12 @@ export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolea
   return host === undefined || host.bootId === '' || host.bootId === claim?.bootId;
 }
 
+/** Whether the claim is from a new boot, although neither the host's shutdown nor the agent's exit was announced. */
+export function isUnannouncedReboot(node: Node, claim: HostClaim | undefined): boolean {
+  const { shutdown, exitAnnouncedAtMs } = node.status;
+  return claim !== undefined && !isSameHost(node, claim) && shutdown === undefined && exitAnnouncedAtMs === undefined;
+}
+
 /**
  * Throws `diskOutdated` if the counters on a manager's disk (its claim) are older than those in the store. A follower can run this check,
  * so it works even without a leader. See manager/raft/membership/restore-guard.ts.

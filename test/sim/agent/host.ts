@@ -38,6 +38,8 @@ export interface RunningAgent {
 
 /** What the agent runs beside its `WorkerNode`, such as the link to its proxy. It lasts as long as one agent process. */
 export interface AgentExtension extends Pick<WorkerNodeOptions, 'onMessage' | 'onConnected' | 'acknowledged'> {
+  /** Identifies the host's boot. Without it, the host plays a release that sends no claim. */
+  readonly claim?: { readonly generation: number; readonly bootId: string };
   readonly describe: () => { readonly diskPressure?: string };
 }
 
@@ -315,6 +317,7 @@ export class SimulatedHost {
         return {
           address,
           vtepAddress: address,
+          ...(extension?.claim && { claim: extension.claim }),
           description: { ...description, ...extension?.describe(), capabilities: this.capabilities },
         };
       },

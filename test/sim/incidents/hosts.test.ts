@@ -15,6 +15,19 @@ test('a host that loses its power', async (t) => {
   await followRemedy(cluster, 'node-down', 'node ps', { shows: /shop_web/ });
 });
 
+test('the status names the hosts that have come back from a power cut, but not those that were restarted', async (t) => {
+  const cluster = await Installation.start(t, 4);
+  const notes = async (): Promise<string> => (await cluster.type('tsctl status')).stderr;
+  for (const number of [1, 2]) cluster.host(number).powerOff(20_000);
+  cluster.host(3).restart(1000);
+  await cluster.server(4).shutDown();
+  cluster.host(4).powerOn();
+  await cluster.wait(60_000);
+  assert.match(await notes(), /note: node1, node2 rebooted without notice, as after a power cut/);
+  await cluster.skipDays(1);
+  assert.doesNotMatch(await notes(), /rebooted/);
+});
+
 test('an agent that dies', async (t) => {
   const cluster = await Installation.start(t);
   cluster.host(2).machine.kill();

@@ -60,7 +60,7 @@ export class Server {
     this.#credentials = options.credentials;
     this.ingress = new IngressHost(host, options.programs);
     const { extend } = host;
-    host.extend = () => this.#withCertificates(extend?.());
+    host.extend = () => this.#withMembership(extend?.());
   }
 
   /** Mounts a further disk, or changes how much of it is used. */
@@ -115,8 +115,8 @@ export class Server {
     return done();
   }
 
-  /** Does the job of `Membership` for renewals and root rotations. */
-  #withCertificates(extension: AgentExtension | undefined): AgentExtension {
+  /** Does the job of `Membership` for the host's claim, renewals and root rotations. */
+  #withMembership(extension: AgentExtension | undefined): AgentExtension {
     const node = {
       member: { managers: [managerAddress] },
       observed: undefined as Node | undefined,
@@ -141,6 +141,7 @@ export class Server {
     return {
       onConnected: () => undefined,
       ...extension,
+      claim: { generation: 0, bootId: String(this.host.boots) },
       describe: () => ({ ...extension?.describe(), trust: renewer.trust() }),
       onMessage(message, client) {
         extension?.onMessage(message, client);

@@ -44,6 +44,10 @@ export interface NodeInput {
    * Identifies the host that currently has this node's identity. Only the dispatcher writes it.
    */
   'host'?: (_tallship_v1_HostClaimInput);
+  /**
+   * When the host last reconnected after a reboot that it had not announced, as after a power cut. Only the dispatcher writes it.
+   */
+  'unannouncedRebootAtMs'?: (number | string | Long);
 }
 
 export interface Node {
@@ -80,4 +84,8 @@ export interface Node {
    * Identifies the host that currently has this node's identity. Only the dispatcher writes it.
    */
   'host'?: (_tallship_v1_HostClaim);
+  /**
+   * When the host last reconnected after a reboot that it had not announced, as after a power cut. Only the dispatcher writes it.
+   */
+  'unannouncedRebootAtMs'?: (number);
 }
