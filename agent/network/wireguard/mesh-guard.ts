@@ -1,13 +1,15 @@
 import { closeSync, constants, existsSync, openSync, rmSync, writeSync } from 'node:fs';
+import { readdir, readlink, realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { NodeNetwork } from '../../../proto/gen/tallship/v1/NodeNetwork.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { run, runOrThrow, spawnProcess } from '../../host/index.ts';
+import { pollUntil, run, runOrThrow, signalProcess, spawnProcess } from '../../host/index.ts';
 import { ingressAddresses } from '../namespaces/host-plan.ts';
 
 const table = 'inet tallship-mesh';
 const confirmDelaysMs = [10, 40, 150, 600, 2000];
+const commandTimeoutMs = 20_000;
 
 /**
  * Keeps routing mesh traffic from taking the default route, in clear, while `ts-ingress` or the iptables marks that lead to it are missing.
@@ -32,25 +34,44 @@ export class MeshGuard {
     const isRunning = this.#send('');
     if (isRunning && script === this.#applied && (this.#isOwned || (await this.#isPresent(own)))) return;
     this.#applied = '';
-    if (!isRunning) await this.#start();
+    if (!isRunning || !(await this.#submit(script, own))) {
+      await this.#kill();
+      await this.#start();
+      if (!(await this.#submit(script, own))) throw new AppError('internal', `nft did not create the table ${table}`);
+    }
+    this.#applied = script;
+  }
+
+  async remove(): Promise<void> {
+    if (!existsSync(this.#fifo)) return;
+    await this.#kill();
+    // A table with an owner has ended with its process, in which case this fails.
+    await run('nft', [`delete table ${table}`], { timeoutMs: commandTimeoutMs });
+    rmSync(this.#fifo, { force: true });
+  }
+
+  /** Returns false if nft has not carried out the script by the deadline, as when it is frozen. */
+  async #submit(script: string, own: NodeNetwork): Promise<boolean> {
     this.#send(script);
     for (const delayMs of confirmDelaysMs) {
       await sleep(this.#clock, delayMs);
-      if (!(await this.#isPresent(own))) continue;
-      this.#applied = script;
-      return;
+      if (await this.#isPresent(own)) return true;
     }
-    throw new AppError('internal', `nft did not create the table ${table}`);
+    return false;
   }
 
-  remove(): void {
-    if (!existsSync(this.#fifo)) return;
-    this.#send(`delete table ${table}\nquit\n`);
-    rmSync(this.#fifo);
+  /** Ends the nft that reads the FIFO, if there is one. It is found by its standard input, because an earlier agent may have started it. */
+  async #kill(): Promise<void> {
+    if (!this.#send('')) return;
+    const fifo = await realpath(this.#fifo);
+    for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name)))
+      if ((await readlink(`/proc/${pid}/fd/0`).catch(() => '')) === fifo) signalProcess(Number(pid), 'SIGKILL');
+    if (!(await pollUntil(this.#clock, { periodMs: 10, timeoutMs: commandTimeoutMs }, () => !this.#send(''))))
+      throw new AppError('timeout', `the nft that reads ${fifo} does not exit`);
   }
 
   async #isPresent({ ingressIpv4 }: NodeNetwork): Promise<boolean> {
-    const { stdout } = await run('nft', [`list table ${table}`], { timeoutMs: 20_000 });
+    const { stdout } = await run('nft', [`list table ${table}`], { timeoutMs: commandTimeoutMs });
     this.#isOwned = stdout.includes('flags owner');
     return stdout.includes(` ${ingressIpv4} `);
   }

@@ -117,7 +117,7 @@ export class WireguardReconciler {
     this.stop();
     await this.#reconciler.stop();
     if (isNamespace(this.#path)) await this.#device.remove();
-    this.#guard.remove();
+    await this.#guard.remove();
   }
 
   #closeNamespace(): void {
@@ -142,7 +142,7 @@ export class WireguardReconciler {
   async #applyGuard(): Promise<void> {
     const { self } = this.#context.model.cluster();
     if (self?.encryption?.all === true) await this.#guard.apply(self.network);
-    else this.#guard.remove();
+    else await this.#guard.remove();
   }
 
   /** Brings the WireGuard interface to its desired state, and returns the delay until the next check. */
