@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,6 +18,7 @@ import { decode, encode, serverName } from '../../proto/rpc/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import { awaitGreeting } from './greeting.ts';
 import { Bus } from './index.ts';
+import { ServerProcess } from './server-process.ts';
 import { findFreePorts } from './testing/free-ports.ts';
 import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 
@@ -302,6 +304,33 @@ describe('bus', () => {
       agent.publish('ts.stat.w1', encode('NodeReport', report));
       await pause('a report arrives');
     }
+  });
+
+  it('replaces a server that freezes before it listens', async (t) => {
+    const directory = await mkdtemp(join(folder, 'frozen-'));
+    const [ownPort = 0] = await findFreePorts(1);
+    const [configFile, pidFile] = [join(directory, 'server.conf'), join(directory, 'pid')];
+    await writeFile(configFile, `listen: "127.0.0.1:${ownPort}"`);
+    // The first server stops itself before it has run any of its own code.
+    const wrapper = `#!/bin/sh\n[ -e ${pidFile} ] || { echo $$ >${pidFile}.new; mv ${pidFile}.new ${pidFile}; kill -STOP $$; }\nPATH=\${PATH#*:} exec nats-server "$@"\n`;
+    await writeFile(join(directory, 'nats-server'), wrapper, { mode: 0o755 });
+    const { PATH } = process.env;
+    process.env['PATH'] = `${directory}:${PATH}`;
+    const check = (): Promise<void> => awaitGreeting(systemClock, '127.0.0.1', ownPort);
+    const [ownClock, log] = [new SkippingClock(), createLog({ component: 'bus', level: 'error' })];
+    const server = new ServerProcess({ configFile, check, checkPeriodMs: 2000, clock: ownClock, log });
+    process.env['PATH'] = PATH;
+    t.after(() => server.stop());
+    const deadline = AbortSignal.timeout(30_000);
+    while (!existsSync(pidFile)) await sleep(20, undefined, { signal: deadline });
+    const processPath = `/proc/${Number(await readFile(pidFile, 'utf8'))}`;
+    while (existsSync(processPath)) {
+      ownClock.skip();
+      await sleep(100, undefined, { signal: deadline });
+    }
+    await (
+      await connect({ port: ownPort, waitOnFirstConnect: true, maxReconnectAttempts: 300, reconnectTimeWait: 100 })
+    ).close();
   });
 
   it('checks a healthy server without adding to its log', async () => {

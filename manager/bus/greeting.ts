@@ -9,7 +9,7 @@ const silenceMsMax = 5000;
 
 /**
  * Connects to a nats-server on this host, and rejects if the server does not send its greeting. The kernel accepts connections for a frozen
- * process, so only silence is a failure. A server that refuses the connection is still starting, which takes long with a large history.
+ * process, so a connection alone proves nothing.
  * Pass `files` if the port uses TLS.
  */
 export function awaitGreeting(clock: Clock, host: string, port: number, files?: BusFiles): Promise<void> {
@@ -20,10 +20,10 @@ export function awaitGreeting(clock: Clock, host: string, port: number, files?: 
       socket.destroy();
     };
     const cancelTimeout = clock.after(silenceMsMax, onTimeout, 'deadline');
-    socket.on('error', () => resolve());
+    socket.on('error', reject);
     socket.once('close', () => {
       cancelTimeout();
-      resolve();
+      reject(new AppError('unavailable', `nats-server has closed the connection on port ${port}`));
     });
     socket.once('data', () => {
       resolve();

@@ -17,10 +17,12 @@ const healthyMs = 10_000;
 const stopGraceMs = 3000;
 /** How long after its start nats-server is assumed to have installed its signal handlers. */
 const settleMs = 5000;
+/** How long a new server may take to pass its first check. It doubles with each server that misses it, because a large history loads slowly. */
+const startMsMax = 60_000;
 const recheckMs = 2000;
 const failedChecksMax = 3;
 
-/** Keeps one nats-server running until it is stopped. It is restarted when it exits, and when it fails several checks in a row. */
+/** Keeps one nats-server running until it is stopped. It is restarted when it exits, does not start in time, or fails several checks in a row. */
 export class ServerProcess {
   readonly #options: ServerProcessOptions;
   readonly #backoff = new Backoff({ firstMs: 200, maxMs: 10_000 });
@@ -30,6 +32,9 @@ export class ServerProcess {
   #cancelRestart: () => void = () => undefined;
   #cancelReload: () => void = () => undefined;
   #startedMs = 0;
+  #startLimitMs = startMsMax;
+  /** Set until the running server has passed a check. */
+  #cancelStartDeadline: (() => void) | undefined;
   #stopped = false;
 
   constructor(options: ServerProcessOptions) {
@@ -84,14 +89,22 @@ export class ServerProcess {
     if (child === undefined) return;
     try {
       await this.#options.check();
-      this.#failedChecks = 0;
     } catch (error) {
       // A check that began before a restart says nothing about the new process.
-      if (this.#child !== child) return;
+      if (this.#child !== child || this.#cancelStartDeadline !== undefined) return;
       this.#failedChecks += 1;
       if (this.#failedChecks >= failedChecksMax) this.restart();
       throw error;
     }
+    if (this.#child !== child) return;
+    this.#failedChecks = 0;
+    this.#startLimitMs = startMsMax;
+    this.#endStart();
+  }
+
+  #endStart(): void {
+    this.#cancelStartDeadline?.();
+    this.#cancelStartDeadline = undefined;
   }
 
   #launch(): void {
@@ -104,9 +117,19 @@ export class ServerProcess {
     const command = ['--pdeathsig', 'TERM', 'nohup', 'nats-server', '-c', configFile];
     const child = spawn('setpriv', command, { stdio: descriptorsFor(configFile) });
     this.#child = child;
+    this.#cancelStartDeadline = clock.after(
+      this.#startLimitMs,
+      () => {
+        log.warn({ configFile, limitMs: this.#startLimitMs }, 'nats-server has not started in time');
+        this.#startLimitMs *= 2;
+        this.restart();
+      },
+      'deadline',
+    );
     const onEnd = (reason: string): void => {
       if (this.#child !== child) return;
       this.#child = undefined;
+      this.#endStart();
       if (this.#stopped) return;
       if (clock.now() - startedMs > healthyMs) this.#backoff.reset();
       log.warn({ reason, configFile }, 'nats-server exited; restarting it');
