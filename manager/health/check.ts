@@ -203,6 +203,12 @@ export function asRootCause(kind: string, { object, title }: Text): RootCause {
   return { kind, object: oneLine(object, lengthMax.object), title: oneLine(title, lengthMax.rootTitle) };
 }
 
+/**
+ * How long a fault must last before it is listed. It is long enough for a task to be replaced or a proxy to start, and short enough to
+ * report a fault within 30 s.
+ */
+export const listDelayMs = 10_000;
+
 export const flapMs = 30_000;
 
 /**

@@ -3,19 +3,22 @@ import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { isFinal, type Service } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
-import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
+import {
+  asText,
+  delayMsOf,
+  durationText,
+  listDelayMs,
+  severityOf,
+  type Check,
+  type Description,
+  type Verdict,
+} from './check.ts';
 import { volumesOn, writesTo } from './disks.ts';
 import { isAcknowledged, type FailingFinding, type Tree } from './incidents.ts';
 import { logScopeOf } from './log-scope.ts';
 import { brokenBy, sufferingServiceOf, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
-
-/**
- * How long a fault must last before it is listed. It is long enough for a task to be replaced or a proxy to start, and short enough to
- * report a fault within 30 s.
- */
-const listDelayMs = 10_000;
 
 /** For this long after a service's entry has left the list, another fault of that service takes its place without a delay. */
 const handOverMs = 5000;

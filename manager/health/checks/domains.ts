@@ -26,6 +26,7 @@ import type { ChangeEvent, View } from '../../store/index.ts';
 import {
   covered,
   flapMs,
+  listDelayMs,
   nameOf,
   need,
   suggest,
@@ -35,7 +36,7 @@ import {
   type Verdict,
 } from '../check.ts';
 import type { Denials } from './denials.ts';
-import { recentMs, refineFault, suspectsSince } from './failed-requests.ts';
+import { outageMsOf, recentMs, refineFault, suspectsSince } from './failed-requests.ts';
 import { hangRemedy } from './hang-advice.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
@@ -220,6 +221,8 @@ export function domainFailing(
           ...delays,
           description: { ...description, ...suspects, suspectTaskIds: fault.taskIds ?? suspects.suspectTaskIds },
           ...(refined && { expiresAtMs: nowMs + reportPeriodMs }),
+          // The proxies confirm an outage late, and that time counts toward the delay. What remains lets a cause be listed first.
+          ...(outageMsOf(history, id) >= flapMs && { delayMs: listDelayMs }),
         };
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
         const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;

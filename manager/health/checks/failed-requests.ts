@@ -1,6 +1,7 @@
 /** Tells from a service's counts how its requests fail, and on which tasks. */
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { errorMargin, expectsUnanswered, withoutUnanswered } from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { raisesDoubt } from '../../../proto/model/health/verdict.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import { countOfTasks, type RequestHistory, type RouteFault } from '../../routes/index.ts';
@@ -28,6 +29,14 @@ export function refineFault(
     return { error: `${ofRequests.prefix}many requests end without a response`, hangs: true };
   const areAnswered = counts.errors > 0 && counts.unanswered === undefined && counts.abandoned === undefined;
   return { error: areAnswered ? `${ofRequests.prefix}many requests end with a 5xx status` : error, hangs: false };
+}
+
+/** For how long every proxy's reports have had mostly failed requests, up to the latest report. */
+export function outageMsOf(history: RequestHistory, serviceId: string): number {
+  const reports = history.reports(serviceId, 0).filter(({ counts }) => counts.requests > 0);
+  const failed = reports.slice(reports.findLastIndex(({ counts }) => 2 * counts.errors <= counts.requests) + 1);
+  const [first, last] = [failed[0], failed.at(-1)];
+  return first && last ? last.atMs - first.atMs + reportPeriodMs : 0;
 }
 
 /** The tasks that have failed a request since a time. If an update in doubt has most failures, only its new tasks count. */

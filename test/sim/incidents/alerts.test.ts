@@ -1,5 +1,7 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { followRemedy } from '../../remedies/follow-remedy.ts';
+import { site } from './compose.ts';
 import { Installation } from './installation.ts';
 
 test('a receiver that is down', async (t) => {
@@ -21,4 +23,26 @@ test('a receiver that refuses one kind of message', async (t) => {
   cluster.programs.set('broken', { step: (run) => run.exit(1) });
   await cluster.deploy({ services: { web: { image: 'broken' } } }, { flags: '--detach' });
   await followRemedy(cluster, 'notify-failing', 'cluster notify show', { shows: /node2[^]*400|400[^]*node2/ });
+});
+
+test("the delay of an outage's alert counts from its first failed requests", async (t) => {
+  const cluster = await Installation.start(t, 3);
+  const received: string[] = [];
+  let isBroken = false;
+  cluster.sites.set('chat.test', ({ body }) => {
+    received.push((JSON.parse(body) as { title: string }).title);
+    return { status: 200 };
+  });
+  await cluster.tsctl('cluster notify set chat https://chat.test/hook');
+  cluster.programs.set('web', {
+    respond: () => ({ status: isBroken && cluster.isVisiting ? 500 : 200, durationMs: 20 }),
+  });
+  await cluster.deploy({ services: { web: site('web', {}, { deploy: { replicas: 3 } }) } });
+  cluster.visited.add('shop.test');
+  await cluster.wait(30_000);
+  isBroken = true;
+  await cluster.wait(25_000);
+  assert.equal(received.length, 0);
+  await cluster.wait(15_000);
+  assert.deepEqual(received, ['shop.test is down']);
 });
