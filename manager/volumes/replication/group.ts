@@ -69,7 +69,6 @@ export function groupOf(source: string, view: View): Group | undefined {
   const intervalMsMin = Math.min(
     ...sources.map((one) => intervalMsMinOf(labelsOfVolume(view, one), view.cluster()?.spec)),
   );
-  const problems = sources.map((one) => ownerProblemOf(one, view));
   const alwaysPauses = sources.length > 1 && pausesForEverySnapshot(view.get('NODE', ownerId));
   return {
     view,
@@ -78,8 +77,7 @@ export function groupOf(source: string, view: View): Group | undefined {
     records: sources.flatMap((one) => view.get('REPLICATION', one) ?? []),
     members,
     unreplicated: all.filter((one) => !sources.includes(one)),
-    // An owner that lacks one volume can neither send nor hand over the group.
-    problem: problems.includes('missing') ? 'missing' : problems.find(Boolean),
+    problem: sources.map((one) => ownerProblemOf(one, view)).find(Boolean),
     standbysWanted: Math.max(...sources.map((one) => copiesInForce(view, one))) - 1,
     intervalMs,
     intervalMsMin: alwaysPauses ? intervalMs : intervalMsMin,

@@ -202,14 +202,17 @@ test('a standby can be promoted if the owner that was rolled back is also sick',
 });
 
 for (const lost of ['data', 'wal'])
-  test(`a standby can be promoted if its sick owner has lost the volume ${lost} of a group`, async (t) => {
+  test(`a sick owner that has lost the volume ${lost} of a group takes no snapshot, and a standby can be promoted`, async (t) => {
     const cluster = await ReplicatedCluster.create(t, { labels: often, volumes: ['data', 'wal'] });
-    const { disk, faults, containers } = cluster.agent(1);
-    faults.break('runtime', 'crun is missing');
-    for (const { id } of containers.list()) containers.exit(id, 1);
-    await cluster.wait(30);
+    const { disk, faults } = cluster.agent(1);
+    await cluster.power(1, 'off');
     disk.states.delete(lost);
-    await cluster.wait(120);
+    faults.break('runtime', 'crun is missing');
+    const steps: string[] = [];
+    cluster.sim.replicas.beforeStep = ({ type }) => void steps.push(type);
+    await cluster.power(1, 'on');
+    await cluster.wait(60);
+    assert.ok(!steps.includes('snapshot'), steps.join());
     await runOn(cluster.sim, 'volume promote --force data');
     assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a']]);
   });
