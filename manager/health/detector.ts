@@ -14,7 +14,7 @@ import { unlessRehearsed } from './checks/backups.ts';
 import { ProxyReports } from './checks/domains.ts';
 import { createChecks, probesOf } from './checks/index.ts';
 import { HostProbes } from './host-probes.ts';
-import { newsOf, type Finding, type News, type Problems, type Tree } from './incidents.ts';
+import { transitionOf, type Finding, type Transition, type Problems, type Tree } from './incidents.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
 import { acknowledge, problemsMax, recordFindings, recordListings, type Listing } from './record-findings.ts';
 import type { Probes } from './remedies/index.ts';
@@ -294,8 +294,8 @@ export class Detector {
     const { state, expiresAtMs = Infinity } = verdict;
     const isWanted =
       stored !== undefined || (verdict.state === 'failing' && audienceOf(view, verdict.description).length > 0);
-    const news = isWanted ? newsOf(problems, finding) : undefined;
-    if (news === undefined) {
+    const transition = isWanted ? transitionOf(problems, finding) : undefined;
+    if (transition === undefined) {
       // A relapse that is too short to be listed must not restart the delay of the end, because only the targets would see it.
       const isRelapse = state === 'failing' && stored !== undefined && this.#list.hasLeft(stored, nowMs);
       if (!isRelapse || this.#pending.get(id)?.state !== 'ok') this.#pending.delete(id);
@@ -303,14 +303,14 @@ export class Detector {
       return [];
     }
     const pending = this.#pending.get(id);
-    const awaited = isOutlasted(news) ? 'outlasted' : state;
+    const awaited = isOutlasted(transition) ? 'outlasted' : state;
     const sinceMs = pending?.state === awaited ? Math.min(pending.sinceMs, nowMs) : nowMs;
     this.#pending.set(id, { state: awaited, sinceMs });
-    if (news.type === 'ceased')
-      return news.problems.map((one) => ({ id: one.id, kind: one.start.kind, verdict: ceased, sinceMs }));
-    const dueMs = sinceMs + (isOutlasted(news) ? recoveryMs : delayMsOf(view, check, verdict));
+    if (transition.type === 'ceased')
+      return transition.problems.map((one) => ({ id: one.id, kind: one.start.kind, verdict: ceased, sinceMs }));
+    const dueMs = sinceMs + (isOutlasted(transition) ? recoveryMs : delayMsOf(view, check, verdict));
     // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
-    if (nowMs >= dueMs || (news.type === 'join' && this.#list.has(id, nowMs))) return [{ ...finding, sinceMs }];
+    if (nowMs >= dueMs || (transition.type === 'join' && this.#list.has(id, nowMs))) return [{ ...finding, sinceMs }];
     this.#timers.set(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));
     return [];
   }
@@ -327,6 +327,6 @@ export class Detector {
   }
 }
 
-function isOutlasted(news: News): boolean {
-  return news.type === 'restart' && news.why === 'outlasted';
+function isOutlasted(transition: Transition): boolean {
+  return transition.type === 'restart' && transition.why === 'outlasted';
 }

@@ -10,11 +10,11 @@ const reportAgeMsMax = 20_000;
  * What is left of a node that is down. `agent` means that its agent still sends reports, `host` that only its kernel answers, and `nothing`
  * that neither does. It is `pending` until the first probe has ended, and `unknown` if the host cannot be probed.
  */
-export type SignOfLife = 'agent' | 'host' | 'nothing' | 'pending' | 'unknown';
+export type HostLiveness = 'agent' | 'host' | 'nothing' | 'pending' | 'unknown';
 
 interface Probe {
   readonly startedAtMs: number;
-  readonly sign: SignOfLife;
+  readonly liveness: HostLiveness;
 }
 
 /** Finds out how much of a node that is down still answers, which decides the advice for that node and for everything that waits for it. */
@@ -40,22 +40,23 @@ export class HostProbes {
   }
 
   /** Returns the latest result, and starts the next probe if one is due. The caller asks again to get that probe's result. */
-  signOf({ id, status }: Node): SignOfLife {
+  livenessOf({ id, status }: Node): HostLiveness {
     const nowMs = this.#clock.now();
     if (nowMs - (this.#reportedAtMs.get(id) ?? -Infinity) < reportAgeMsMax) return 'agent';
     if (this.#isHostAlive === undefined) return 'unknown';
-    const { startedAtMs = -Infinity, sign = 'pending' } = { ...this.#probes.get(id) };
-    if (Math.abs(nowMs - startedAtMs) >= probePeriodMs) void this.#probe(id, this.#isHostAlive(status.address), sign);
-    return sign;
+    const { startedAtMs = -Infinity, liveness = 'pending' } = { ...this.#probes.get(id) };
+    if (Math.abs(nowMs - startedAtMs) >= probePeriodMs)
+      void this.#probe(id, this.#isHostAlive(status.address), liveness);
+    return liveness;
   }
 
-  async #probe(nodeId: string, answer: Promise<boolean>, previous: SignOfLife): Promise<void> {
-    const probe = { startedAtMs: this.#clock.now(), sign: previous };
+  async #probe(nodeId: string, answer: Promise<boolean>, previous: HostLiveness): Promise<void> {
+    const probe = { startedAtMs: this.#clock.now(), liveness: previous };
     this.#probes.set(nodeId, probe);
-    const sign = await answer.then(
-      (isAlive): SignOfLife => (isAlive ? 'host' : 'nothing'),
-      (): SignOfLife => 'unknown',
+    const liveness = await answer.then(
+      (isAlive): HostLiveness => (isAlive ? 'host' : 'nothing'),
+      (): HostLiveness => 'unknown',
     );
-    if (this.#probes.get(nodeId) === probe) this.#probes.set(nodeId, { ...probe, sign });
+    if (this.#probes.get(nodeId) === probe) this.#probes.set(nodeId, { ...probe, liveness });
   }
 }

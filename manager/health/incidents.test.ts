@@ -61,7 +61,7 @@ test('a sick host is announced with the services that fail on it, and is as seve
   assert.match(body, /Because of that: service db has 0 of 1 tasks ready; service queue/);
 });
 
-test('a service that also fails on a sound node does not stand under a sick one', async (t) => {
+test('a service that also fails on a healthy node does not stand under a sick one', async (t) => {
   const { notified, store, setTask } = await start(t);
   await store.update((tx) => {
     const conditions = [{ kind: 'runtime-broken', params: { error: 'crun is gone' } }];

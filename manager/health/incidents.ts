@@ -1,11 +1,12 @@
 /**
  * Pure functions that decide what a verdict means for the notification targets. An incident is the stored problems that share a
- * `start.problemId`. Exactly one of them, the carrier, has the message that was sent and still owes its ending. The others have `hasEnded`.
+ * `start.problemId`. Exactly one of them, the primary problem, has the message that was sent and still owes its ending. The others have
+ * `hasEnded`.
  */
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { storedLevelOf } from '../legacy/problem-level.ts';
 import { asText, levelOf, weightOf, type Verdict } from './check.ts';
-import { sufferingServiceOf } from './needs.ts';
+import { affectedServiceOf } from './needs.ts';
 
 /** A health check's verdict on one subject. */
 export interface Finding {
@@ -32,7 +33,7 @@ export interface Problems {
   values(): IteratorObject<Problem>;
 }
 
-export type News =
+export type Transition =
   /** The fault is over. */
   | { readonly type: 'over' }
   /** The consequences of a single event are over. */
@@ -43,9 +44,9 @@ export type News =
   | { readonly type: 'ceased'; readonly problems: readonly Problem[] }
   | { readonly type: 'start' }
   /** The entry belongs to an open incident, which sends no message. */
-  | { readonly type: 'join'; readonly carrier: Problem }
+  | { readonly type: 'join'; readonly primary: Problem }
   /** An open incident must be announced anew. */
-  | { readonly type: 'restart'; readonly why: 'worse' | 'outlasted'; readonly carrier: Problem };
+  | { readonly type: 'restart'; readonly why: 'worse' | 'outlasted'; readonly primary: Problem };
 
 export function isAcknowledged(stored: Problem | undefined, verdict: FailingFinding['verdict']): boolean {
   const isSame = stored?.occurrence === (verdict.occurrence?.id ?? '');
@@ -53,7 +54,7 @@ export function isAcknowledged(stored: Problem | undefined, verdict: FailingFind
 }
 
 /** How a finding differs from what is stored, or undefined if nothing has to be stored or sent. */
-export function newsOf(problems: Problems, finding: Finding): News | undefined {
+export function transitionOf(problems: Problems, finding: Finding): Transition | undefined {
   const { id, verdict, tree } = finding;
   const stored = problems.get(id);
   if (verdict.state === 'unknown') return undefined;
@@ -66,49 +67,49 @@ export function newsOf(problems: Problems, finding: Finding): News | undefined {
     if (isAcknowledged(stored, verdict)) return undefined;
     if (isRisk !== (stored.start.isRisk === true)) return { type: 'outdated', why: isRisk ? 'eased' : 'worse' };
     if (stored.acknowledgedWeight !== undefined)
-      return stored.hasEnded ? { type: 'outdated', why: 'worse' } : { type: 'restart', why: 'worse', carrier: stored };
+      return stored.hasEnded ? { type: 'outdated', why: 'worse' } : { type: 'restart', why: 'worse', primary: stored };
   }
   // A single event, such as a failover that lost writes, is a fact of its own, which the end of its cause does not undo.
   if (occurrence !== undefined) return stored ? undefined : { type: 'start' };
   // A risk may outlast its cause for good, so it joins no incident. It is announced if it remains once its cause is over.
   if (isRisk) return stored || tree ? undefined : { type: 'start' };
-  return newsOfProblem(problems, { ...finding, verdict });
+  return transitionOfProblem(problems, { ...finding, verdict });
 }
 
-function newsOfProblem(problems: Problems, finding: FailingFinding): News | undefined {
+function transitionOfProblem(problems: Problems, finding: FailingFinding): Transition | undefined {
   const { description } = finding.verdict;
-  const [stored, carrier] = [problems.get(finding.id), incidentOf(problems, finding)];
-  if (carrier === undefined) return { type: 'start' };
-  const isWorse = levelOf(description) > storedLevelOf(carrier);
-  // The end is delayed to spare the targets a relapse's messages. A worse fault is announced anyway, so it does not revive the incident.
-  if (isWorse && carrier.hasLeft === true) {
-    const members = membersOf(problems, carrier);
-    if (members.every(({ hasLeft }) => hasLeft === true)) return { type: 'ceased', problems: [...members, carrier] };
+  const [stored, primary] = [problems.get(finding.id), incidentOf(problems, finding)];
+  if (primary === undefined) return { type: 'start' };
+  const isWorse = levelOf(description) > storedLevelOf(primary);
+  // The end is delayed to spare the targets a relapse's messages. A worse fault is announced anyway, so it does not reopen the incident.
+  if (isWorse && primary.hasLeft === true) {
+    const members = membersOf(problems, primary);
+    if (members.every(({ hasLeft }) => hasLeft === true)) return { type: 'ceased', problems: [...members, primary] };
   }
-  if (stored?.start.problemId !== carrier.start.problemId) return { type: 'join', carrier };
-  if (isWorse) return { type: 'restart', why: 'worse', carrier };
-  if (levelOf(description) > storedLevelOf(stored)) return { type: 'join', carrier };
+  if (stored?.start.problemId !== primary.start.problemId) return { type: 'join', primary };
+  if (isWorse) return { type: 'restart', why: 'worse', primary };
+  if (levelOf(description) > storedLevelOf(stored)) return { type: 'join', primary };
   // What was announced is over, and this consequence does not recover by itself, as a failed backup does not.
-  const isLeftOver = stored === carrier && !isNamedBy(carrier, finding) && description.wait === undefined;
-  return isLeftOver ? { type: 'restart', why: 'outlasted', carrier } : undefined;
+  const isLeftOver = stored === primary && !isNamedBy(primary, finding) && description.wait === undefined;
+  return isLeftOver ? { type: 'restart', why: 'outlasted', primary } : undefined;
 }
 
 /**
- * The carrier of the open incident to which an entry belongs. A root cause never joins an incident only because they have a consequence in
- * common, or the failure of a second node could go unannounced.
+ * The primary problem of the open incident to which an entry belongs. A root cause never joins an incident only because they have a
+ * consequence in common, or the failure of a second node could go unannounced.
  */
 function incidentOf(problems: Problems, finding: FailingFinding): Problem | undefined {
   const closest = relativesOf(problems, finding)
-    .map((stored) => carrierOf(problems, stored))
-    .find((carrier) => carrier !== undefined);
+    .map((stored) => primaryOf(problems, stored))
+    .find((primary) => primary !== undefined);
   const rootId = finding.tree?.root.id ?? finding.id;
   if (closest === undefined || rootId === finding.id || isNamedBy(closest, finding)) return closest;
   // A consequence follows its present cause, so that it does not keep the incident of an earlier cause open.
   const root = problems.get(rootId);
-  return (root && carrierOf(problems, root)) ?? closest;
+  return (root && primaryOf(problems, root)) ?? closest;
 }
 
-function carrierOf(problems: Problems, stored: Problem): Problem | undefined {
+function primaryOf(problems: Problems, stored: Problem): Problem | undefined {
   if (stored.occurrence !== '' || stored.start.isRisk === true) return undefined;
   return stored.hasEnded ? membersOf(problems, stored).find(({ hasEnded }) => !hasEnded) : stored;
 }
@@ -116,11 +117,11 @@ function carrierOf(problems: Problems, stored: Problem): Problem | undefined {
 /** The stored problems whose incident an entry may belong to, closest first. Most entries need only the first, which costs no search. */
 function* relativesOf(problems: Problems, finding: FailingFinding): Generator<Problem> {
   const { root = finding, effects = [] } = { ...finding.tree };
-  const serviceId = sufferingServiceOf(root.id);
+  const serviceId = affectedServiceOf(root.id);
   // An entry without a cause continues an earlier one, unless it is worse than a mere consequence was. That is a new fault. If the earlier
-  // one is the carrier, the incident is announced anew instead.
+  // one is the primary problem, the incident is announced anew instead.
   const isContinuedBy = (earlier: Problem): boolean =>
-    (earlier.id === root.id || (serviceId !== undefined && sufferingServiceOf(earlier.id) === serviceId)) &&
+    (earlier.id === root.id || (serviceId !== undefined && affectedServiceOf(earlier.id) === serviceId)) &&
     earlier.acknowledgedWeight === undefined &&
     (!earlier.hasEnded || levelOf(root.verdict.description) <= storedLevelOf(earlier));
   const own = problems.get(finding.id);

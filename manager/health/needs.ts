@@ -17,18 +17,18 @@ export function need(type: ObjectType, ...ids: readonly string[]): Need {
   return `${type}/${ids.toSorted().join('/')}`;
 }
 
-interface Breakage {
+interface CauseRule {
   readonly breaks: ObjectType;
   /** How long after its effects the entry may begin, because its check needs that long to find the fault. The default is a minute. */
   readonly lagMs?: number;
   /** Set if a service can work for long with such a warning, which then explains only what began soon after it. */
-  readonly isBearable?: true;
+  readonly isTolerable?: true;
 }
 
 const minuteMs = 60_000;
 const soonMs = 10 * minuteMs;
 
-const breakages: Partial<Record<ProblemKind, Breakage>> = {
+const causeRules: Partial<Record<ProblemKind, CauseRule>> = {
   'node-down': { breaks: 'node' },
   'host-sick': { breaks: 'node', lagMs: 2 * minuteMs },
   'manager-unreachable': { breaks: 'manager' },
@@ -37,19 +37,19 @@ const breakages: Partial<Record<ProblemKind, Breakage>> = {
   'disk-low': { breaks: 'disk' },
   'pool-low': { breaks: 'pool' },
   'link-down': { breaks: 'link' },
-  'link-degraded': { breaks: 'link', isBearable: true },
+  'link-degraded': { breaks: 'link', isTolerable: true },
   'dns-server-down': { breaks: 'dns', lagMs: 2 * minuteMs },
   'crash-loop': { breaks: 'tasks' },
   restarting: { breaks: 'tasks', lagMs: soonMs },
-  'tasks-failing': { breaks: 'tasks', lagMs: 2 * minuteMs, isBearable: true },
+  'tasks-failing': { breaks: 'tasks', lagMs: 2 * minuteMs, isTolerable: true },
   'service-stopped': { breaks: 'tasks' },
   'job-late': { breaks: 'runs', lagMs: Infinity },
-  'connections-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
-  'lookups-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isBearable: true },
-  'domain-failing': { breaks: 'domains', isBearable: true },
+  'connections-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isTolerable: true },
+  'lookups-failing': { breaks: 'connections', lagMs: 4 * minuteMs, isTolerable: true },
+  'domain-failing': { breaks: 'domains', isTolerable: true },
   'release-worse': { breaks: 'version', lagMs: soonMs },
-  'requests-failing': { breaks: 'responses', isBearable: true },
-  'requests-slow': { breaks: 'responses', isBearable: true },
+  'requests-failing': { breaks: 'responses', isTolerable: true },
+  'requests-slow': { breaks: 'responses', isTolerable: true },
   // A release counts as failed only when it has ended. An entry needs it only while the service has the spec that it wrote.
   'update-failed': { breaks: 'update', lagMs: Infinity },
   'deploy-failed': { breaks: 'release', lagMs: Infinity },
@@ -65,11 +65,11 @@ const partsOfService: readonly ObjectType[] = ['tasks', 'runs', 'connections', '
 
 function parse(id: string): { readonly type: ObjectType | undefined; readonly subject: string[] } {
   const [kind, ...subject] = id.split('/');
-  return { type: breakages[kind as ProblemKind]?.breaks, subject };
+  return { type: causeRules[kind as ProblemKind]?.breaks, subject };
 }
 
 /** The ID of the service whose symptom an entry is. One fault of a service shows as several kinds, at once or in turn. */
-export function sufferingServiceOf(id: string): string | undefined {
+export function affectedServiceOf(id: string): string | undefined {
   const { type, subject } = parse(id);
   return type !== undefined && partsOfService.includes(type) ? subject[0] : undefined;
 }
@@ -77,7 +77,7 @@ export function sufferingServiceOf(id: string): string | undefined {
 /** The object that the entry with this ID says is broken, if the entry can be a cause. */
 export function brokenBy(id: string): Need | undefined {
   const { type, subject } = parse(id);
-  return type && `${type}/${sufferingServiceOf(id) ?? subject.join('/')}`;
+  return type && `${type}/${affectedServiceOf(id) ?? subject.join('/')}`;
 }
 
 /** Whether a cause began at a time at which it can explain an effect. */
@@ -85,8 +85,8 @@ export function isInTime(
   { kind, sinceMs, isCritical }: { readonly kind: ProblemKind; readonly sinceMs: number; readonly isCritical: boolean },
   effect: { readonly sinceMs: number; readonly explainedUntilMs: number },
 ): boolean {
-  const { lagMs = minuteMs, isBearable = false } = { ...breakages[kind] };
-  if (isBearable && !isCritical && sinceMs < effect.sinceMs - soonMs) return false;
+  const { lagMs = minuteMs, isTolerable = false } = { ...causeRules[kind] };
+  if (isTolerable && !isCritical && sinceMs < effect.sinceMs - soonMs) return false;
   // One cause may take over from another, as when a node returns with a broken disk.
   return sinceMs <= Math.max(effect.sinceMs, effect.explainedUntilMs) + lagMs;
 }

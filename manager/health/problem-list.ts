@@ -16,7 +16,7 @@ import {
 import { volumesOn, writesTo } from './disks.ts';
 import { isAcknowledged, type FailingFinding, type Tree } from './incidents.ts';
 import { logScopeOf } from './log-scope.ts';
-import { brokenBy, sufferingServiceOf, type Need } from './needs.ts';
+import { brokenBy, affectedServiceOf, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
 
@@ -186,7 +186,7 @@ export class ProblemList {
     return [...this.#entries]
       .filter(([, entry]) => entry.sinceMs >= sinceMs && entry.verdict.description.isRisk !== true)
       .map(([id]) => id)
-      .filter((id) => sufferingServiceOf(id) !== undefined);
+      .filter((id) => affectedServiceOf(id) !== undefined);
   }
 
   endPass(): void {

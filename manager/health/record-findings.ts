@@ -5,7 +5,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { levelFields, storedLevelOf } from '../legacy/problem-level.ts';
 import { clusterVersion, type NewObject, type Transaction } from '../store/index.ts';
 import { asRootCause, asText, levelOf, severityOf, weightOf } from './check.ts';
-import { membersOf, newsOf, type FailingFinding, type Finding } from './incidents.ts';
+import { membersOf, transitionOf, type FailingFinding, type Finding } from './incidents.ts';
 import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
 export const problemsMax = 1000;
@@ -67,7 +67,7 @@ export function acknowledge(tx: Transaction, finding: FailingFinding, { undo }: 
   else tx.put('PROBLEM', rest);
 }
 
-/** Carries out what `newsOf` decides, for the findings of one transaction. */
+/** Carries out what `transitionOf` decides, for the findings of one transaction. */
 class Recorder {
   readonly messages: Notification[] = [];
   /** The IDs of the problems to remove at the end, because a transaction cannot create an object that it has removed. */
@@ -83,17 +83,17 @@ class Recorder {
 
   record(finding: Finding): void {
     const { id, verdict } = finding;
-    const news = newsOf(this.#problems, finding);
-    if (news === undefined || verdict.state === 'unknown') return;
+    const transition = transitionOf(this.#problems, finding);
+    if (transition === undefined || verdict.state === 'unknown') return;
     if (verdict.state !== 'failing')
       return this.#release(id, { cause: verdict.cause, ...(verdict.hasNewCause && { hasNewCause: true }) });
     const failing = { ...finding, verdict };
-    if (news.type === 'concluded') this.#conclude(id, verdict.occurrence?.end ?? '');
-    if (news.type === 'start') this.#announce(failing);
-    if (news.type === 'join') this.#join(failing, news.carrier);
-    if (news.type === 'restart') this.#announce(failing, news.carrier, endings[news.why]);
-    if (news.type !== 'outdated') return;
-    this.#release(id, endings[news.why]);
+    if (transition.type === 'concluded') this.#conclude(id, verdict.occurrence?.end ?? '');
+    if (transition.type === 'start') this.#announce(failing);
+    if (transition.type === 'join') this.#join(failing, transition.primary);
+    if (transition.type === 'restart') this.#announce(failing, transition.primary, endings[transition.why]);
+    if (transition.type !== 'outdated') return;
+    this.#release(id, endings[transition.why]);
     this.record(finding);
   }
 
@@ -105,13 +105,15 @@ class Recorder {
     if (stored?.hasEnded !== false) return;
     const { start } = stored;
     // From now on, the incident is as severe as its worst remaining part.
-    const [heir] = membersOf(this.#problems, stored).toSorted((a, b) => storedLevelOf(b) - storedLevelOf(a) || 0);
-    if (heir === undefined) {
+    const [successor] = membersOf(this.#problems, stored).toSorted((a, b) => storedLevelOf(b) - storedLevelOf(a) || 0);
+    if (successor === undefined) {
       const isOfEffect = !id.startsWith(`${start.kind}/`) && ending.hasWorsened !== true && ending.hasNewCause !== true;
       return this.#end(stored, isOfEffect ? { cause: 'it is over, and so are its effects' } : ending);
     }
-    const age = clusterVersion(this.#tx.view) >= 5 && { returnedAtMs: heir.returnedAtMs ?? heir.start.startedAtMs };
-    this.#put({ ...heir, start, hasEnded: false, ...age });
+    const age = clusterVersion(this.#tx.view) >= 5 && {
+      returnedAtMs: successor.returnedAtMs ?? successor.start.startedAtMs,
+    };
+    this.#put({ ...successor, start, hasEnded: false, ...age });
   }
 
   #conclude(id: string, cause: string): void {
@@ -137,10 +139,10 @@ class Recorder {
     if (audienceOf(tx.view, description).length === 0) return;
     const start = { ...startOf(tx, root), ...summaryOf(root, parts) };
     for (const id of new Set([replaced?.id ?? root.id, root.id])) {
-      const carrier = this.#problems.get(id);
-      if (carrier?.hasEnded !== false) continue;
-      this.#end(carrier, ending);
-      for (const member of [carrier, ...membersOf(this.#problems, carrier)])
+      const primary = this.#problems.get(id);
+      if (primary?.hasEnded !== false) continue;
+      this.#end(primary, ending);
+      for (const member of [primary, ...membersOf(this.#problems, primary)])
         this.#put({ ...member, start: { ...member.start, problemId: start.problemId }, hasEnded: true });
     }
     // An acknowledgement ends when its entry has become worse.

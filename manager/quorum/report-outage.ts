@@ -110,13 +110,13 @@ function findOutage(
 
 /** Says what kept the managers from a quorum, as far as those that answer know it. */
 function explain(view: View, latestFirst: readonly PeriodOfManager[], managerIds: readonly string[]): string {
-  const witness = latestFirst.find(({ hasRestarted }) => !hasRestarted);
+  const survivor = latestFirst.find(({ hasRestarted }) => !hasRestarted);
   const all = hostnames(view, managerIds);
   const who =
-    witness === undefined
+    survivor === undefined
       ? `the managers on ${all} were down or could not reach each other`
-      : witness.silentNodeIds.length > 0
-        ? `there was no answer from ${hostnames(view, witness.silentNodeIds)}`
+      : survivor.silentNodeIds.length > 0
+        ? `there was no answer from ${hostnames(view, survivor.silentNodeIds)}`
         : `the managers on ${all} elected no leader`;
   const rebootedIds = latestFirst.filter(({ hasRebooted }) => hasRebooted).map(({ nodeId }) => nodeId);
   return rebootedIds.length === 0 ? who : `${who}; ${hostnames(view, rebootedIds)} lost power or rebooted`;

@@ -46,7 +46,7 @@ export interface RouteFault {
   /** Whether the proxies connect to the tasks, but get no response. */
   readonly isUnanswered?: boolean;
   /** Whether some of the route's ready tasks do not have the fault. */
-  readonly hasSoundTasks?: boolean;
+  readonly hasHealthyTasks?: boolean;
   /** The node of a task to which every proxy's connections time out, while that is not so for all tasks. */
   readonly hungNodeId?: string;
   /** For each connection that fails, the nodes of the proxy and of the task. */
@@ -305,7 +305,7 @@ function judgeRequests(
     taskIds,
     isUnreachable: first.isUnreachable,
     ...((first.isDropped === true || first.kind === 'ROUTE_FAULT_STALLED') && { isUnanswered: true }),
-    hasSoundTasks: failing < ready,
+    hasHealthyTasks: failing < ready,
     ...(isOfRequests(first) && { ofRequests: { prefix: which } }),
     ...(hungNodeId !== undefined && { hungNodeId }),
     links: unreached.map(({ nodeId, task }) => [nodeId, task.nodeId] as const),

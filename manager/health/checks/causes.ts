@@ -87,13 +87,13 @@ export function withCauses(
   };
 }
 
-/** The nodes on which something fails explain that only if all of them are down or sick. Otherwise it fails on a sound node too. */
+/** The nodes on which something fails explain that only if all of them are down or sick. Otherwise it fails on a healthy node too. */
 export function needsOfNodes(view: View, nodeIds: readonly string[]): Need[] {
-  const areUnwell = nodeIds.every((id) => {
+  const areDownOrSick = nodeIds.every((id) => {
     const node = view.get('NODE', id);
     return node !== undefined && (node.status.state === 'DOWN' || isSick(node));
   });
-  return areUnwell ? [...new Set(nodeIds)].map((id) => need('node', id)) : [];
+  return areDownOrSick ? [...new Set(nodeIds)].map((id) => need('node', id)) : [];
 }
 
 interface ServiceFault {

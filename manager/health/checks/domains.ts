@@ -57,7 +57,7 @@ const proxyLagMs = 10_000;
 
 const routedIds = (view: View): string[] => view.routedServices().map(({ id }) => id);
 
-function isUnwell({ error, refused, tasks }: ProxyStatus): boolean {
+function hasFault({ error, refused, tasks }: ProxyStatus): boolean {
   const { faults = [], suspects = [], flaws = [], drops = [], answers } = tasks ?? {};
   if (answers?.bad.some(({ status }) => failingStatuses.has(status))) return true;
   return (
@@ -75,10 +75,10 @@ export class ProxyReports {
 
   /** Records a proxy's status, and returns whether the checks must run again. That is the case only while some proxy reports a fault. */
   observe(nodeId: string, status: ProxyStatus | undefined): boolean {
-    const isNews = this.#statuses.values().some(isUnwell) || (status !== undefined && isUnwell(status));
+    const needsCheck = this.#statuses.values().some(hasFault) || (status !== undefined && hasFault(status));
     if (status === undefined) this.#statuses.delete(nodeId);
     else this.#statuses.set(nodeId, status);
-    return isNews;
+    return needsCheck;
   }
 
   /**
@@ -131,13 +131,13 @@ export function proxyFailed(reports: ProxyReports): Check {
 
 /**
  * Detects services whose domains are not served properly. It leaves out what `proxy-failed`, `tasks-failing` and `crash-loop` report.
- * `erring` has the IDs of the services that `requests-failing` reports.
+ * `failingServiceIds` has the IDs of the services that `requests-failing` reports.
  */
 export function domainFailing(
   reports: ProxyReports,
   history: RequestHistory,
   denials: Denials,
-  erring: ReadonlySet<string>,
+  failingServiceIds: ReadonlySet<string>,
 ): Check {
   return {
     kind: 'domain-failing',
@@ -208,7 +208,7 @@ export function domainFailing(
       if (denial === undefined) {
         const isStalled = fault.kind === 'ROUTE_FAULT_STALLED';
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
-        if (!isStalled && fault.health === 'degraded' && erring.has(id))
+        if (!isStalled && fault.health === 'degraded' && failingServiceIds.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
         const refined = isStalled ? undefined : refineFault(history, service, fault, nowMs);
         const { error, hangs } = refined ?? { error: fault.error, hangs: isStalled };
@@ -225,7 +225,7 @@ export function domainFailing(
           ...(outageMsOf(history, id) >= flapMs && { delayMs: listDelayMs }),
         };
         // If every task fails, the proxies that still count the route as served may only have yet to read their counters.
-        const mayBeDown = fault.health === 'degraded' && fault.hasSoundTasks === false;
+        const mayBeDown = fault.health === 'degraded' && fault.hasHealthyTasks === false;
         return mayBeDown ? { ...verdict, listDelayMs: proxyLagMs } : verdict;
       }
       const flows = suggest('network flows', '--filter', 'status=denied', '--filter', `source=${name}`);

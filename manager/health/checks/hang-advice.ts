@@ -13,7 +13,7 @@ import { suggest, type Remedy } from '../check.ts';
 export function hangRemedy(
   view: View,
   service: Service,
-  { hasSoundTasks }: Pick<RouteFault, 'hasSoundTasks'>,
+  { hasHealthyTasks }: Pick<RouteFault, 'hasHealthyTasks'>,
 ): Remedy | undefined {
   const { name } = service.spec;
   const stack = stackOf(service.spec);
@@ -21,7 +21,7 @@ export function hangRemedy(
   const isSettled = tasks.every((task) => isServing(task) && isUpToDate(task, service));
   const isDeploying = view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack);
   const writes = tasks.some((task) => writableMountsOf(task).length > 0);
-  if (hasSoundTasks !== true || !isSettled || isDeploying || writes) return undefined;
-  // Any other order, and `stack restart` too, may stop the sound tasks before their successors serve.
+  if (hasHealthyTasks !== true || !isSettled || isDeploying || writes) return undefined;
+  // Any other order, and `stack restart` too, may stop the healthy tasks before their successors serve.
   return service.spec.update.order === 'START_FIRST' ? suggest('service update', '--force', name) : undefined;
 }

@@ -5,9 +5,9 @@ import type { Node } from '../../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
 import { nameOf, need, suggest, type Check, type Need, type Remedy } from '../check.ts';
-import { probePeriodMs, type HostProbes, type SignOfLife } from '../host-probes.ts';
+import { probePeriodMs, type HostProbes, type HostLiveness } from '../host-probes.ts';
 import type { Probes } from '../remedies/index.ts';
-import { revivalOf } from '../remedies/nodes.ts';
+import { nodeRecoveryStep } from '../remedies/nodes.ts';
 import { stepRecheckMs, withStep } from '../remedies/ways.ts';
 
 /** How soon an entry is judged again to pick up the result of a host's first probe. */
@@ -16,7 +16,7 @@ const firstResultMs = 1000;
 const lostMs = 10 * 60_000;
 const nodePrefix = need('node', '');
 
-const findings: Partial<Record<SignOfLife, string>> = {
+const findings: Partial<Record<HostLiveness, string>> = {
   agent: 'its agent runs, but has no session with the leader',
   host: 'the host answers, so its agent has probably stopped; its containers cannot look up names',
   nothing: 'the host does not answer the leader, so it is off or only cut off; start it or repair its network',
@@ -60,24 +60,24 @@ export function withHostState(check: Check, probes: HostProbes): Check {
         probes.forget(nodeId);
         return verdict;
       }
-      const sign = probes.signOf(node);
-      const isHostUp = sign === 'agent' || sign === 'host';
-      const revival = revivalOf(node, sign);
-      const replacement = !revival && sign === 'nothing' ? replacementOf(view, node, context.nowMs) : undefined;
+      const liveness = probes.livenessOf(node);
+      const isHostUp = liveness === 'agent' || liveness === 'host';
+      const recovery = nodeRecoveryStep(node, liveness);
+      const replacement = !recovery && liveness === 'nothing' ? replacementOf(view, node, context.nowMs) : undefined;
       const clauses = [
         verdict.description.cause,
-        !isExpectedBack(node) && findings[sign],
+        !isExpectedBack(node) && findings[liveness],
         !isHostUp && domainsText(view, node),
         replacement && 'if it is lost for good, replace it',
       ];
       const description = {
         ...verdict.description,
         cause: clauses.filter(Boolean).join('; '),
-        remedy: revival?.remedy ?? replacement ?? verdict.description.remedy,
-        ...(revival?.wait !== undefined && { wait: revival.wait }),
+        remedy: recovery?.remedy ?? replacement ?? verdict.description.remedy,
+        ...(recovery?.wait !== undefined && { wait: recovery.wait }),
         isHostUp,
       };
-      const againAtMs = context.nowMs + (sign === 'pending' ? firstResultMs : probePeriodMs);
+      const againAtMs = context.nowMs + (liveness === 'pending' ? firstResultMs : probePeriodMs);
       return { ...verdict, description, expiresAtMs: Math.min(verdict.expiresAtMs ?? Infinity, againAtMs) };
     },
   };
@@ -93,7 +93,7 @@ export function downNodeAmong(view: View, needs: readonly Need[] = []): Fault | 
 }
 
 /** Gives the entries that a node which is down causes, and that have no fault of their own, the step that brings the node back. */
-export function withRevival(check: Check, probes: Probes): Check {
+export function withNodeRecovery(check: Check, probes: Probes): Check {
   return {
     ...check,
     judge(view, subject, context) {

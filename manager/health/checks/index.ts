@@ -15,7 +15,7 @@ import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
 import { reportsMissing } from './event-bus.ts';
-import { withHostState, withRevival } from './host-advice.ts';
+import { withHostState, withNodeRecovery } from './host-advice.ts';
 import { dockerCopyRunning, importUnfinished } from './imports.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
@@ -45,7 +45,7 @@ export interface CheckSources {
 }
 
 export function probesOf(hosts: HostProbes, repository: RepositoryProbe | undefined): Probes {
-  return { signOf: (node) => hosts.signOf(node), repository: () => repository?.access ?? 'open' };
+  return { livenessOf: (node) => hosts.livenessOf(node), repository: () => repository?.access ?? 'open' };
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
@@ -62,8 +62,8 @@ export function createChecks({
   const ofDns = dnsServerDown();
   const links = [new LinkCheck('link-down'), new LinkCheck('link-degraded')];
   const ofService = (check: Check): Check => withCauses(check, traffic, ofDns, links);
-  const erring = new Set<string>();
-  const ofDomains = domainFailing(proxyReports, requests, denials, erring);
+  const failingServiceIds = new Set<string>();
+  const ofDomains = domainFailing(proxyReports, requests, denials, failingServiceIds);
   const probes = probesOf(hostProbes, repositoryProbe);
   const checks: Check[] = [
     withHostState(nodeDown, hostProbes),
@@ -75,7 +75,7 @@ export function createChecks({
     poolLow(),
     reportsMissing(busNodeId),
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
-    withRevival(floatingIpDown, probes),
+    withNodeRecovery(floatingIpDown, probes),
     volumeUnavailable(probes),
     dataMissing(probes),
     importUnfinished,
@@ -87,7 +87,7 @@ export function createChecks({
       observeProxy: (view) => ofDomains.subjects(view),
     }),
     ofService(releaseWorse(requests)),
-    ...requestChecks(ofDomains, requests, erring).map(ofService),
+    ...requestChecks(ofDomains, requests, failingServiceIds).map(ofService),
     certificateFailed,
     certificateExpiring,
     withFailedDependency(deployFailed(probes)),
@@ -96,7 +96,7 @@ export function createChecks({
     moveFailed(probes),
     restoreFailed(probes),
     failover,
-    withRevival(copyLate, probes),
+    withNodeRecovery(copyLate, probes),
     backupFailed(probes),
     rehearsalFailed,
     notifyFailing,

@@ -19,7 +19,7 @@ import { isServing } from '../../../proto/model/services/task-status.ts';
 import { recordOf } from '../../orchestrator/index.ts';
 import type { Bucket, RequestHistory } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { Aftermath, aftermathWindowMs } from '../aftermath.ts';
+import { PostOutageRequests, postOutageWindowMs } from '../post-outage-requests.ts';
 import { covered, durationText, flapMs, need, suggest, unknown, type Check, type Description } from '../check.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { Repairs, stateAfterRepair } from '../repairs.ts';
@@ -82,17 +82,17 @@ const timedOutMs = 60_000;
 const undecidedDelayMs = 120_000;
 
 /** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
-const calmMs = 25_000;
+const errorFreeMs = 25_000;
 const expectedErrorsMin = 3;
 
 /**
  * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down or whose connections time out,
- * which `ofDomains` reports. It keeps the IDs of the services with failing requests in `erring`.
+ * which `ofDomains` reports. It keeps the IDs of the services with failing requests in `failingServiceIds`.
  */
-export function requestChecks(ofDomains: Check, history: RequestHistory, erring: Set<string>): Check[] {
+export function requestChecks(ofDomains: Check, history: RequestHistory, failingServiceIds: Set<string>): Check[] {
   /** When the proxies' connections to a service were last found to time out. */
   const timeouts = new Map<string, number>();
-  const aftermath = new Aftermath();
+  const postOutage = new PostOutageRequests();
   const repairs = new Repairs();
   let startedAtMs: number | undefined;
   const bucketsOf = (view: View, id: string): Bucket[] =>
@@ -151,16 +151,16 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
         // A service's last requests are reported after its removal, when nothing would forget them again.
         const requests = reported.filter(({ serviceId }) => view.get('SERVICE', serviceId) !== undefined);
         repairs.observeNodes(view, nowMs);
-        if (kind === kinds[0]) aftermath.add(requests, nowMs);
+        if (kind === kinds[0]) postOutage.add(requests, nowMs);
         return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
       },
       judge(view, id, { nowMs, isOpen }) {
         startedAtMs ??= nowMs;
-        const wasErring = kind.symptom === errors && erring.delete(id);
+        const wasFailingRequests = kind.symptom === errors && failingServiceIds.delete(id);
         const service = view.get('SERVICE', id);
         if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
           for (const map of [incidents, endedAt, interruptedAt, idleSince, wasOpen, timeouts]) map.delete(id);
-          aftermath.forget(id);
+          postOutage.forget(id);
           if (service === undefined) history.forget(id);
           return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
         }
@@ -177,8 +177,8 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
         if (!isRestarting && isExcused(view, service, nowMs)) {
           if (incidents.delete(id) || interruptedAt.has(id)) interruptedAt.set(id, nowMs);
           endedAt.set(id, nowMs);
-          if (isInMaintenance(view, service)) aftermath.forget(id);
-          else aftermath.noteOutage(id, nowMs);
+          if (isInMaintenance(view, service)) postOutage.forget(id);
+          else postOutage.noteOutage(id, nowMs);
           history.excuse(id);
           return { ...covered, ...(isOpen && { expiresAtMs }) };
         }
@@ -186,22 +186,22 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
         if (
           interruptedAt.has(id) &&
           !incidents.has(id) &&
-          !wasErring &&
+          !wasFailingRequests &&
           ofDomains.judge(view, id, { nowMs, isOpen: false }).state === 'failing'
         )
           return { ...covered, expiresAtMs };
         const buckets = bucketsOf(view, id);
         const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
-        const sequel = incident && afterRepair(view, id, incident, nowMs);
-        if (sequel === 'undecided' && !incidents.has(id)) return { ...unknown, expiresAtMs };
+        const afterRepairState = incident && afterRepair(view, id, incident, nowMs);
+        if (afterRepairState === 'undecided' && !incidents.has(id)) return { ...unknown, expiresAtMs };
         if (
           incident !== undefined &&
-          sequel !== 'over' &&
+          afterRepairState !== 'over' &&
           !isOver(buckets, kind.symptom, incident, nowMs, replacedAtMs(view, id))
         ) {
           incidents.set(id, incident);
-          if (kind.symptom === errors) erring.add(id);
+          if (kind.symptom === errors) failingServiceIds.add(id);
           const releasedMs = releasedAtMs(view, service, incident.startMs);
           const fromMs = Math.max(incident.startMs, nowMs - shownMs, releasedMs);
           const isPast = releasedMs > 0 && countSince(buckets, incident.measure, releasedMs).errors === 0;
@@ -218,35 +218,39 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, erring:
             ...describe(service, kind, incident, counts, durationMs, isRecent),
             ...(!isOlder && suspectsSince(view, history, service, nowMs - durationMs)),
           };
-          const description = { ...described, ...(isRecent && calmAdvice(service, 'the timeouts have stopped')) };
-          if (sequel === 'undecided') {
-            const waiting = { ...described, ...calmAdvice(service, 'a node or a link has come back') };
+          const description = { ...described, ...(isRecent && recoveringAdvice(service, 'the timeouts have stopped')) };
+          if (afterRepairState === 'undecided') {
+            const waiting = { ...described, ...recoveringAdvice(service, 'a node or a link has come back') };
             return { state: 'failing', description: waiting, delayMs: undecidedDelayMs, expiresAtMs };
           }
           // A release that has failed before may be the very one that got those requests.
           if (isPast && recordOf(service) === undefined)
             return {
               state: 'failing',
-              description: { ...described, ...calmAdvice(service, earlierRelease) },
+              description: { ...described, ...recoveringAdvice(service, earlierRelease) },
               expiresAtMs,
             };
-          const latest = countSince(buckets, incident.measure, nowMs - calmMs);
-          const isCalm = latest.errors === 0 && latest.requests * errorShare(counts) >= expectedErrorsMin;
-          return { state: 'failing', description: { ...description, ...(isCalm && calmAdvice(service)) }, expiresAtMs };
+          const latest = countSince(buckets, incident.measure, nowMs - errorFreeMs);
+          const isErrorFree = latest.errors === 0 && latest.requests * errorShare(counts) >= expectedErrorsMin;
+          return {
+            state: 'failing',
+            description: { ...description, ...(isErrorFree && recoveringAdvice(service)) },
+            expiresAtMs,
+          };
         }
         incidents.delete(id);
         if (incident !== undefined) endedAt.set(id, nowMs);
         // A crash loop is one entry, although its tasks serve for a moment after each start.
         const counts =
-          kind.symptom === errors && !isCrashing(view, service) ? aftermath.failingCounts(id, nowMs) : undefined;
+          kind.symptom === errors && !isCrashing(view, service) ? postOutage.failingCounts(id, nowMs) : undefined;
         if (counts !== undefined) {
-          erring.add(id);
+          failingServiceIds.add(id);
           const since = { startMs: 0, measure: { past: noRequests } };
           return {
             state: 'failing',
             description: {
-              ...describe(service, kind, since, counts, aftermathWindowMs),
-              ...suspectsSince(view, history, service, nowMs - aftermathWindowMs),
+              ...describe(service, kind, since, counts, postOutageWindowMs),
+              ...suspectsSince(view, history, service, nowMs - postOutageWindowMs),
             },
             expiresAtMs,
           };
@@ -298,7 +302,7 @@ function releasedAtMs(view: View, service: Service, startMs: number): number {
   return others.length === 0 ? 0 : others.reduce((last, task) => Math.max(last, endMsOf(task) + marginMs), replacedMs);
 }
 
-function calmAdvice(
+function recoveringAdvice(
   { spec }: Service,
   finding = 'the latest requests were answered as usual',
 ): Pick<Description, 'remedy' | 'wait'> {

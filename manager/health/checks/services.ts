@@ -220,20 +220,20 @@ const servicesOf = (view: View, stack: string): Service[] =>
  * The services that a failed deploy blames, if every one of them has since been updated or rolled back by a user, has completed the update
  * for which the deploy stopped waiting, or works again after a restore. Their updates then say whether the stack works.
  */
-function changedCulprits(view: View, last: Deployment): Service[] | undefined {
+function changedBlamedServices(view: View, last: Deployment): Service[] | undefined {
   const { status, blamedServices, version, updatedAtMs } = last;
   const names = new Set([...blamedServices, outcomeOf(last)?.service ?? '']);
-  const culprits = servicesOf(view, status.stack).filter(({ spec }) => names.has(spec.name));
+  const blamed = servicesOf(view, status.stack).filter(({ spec }) => names.has(spec.name));
   const isChanged = ({ specVersion, update: { failure, startedAtMs, completedAtMs } }: Service): boolean =>
     // An automatic rollback, which has a `failure`, may begin during the deploy and complete after it.
     specVersion > version && Math.max(startedAtMs, failure === undefined ? completedAtMs : 0) > updatedAtMs;
   // A service that only waited for a restored one completes its update by itself.
-  const isRestored = culprits.some((service) => hasRecovered(service, updatedAtMs));
+  const isRestored = blamed.some((service) => hasRecovered(service, updatedAtMs));
   const hasMovedOn = (service: Service): boolean =>
     isChanged(service) ||
     hasCaughtUp(view, service, last) ||
     (isRestored && service.update.completedAtMs > updatedAtMs);
-  return !isUndone(last) && culprits.length > 0 && culprits.every(hasMovedOn) ? culprits : undefined;
+  return !isUndone(last) && blamed.length > 0 && blamed.every(hasMovedOn) ? blamed : undefined;
 }
 
 /** Whether a service that was only too late for a deploy or `stack rollback` has completed that update since, with working tasks. */
@@ -321,15 +321,15 @@ export const deployFailed = (probes: Probes): Check => ({
       return { state: 'ok', cause: 'it changed nothing, and its services work again' };
     // Do not list that deploy again for a later outage, which has its own entries.
     if (down.length > 0 && !isOpen && nowMs > last.updatedAtMs + flapMs) return unknown;
-    const culprits = changedCulprits(view, last);
-    if (culprits?.every((service) => isRepaired(service) || hasCaughtUp(view, service, last))) {
-      const late = culprits.filter((service) => hasCaughtUp(view, service, last));
+    const blamed = changedBlamedServices(view, last);
+    if (blamed?.every((service) => isRepaired(service) || hasCaughtUp(view, service, last))) {
+      const late = blamed.filter((service) => hasCaughtUp(view, service, last));
       if (late.length > 0) return judgeCaughtUp(view, last, late);
-      if (culprits.some((service) => hasRecovered(service, last.updatedAtMs)))
+      if (blamed.some((service) => hasRecovered(service, last.updatedAtMs)))
         return { state: 'ok', cause: 'its services work on the restored data' };
       return { state: 'ok', cause: 'a later update or rollback of its services completed' };
     }
-    if (culprits !== undefined && !isOpen) return unknown;
+    if (blamed !== undefined && !isOpen) return unknown;
     const isHarmless = isUndone(last);
     const description = { ...withRemedy(last, entryOf(last, causeOf(view, last)), { view, probes }), isHarmless };
     return { state: 'failing', description, ...(!isHarmless && { expiresAtMs: nowMs + stepRecheckMs }) };
@@ -370,11 +370,11 @@ function isReportedByDeploy(view: View, service: Service): boolean {
   if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return true;
   const last = lastResult(view, stack);
   if (last === undefined || wasInterrupted(last)) return false;
-  const culprits = changedCulprits(view, last);
-  if (culprits?.some(({ id }) => id === service.id)) return false;
+  const blamed = changedBlamedServices(view, last);
+  if (blamed?.some(({ id }) => id === service.id)) return false;
   // A deploy that changed nothing, or whose release went live after all, has no entry that could report a later update.
   if (foundDown(view, last).length > 0 && service.update.startedAtMs > last.updatedAtMs) return false;
-  if (culprits && last.hadMoreSteps === false && service.update.startedAtMs > last.updatedAtMs) return false;
+  if (blamed && last.hadMoreSteps === false && service.update.startedAtMs > last.updatedAtMs) return false;
   // A paused update stays failed, so it needs an entry unless the stack's last deploy has failed on it.
   const isOfFailure = outcomeOf(last) !== undefined && last.updatedAtMs >= service.update.startedAtMs;
   if (isPaused(service.update.state) && service.stopped !== true) return isOfFailure;

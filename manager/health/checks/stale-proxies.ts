@@ -7,7 +7,7 @@ import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { nameOf, need, type Check, type Description } from '../check.ts';
 import { probePeriodMs, type HostProbes } from '../host-probes.ts';
-import { revivalOf } from '../remedies/nodes.ts';
+import { nodeRecoveryStep } from '../remedies/nodes.ts';
 import { routesText } from './services.ts';
 import { silentIngressNodes } from './silent-proxies.ts';
 
@@ -31,8 +31,8 @@ export function withStaleProxies(check: Check, probes: HostProbes): Check {
       if (nodes.length === 0) return verdict;
       const expiresAtMs = Math.min(verdict.expiresAtMs ?? Infinity, context.nowMs + probePeriodMs);
       for (const node of nodes) {
-        const sign = probes.signOf(node);
-        const step = sign === 'host' || sign === 'agent' ? revivalOf(node, sign) : undefined;
+        const liveness = probes.livenessOf(node);
+        const step = liveness === 'host' || liveness === 'agent' ? nodeRecoveryStep(node, liveness) : undefined;
         if (step === undefined) continue;
         const found = describe(view, service, node, heardAtMs.get(node.id) ?? node.updatedAtMs);
         if (found !== undefined)

@@ -9,7 +9,7 @@ import { freshMs } from './audit-checks.ts';
 const kind = 'dns-server-down';
 
 interface Finding {
-  /** The addresses of servers that stand in for each other. */
+  /** The addresses of servers that are fallbacks for each other. */
   readonly subject: string;
   readonly serviceIds: readonly string[];
 }

@@ -55,7 +55,7 @@ export class FailureStreak {
   }
 
   /** From when the failures count as old. The pause must be clearly longer than the usual one, which is long for a client with few attempts. */
-  get calmAtMs(): number {
+  get quietAtMs(): number {
     const pauseMs = (this.#lastFailureMs - this.sinceMs) / Math.max(1, this.#reports - 1);
     return this.#lastFailureMs + Math.max(2 * pauseMs, this.hasRecovered ? 2 * reportPeriodMs : recoveryMs);
   }

@@ -39,9 +39,9 @@ const releaseMs = 180_000;
 /** How long after a failed connection its report may arrive. */
 const reportDelayMs = 20_000;
 /** Holds back the message about failures that have stopped. It outlasts their streak, so the message is sent only if they return. */
-const calmDelayMs = flapMs + 2 * silenceMs;
+const quietDelayMs = flapMs + 2 * silenceMs;
 /** A service with more failing destinations that never worked is taken for a scanner. */
-const strangersMax = 8;
+const deadDestinationsMax = 8;
 
 export function connectionsFailing(traffic: Traffic): Check {
   const judge: Judge = (view, source, subject, context) => {
@@ -139,20 +139,20 @@ function failing(
   description: Description,
   { nowMs }: Context,
 ): Verdict {
-  const { calmAtMs, endsAtMs } = streak;
-  if (nowMs < calmAtMs) {
+  const { quietAtMs, endsAtMs } = streak;
+  if (nowMs < quietAtMs) {
     const isBack = target !== undefined && hasRecovered(view, target, streak);
     const back = isBack && {
       wait: `${target.spec.name} has just become ready; the entry ends if it answers`,
       remedy: failedFlowsRemedy(source),
     };
-    return { state: 'failing', description: { ...description, ...back }, expiresAtMs: Math.min(calmAtMs, endsAtMs) };
+    return { state: 'failing', description: { ...description, ...back }, expiresAtMs: Math.min(quietAtMs, endsAtMs) };
   }
   if (target !== undefined && !view.tasksOfService(target.id).some(isServing))
     return { state: 'failing', description, expiresAtMs: endsAtMs };
   const finding = streak.hasRecovered ? 'the latest connections were answered' : 'no recent attempt has failed';
-  const calm = { wait: `${finding}; the entry ends unless the fault returns`, remedy: failedFlowsRemedy(source) };
-  return { state: 'failing', description: { ...description, ...calm }, delayMs: calmDelayMs, expiresAtMs: endsAtMs };
+  const quiet = { wait: `${finding}; the entry ends unless the fault returns`, remedy: failedFlowsRemedy(source) };
+  return { state: 'failing', description: { ...description, ...quiet }, delayMs: quietDelayMs, expiresAtMs: endsAtMs };
 }
 
 function failedFlowsRemedy({ spec }: Service): Remedy {
@@ -180,7 +180,8 @@ function isExpectedToWork(view: View, ends: Ends & { connection: Connection }, n
   if (connection.hasWorked) return true;
   if (target === undefined) return false;
   const all = [...client.connections.values()];
-  if (all.filter(({ hasWorked, streak }) => !hasWorked && streak.isActive(nowMs)).length > strangersMax) return false;
+  if (all.filter(({ hasWorked, streak }) => !hasWorked && streak.isActive(nowMs)).length > deadDestinationsMax)
+    return false;
   const isSibling = stackOf(source.spec) !== undefined && stackOf(source.spec) === stackOf(target.spec);
   if (isSibling && ruleOf(connection) !== undefined) return true;
   // Another port counts as working only if it was used lately, because a deploy may have replaced it with a wrong one.

@@ -3,12 +3,12 @@ import type { Remedy } from '../../../proto/model/health/remedy.ts';
 import type { Step } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Node, Service, Task } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
-import type { SignOfLife } from '../host-probes.ts';
+import type { HostLiveness } from '../host-probes.ts';
 
 /** What only the leader knows, because it tests it. */
 export interface Probes {
   /** What is left of a node that is down. */
-  signOf(node: Node): SignOfLife;
+  livenessOf(node: Node): HostLiveness;
   /** The repository is `in-doubt` while it is tested after a failed backup or restore. */
   repository(): 'open' | 'in-doubt' | 'unreachable';
 }

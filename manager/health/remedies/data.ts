@@ -85,7 +85,7 @@ function whileMissing(place: Place, present: Present): Advice[] {
   const { source, nodeId, hostname } = place;
   const [node, giveUp] = [view.get('NODE', nodeId), forget(source, hostname)];
   if (node === undefined || entryOn(view, node, source)?.state !== 'STORAGE_UNMOUNTED')
-    return waysOf(place, present, { unaided: 'restore it', isDeleted: true, giveUp });
+    return waysOf(place, present, { withoutCopy: 'restore it', isDeleted: true, giveUp });
   // The data of a file system that is not mounted still exists, and a restore would need that file system.
   const hasBackup = backupTimesOf(source, view.list('BACKUP_RUN')).length > 0;
   const hint = 'mount its file system';

@@ -18,7 +18,7 @@ export function causeOf({ params }: Fault, task?: Task): string {
 }
 
 /** The newest task of a service that has a fault of this kind. */
-function witnessOf(view: View, { id }: Service, kind: string): Task | undefined {
+function latestTaskWithFault(view: View, { id }: Service, kind: string): Task | undefined {
   if (!Object.hasOwn(taskFaults, kind)) return undefined;
   const tasks = view.tasksOfService(id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
   return tasks.findLast(({ status }) => taskFaultOf(status)?.kind === kind);
@@ -35,7 +35,7 @@ function adviceFor(view: View, service: Service, task: Task | undefined): Advice
 export function evidenceOfUpdate(fault: Fault, view: View, service: Service): Advice | undefined {
   const isOwn = (task: Task): boolean =>
     (hasFailed(task) || isFailingCheck(task)) && task.createdAtMs >= service.update.startedAtMs;
-  const task = witnessOf(view, service, causeOf(fault)) ?? view.tasksOfService(service.id).find(isOwn);
+  const task = latestTaskWithFault(view, service, causeOf(fault)) ?? view.tasksOfService(service.id).find(isOwn);
   return adviceFor(view, service, task);
 }
 
@@ -60,7 +60,7 @@ export function evidenceOfDeployment(fault: Fault, view: View, deployment: Deplo
   // A task that is not ready may only be late, unless it has a fault that its log does not show.
   const own =
     adviceFor(view, service, named) ??
-    [witnessOf(view, service, causeOf(fault)), ...unready]
+    [latestTaskWithFault(view, service, causeOf(fault)), ...unready]
       .map((task) => adviceFor(view, service, task))
       .find((advice) => advice !== undefined && advice.remedy.kind !== 'service logs');
   if (own !== undefined) return own;

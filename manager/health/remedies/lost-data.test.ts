@@ -25,8 +25,11 @@ test('the ways for data on a lost node follow what the leader has found out', as
       tx.put('BACKUP_RUN', { id: `r${hours}`, manifestId: 'm', items });
     }
   });
-  const found = (sign: ReturnType<Probes['signOf']>, access: ReturnType<Probes['repository']> = 'open'): Probes => ({
-    signOf: () => sign,
+  const found = (
+    sign: ReturnType<Probes['livenessOf']>,
+    access: ReturnType<Probes['repository']> = 'open',
+  ): Probes => ({
+    livenessOf: () => sign,
     repository: () => access,
   });
   const lossy = (probes: Probes | undefined): string[] => [
@@ -55,8 +58,8 @@ test("a node that is silent after a cluster's restore is not given up while its 
       kind: 'data-unreported',
       params: { source: 'db', data: 'volume db', hostnames: 'a', holder },
     };
-    const kindsFor = (sign: ReturnType<Probes['signOf']>): string[] => {
-      const probes: Probes = { signOf: () => sign, repository: () => 'open' };
+    const kindsFor = (sign: ReturnType<Probes['livenessOf']>): string[] => {
+      const probes: Probes = { livenessOf: () => sign, repository: () => 'open' };
       return remediesOf(silence, { view: notified.store.view(), probes }).map(({ remedy }) => remedy.kind);
     };
     assert.deepEqual(

@@ -68,7 +68,7 @@ interface Loss {
   /** What brings the copy itself back. */
   readonly manual?: string;
   /** What to do without a standby copy or a backup, other than giving up. */
-  readonly unaided?: string;
+  readonly withoutCopy?: string;
   /** Whether the copy is gone, so that a restore overwrites nothing. */
   readonly isDeleted?: boolean;
   /** Copies that lose less than a standby copy or a backup. */
@@ -101,7 +101,7 @@ export function waysOf(place: Place, present: Present, loss: Loss): Advice[] {
   // A repository that cannot be read may yet be repaired, and then the data need not be given up.
   const isUnread = obstacle !== undefined && obstacle.nodeId === undefined;
   const step = nextStep(place, view, { canRestore, isDeleted: loss.isDeleted === true });
-  const isAided = newer.length + recoveries.length + older.length > 0 || hasBackup;
+  const hasCopy = newer.length + recoveries.length + older.length > 0 || hasBackup;
   const lastResort = giveUp.map((way) =>
     obstacle?.nodeId === nodeId ? { ...way, purpose: `only if it is lost for good, ${way.purpose}` } : way,
   );
@@ -115,7 +115,7 @@ export function waysOf(place: Place, present: Present, loss: Loss): Advice[] {
             ...(step.losesData && { hint: 'the command loses the writes that its copy lacks' }),
           },
       loss.manual,
-      isAided ? undefined : loss.unaided,
+      hasCopy ? undefined : loss.withoutCopy,
     ),
     ...newer,
     ...recoveries,
@@ -196,7 +196,7 @@ export function waysWithoutNode(place: Place, present: Present, manual: string):
   }
   return waysOf(place, present, {
     manual,
-    unaided: `restore a backup of your own on another node and adopt that copy (see \`${tsctl('volume', 'adopt', '--help')}\`)`,
+    withoutCopy: `restore a backup of your own on another node and adopt that copy (see \`${tsctl('volume', 'adopt', '--help')}\`)`,
     newer,
     older: staleCopiesOf(view, source),
     giveUp: { remedy, purpose: 'give up the data' },

@@ -3,39 +3,39 @@ import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdo
 import { suggest } from '../../../proto/model/health/remedy.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { nameOf } from '../check.ts';
-import type { SignOfLife } from '../host-probes.ts';
+import type { HostLiveness } from '../host-probes.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 
 /** The step that brings back a node that is down. It is undefined if the user has to act outside the cluster. */
-export function revivalOf(node: Node, sign: SignOfLife): Advice | undefined {
+export function nodeRecoveryStep(node: Node, liveness: HostLiveness): Advice | undefined {
   const name = nameOf(node);
   if (isExpectedBack(node)) {
     const wait = `${name} may be rebooting, and rejoins by itself; if it is not back within ${rebootMsMax / 60_000} minutes, start it`;
     return { remedy: suggest('node ls'), wait, manual: wait };
   }
-  if (sign === 'agent')
+  if (liveness === 'agent')
     return { remedy: suggest('doctor', name), purpose: 'its host still answers, so find out why it has no session' };
-  if (sign !== 'host') return undefined;
+  if (liveness !== 'host') return undefined;
   const remedy = suggest('machine ssh', name, 'sudo', 'systemctl', 'restart', 'tsagent');
   return { remedy, purpose: 'its host still answers, so restart its agent' };
 }
 
 /** What is left of a node. `nothing` is also the answer for one that has left the cluster or was removed. */
-function signOf(node: Node | undefined, { probes }: Present): SignOfLife {
+function livenessOf(node: Node | undefined, { probes }: Present): HostLiveness {
   if (node === undefined || node.status.hasLeft === true) return 'nothing';
-  return node.status.state === 'DOWN' && probes !== undefined ? probes.signOf(node) : 'pending';
+  return node.status.state === 'DOWN' && probes !== undefined ? probes.livenessOf(node) : 'pending';
 }
 
-function revive(nodeId: string, present: Present): Advice[] {
+function nodeRecoverySteps(nodeId: string, present: Present): Advice[] {
   const node = present.view.get('NODE', nodeId);
   if (node?.status.state !== 'DOWN' || node.status.hasLeft === true) return [];
-  const step = revivalOf(node, signOf(node, present));
+  const step = nodeRecoveryStep(node, livenessOf(node, present));
   return step === undefined ? [] : [step];
 }
 
 /**
- * Withholds the ways that give up a node until its host is known not to answer. A revival loses no writes, and the containers of a host that
- * answers may still be writing. `look` shows the ways later.
+ * Withholds the ways that give up a node until its host is known not to answer. Bringing it back loses no writes, and the containers of
+ * a host that answers may still be writing. `look` shows the ways later.
  */
 export function unlessAlive(
   nodeId: string,
@@ -43,9 +43,9 @@ export function unlessAlive(
   look: Advice['remedy'],
   ways: () => readonly Advice[],
 ): readonly Advice[] {
-  const revival = revive(nodeId, present);
-  if (revival.length > 0) return revival;
-  const isPending = signOf(present.view.get('NODE', nodeId), present) === 'pending';
+  const recovery = nodeRecoverySteps(nodeId, present);
+  if (recovery.length > 0) return recovery;
+  const isPending = livenessOf(present.view.get('NODE', nodeId), present) === 'pending';
   return isPending ? [{ remedy: look, manual: 'the leader is testing whether its host answers' }] : ways();
 }
 
@@ -55,7 +55,7 @@ export function listWaiting({ service }: Present): Advice['remedy'] {
 }
 
 export const nodeRemedies: Remedies = {
-  'node-down': ({ params }, present) => revive(params.nodeId, present),
+  'node-down': ({ params }, present) => nodeRecoverySteps(params.nodeId, present),
   'node-awaited': ({ params: { nodeId, hostname } }, present) =>
     unlessAlive(nodeId, present, listWaiting(present), () => [
       { remedy: listWaiting(present), manual: 'bring it back' },

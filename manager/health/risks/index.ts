@@ -1,5 +1,5 @@
 import type { Check } from '../check.ts';
-import { withRevival } from '../checks/host-advice.ts';
+import { withNodeRecovery } from '../checks/host-advice.ts';
 import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupOnSameHost, backupPaused, backupUnprotected, backupUnreachable, noBackup } from './backups.ts';
@@ -17,7 +17,7 @@ import { bindFilling, diskFilling, poolFilling } from './space.ts';
 export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined, probes: Probes): Check[] {
   return [
     backupPaused,
-    withRevival(backupUnreachable(repositoryProbe), probes),
+    withNodeRecovery(backupUnreachable(repositoryProbe), probes),
     lostWrites(),
     separateVolume,
     dataLeftBehind,

@@ -32,7 +32,7 @@ const notifiers = new WeakMap<Store, Notified>();
 
 /** What the probes of a store's leader find. Without a notifier, no host that is down answers, and the repository opens. */
 export function probesFor(store: Store): Probes {
-  return notifiers.get(store)?.probes ?? { signOf: () => 'nothing', repository: () => 'open' };
+  return notifiers.get(store)?.probes ?? { livenessOf: () => 'nothing', repository: () => 'open' };
 }
 
 /** A notifier on a simulated clock, with the JSON target `main`, which is not told of risks. */

@@ -30,7 +30,7 @@ export interface ManagerOptions {
 }
 
 export interface SimulatedManager {
-  /** Stands in for `tsctl cluster update`, whose route of the Engine API the hosts do not serve. */
+  /** Replaces `tsctl cluster update`, whose route of the Engine API the hosts do not serve. */
   readonly configure: (settings: Partial<ClusterSpec>) => Promise<unknown>;
   readonly forUsers: Implementations;
   readonly forNodes: Implementations;

@@ -29,7 +29,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a task is blamed for the errors of its whole service',
     seed: 135,
     file: `${checks}/domains.ts`,
-    find: 'erring.has(id)',
+    find: 'failingServiceIds.has(id)',
     replace: 'false',
   },
   {

@@ -9,7 +9,7 @@ const watchMs = 75_000;
 const startMs = 3 * reportPeriodMs;
 /** A shorter outage, such as a restart, is not listed itself, and so needs no continuation. */
 const outageMsMin = 30_000;
-export const aftermathWindowMs = 2 * reportPeriodMs;
+export const postOutageWindowMs = 2 * reportPeriodMs;
 
 interface Watched {
   /** When the outage was first and last seen. */
@@ -23,7 +23,7 @@ interface Watched {
  * Judges a service's requests right after its outage. The requests of an outage are left out of the history, so without this a service that
  * comes back only in part would look healthy until the history has filled again.
  */
-export class Aftermath {
+export class PostOutageRequests {
   readonly #services = new Map<string, Watched>();
 
   noteOutage(serviceId: string, nowMs: number): void {
@@ -51,7 +51,7 @@ export class Aftermath {
   failingCounts(serviceId: string, nowMs: number): RequestCounts | undefined {
     const watched = this.#services.get(serviceId);
     if (watched === undefined || watched.outageAtMs - watched.outageSinceMs < outageMsMin) return undefined;
-    watched.reports = watched.reports.filter(({ atMs }) => nowMs - atMs < aftermathWindowMs);
+    watched.reports = watched.reports.filter(({ atMs }) => nowMs - atMs < postOutageWindowMs);
     const counts = addCounts(...watched.reports.map((report) => report.counts));
     if (watched.hasFailed ? counts.errors > 0 : counts.errors < counts.requests && isFailing(counts)) {
       watched.hasFailed = true;
