@@ -17,8 +17,8 @@ export type Requests = Pick<RequestHistory, 'reports'>;
 
 /** The time in which every proxy sends two reports, with a margin for their delivery. */
 const twoReportsMs = 2 * reportPeriodMs + 1000;
-/** Stands in for the earlier release. The comparison with it only ever gives a warning. */
-const flawless = { requests: Infinity, errors: 0 };
+/** Takes the place of the earlier release. The comparison with it only ever gives a warning. */
+const errorFree = { requests: Infinity, errors: 0 };
 
 export interface FirstRequests {
   /** How long after its tasks became ready the deploy waits for more requests. It is 0 if no service with visitors lacks a verdict. */
@@ -45,11 +45,11 @@ export function assessFirstRequests(
         requests.reports(service.id, createdAtMs).some(({ counts }) => counts.requests > 0),
     )
     .map((service) => ({ name: service.spec.name, ...sampleOf(view, service, requests, createdAtMs, nowMs) }));
-  const isOpen = samples.some((sample) => judge(sample, flawless, errorMargin) !== 'pass');
+  const isOpen = samples.some((sample) => judge(sample, errorFree, errorMargin) !== 'pass');
   return {
     waitMs: isOpen ? Math.min(watchMs, twoReportsMs) : 0,
     warnings: samples
-      .filter((sample) => raisesDoubt(sample, flawless, errorMargin))
+      .filter((sample) => raisesDoubt(sample, errorFree, errorMargin))
       .map(
         ({ name, ...counts }) =>
           `${name}: ${counts.errors} of ${counts.requests} requests from visitors failed on the new tasks; the release was accepted, because there is no earlier one to compare with; see \`${tsctl('service', 'logs', name)}\``,
@@ -75,5 +75,5 @@ function sampleOf(view: View, service: Service, requests: Requests, sinceMs: num
   const countSince = (atMs: number): RequestCounts =>
     countOfTasks(requests.reports(service.id, Math.max(sinceMs, atMs)), (id) => ids.has(id));
   const latest = countSince(nowMs - twoReportsMs);
-  return judge(latest, flawless, errorMargin) === 'pass' ? latest : countSince(sinceMs);
+  return judge(latest, errorFree, errorMargin) === 'pass' ? latest : countSince(sinceMs);
 }

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { releaseWatchMsDefault, thoroughWatchMs } from '../../proto/model/services/release-watch.ts';
+import { releaseWatchMsDefault, extendedWatchMs } from '../../proto/model/services/release-watch.ts';
 import { badCases, defaults, goodCases, type Case } from './releases/cases.ts';
 import { loadPlanner, project, unpack, type Planner } from './releases/planner.ts';
 import { runTrial, type Result } from './releases/trial.ts';
@@ -27,7 +27,7 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
   try {
     const peer = given.get('peer') ?? baseline;
     const planner = await loadPlanner(project);
-    const sides: Side[] = [{ name: 'Tallship', planner, settings: { watch: { watchMs: thoroughWatchMs } } }];
+    const sides: Side[] = [{ name: 'Tallship', planner, settings: { watch: { watchMs: extendedWatchMs } } }];
     if (peer !== 'none') {
       unpack(peer, directory);
       sides.push({ name: peer, planner: await loadPlanner(directory) });

@@ -2,7 +2,7 @@
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
-import { orFlawless } from '../../../proto/model/health/request-health.ts';
+import { withPrior } from '../../../proto/model/health/request-health.ts';
 import { measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
@@ -60,8 +60,8 @@ export function releaseWorse(history: RequestHistory): Check {
       const failed = recordOf(service);
       const expiresAtMs = nowMs + reportPeriodMs;
       if (found !== undefined) {
-        const isNews = failed === undefined && clusterVersion(view) >= 6;
-        const record = isNews && { record: (tx: Transaction) => setRecord(tx, service, found.evidence) };
+        const isUnrecorded = failed === undefined && clusterVersion(view) >= 6;
+        const record = isUnrecorded && { record: (tx: Transaction) => setRecord(tx, service, found.evidence) };
         return { state: 'failing', description: describe(view, service, found.cause), expiresAtMs, ...record };
       }
       if (history.isLoading) return { ...unknown, expiresAtMs };
@@ -97,8 +97,8 @@ function requestsOf(
       versions,
     );
   const rate = visitsPerMs(buckets, Math.max(switchedAtMs, nowMs - comparedMs), nowMs);
-  const standard = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
-  return { switchedAtMs, count, of: (measure, next) => compare(measure, { next }, standard) };
+  const basis = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
+  return { switchedAtMs, count, of: (measure, next) => compare(measure, { next }, basis) };
 }
 
 function findWorse(
@@ -106,24 +106,24 @@ function findWorse(
   { switchedAtMs, count, of }: Requests,
   { nowMs, isOpen }: { readonly nowMs: number; readonly isOpen: boolean },
 ): { readonly cause: string; readonly evidence: RequestEvidence } | undefined {
-  const settledAtMs = switchedAtMs + recoveryMs;
-  const [start, settled] = [count(0, settledAtMs), count(settledAtMs)];
-  const [late, latest] = [count((switchedAtMs + nowMs) / 2), count(nowMs - latestMs)];
+  const warmUpEndMs = switchedAtMs + recoveryMs;
+  const [start, afterWarmUp] = [count(0, warmUpEndMs), count(warmUpEndMs)];
+  const [secondHalf, latest] = [count((switchedAtMs + nowMs) / 2), count(nowMs - latestMs)];
   // Until there are enough requests from after its start, a release is judged by its first ones.
-  const hasBegunBadly = (measure: Measure): boolean =>
-    nowMs < settledAtMs + latestMs && of(measure, count(0, switchedAtMs + reportPeriodMs)).isDoubtful;
+  const isDoubtfulAtFirst = (measure: Measure): boolean =>
+    nowMs < warmUpEndMs + latestMs && of(measure, count(0, switchedAtMs + reportPeriodMs)).isDoubtful;
   // A release that served well at first is an unlikely cause of later errors. `requests-failing` reports those.
-  const hasSettledBadly = (measure: Measure): boolean =>
-    of(measure, settled).verdict === 'fail' &&
-    judge(measure.count(settled), measure.count(start), measure.worseBy) !== 'fail';
+  const failsAfterWarmUp = (measure: Measure): boolean =>
+    of(measure, afterWarmUp).verdict === 'fail' &&
+    judge(measure.count(afterWarmUp), measure.count(start), measure.margin) !== 'fail';
   const begins = (measure: Measure): boolean =>
-    of(measure, count(0)).verdict === 'fail' && (hasBegunBadly(measure) || hasSettledBadly(measure));
-  const lasts = (measure: Measure): boolean => of(measure, late).isDoubtful && of(measure, latest).verdict !== 'pass';
+    of(measure, count(0)).verdict === 'fail' && (isDoubtfulAtFirst(measure) || failsAfterWarmUp(measure));
+  const lasts = (measure: Measure): boolean => of(measure, secondHalf).isDoubtful && of(measure, latest).verdict !== 'pass';
   const worse = Object.values(measures).find(
     (measure) => !measure.isExpected(spec.labels) && lasts(measure) && (isOpen || begins(measure)),
   );
   if (worse === undefined) return undefined;
-  const { candidate, reference } = of(worse, hasSettledBadly(worse) ? settled : count(0));
+  const { candidate, reference } = of(worse, failsAfterWarmUp(worse) ? afterWarmUp : count(0));
   const cause = [worse.describe(candidate, reference), worse.advice].filter(Boolean).join('; ');
   return { cause, evidence: { measure: worse.name, candidate, reference } };
 }
@@ -137,11 +137,11 @@ function hasRecovered(
   const measure = Object.values(measures).find(({ name }) => name === evidence.measure);
   if (measure === undefined) return false;
   const since = (fromMs: number): Sample => of(measure, count(Math.max(fromMs, atMs))).candidate;
-  const [late, latest] = [since((switchedAtMs + nowMs) / 2), since(nowMs - latestMs)];
-  const reference = orFlawless(evidence.reference);
+  const [secondHalf, latest] = [since((switchedAtMs + nowMs) / 2), since(nowMs - latestMs)];
+  const reference = withPrior(evidence.reference);
   return (
-    judge(latest, reference, measure.worseBy) === 'pass' ||
-    (goesBetter(evidence, late, measure) && !raisesDoubt(late, reference, measure.worseBy))
+    judge(latest, reference, measure.margin) === 'pass' ||
+    (goesBetter(evidence, secondHalf, measure) && !raisesDoubt(secondHalf, reference, measure.margin))
   );
 }
 

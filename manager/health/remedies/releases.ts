@@ -65,7 +65,7 @@ function ofRelease(fault: Fault, present: Present): Advice[] {
   return [...ways, ...ofContinuingUpdates(view, deployment)];
 }
 
-/** Waiting is a way out too, if the updates that a deployment has timed out on are still running. */
+/** Advises waiting, if the updates that a deployment has timed out on are still running. */
 function ofContinuingUpdates(view: View, deployment: Deployment): Advice[] {
   const { blamedServices, version, status } = deployment;
   if (outcomeOf(deployment)?.code !== 'timeout' || lateRevisionOf(view, deployment) === undefined) return [];

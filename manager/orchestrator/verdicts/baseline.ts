@@ -4,7 +4,7 @@ import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { addCounts, noRequests } from '../../../proto/model/health/request-health.ts';
-import { countVisits, lenientAlarms, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { countVisits, auxiliaryAlpha, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
 import { isEqual, type Service, type Task } from '../../../proto/model/index.ts';
@@ -13,7 +13,7 @@ import { countOfRelease, type Bucket, type RequestHistory } from '../../routes/i
 
 export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies'>;
 
-/** The ages at which a release's past is cut into periods, for `sumWhileAlike`. */
+/** The ages at which a release's past is cut into periods, for `poolSinceChange`. */
 const agesMs = [0, 15_000, 30_000, 60_000, 120_000, 300_000, 900_000, 3600_000, Infinity];
 /** The present request rate and number of open requests are those of this last period. */
 const presentMs = 120_000;
@@ -48,7 +48,7 @@ function latestRequests(
   nowMs: number,
 ): RequestCounts {
   const periods = Map.groupBy(buckets, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
-  return sumWhileAlike(
+  return poolSinceChange(
     agesMs.map((_, at) => countOfRelease(periods.get(at) ?? [], versions)),
     Object.values(measures),
   );
@@ -69,15 +69,16 @@ export function visitsPerMs(buckets: readonly Bucket[], sinceMs: number, nowMs: 
 }
 
 /**
- * Adds up successive periods, newest first, as far as the measures show no change. A past outage thus excuses no release, and a present
- * one is not blamed on it. The second needs less evidence, so that a mistake errs in the release's favour.
+ * Pools successive periods, newest first. It skips a period that is worse than the newer ones, so that a past outage excuses no release.
+ * It stops where the newer periods are worse than all the rest, so that a present outage is not blamed on the release. Stopping needs less
+ * evidence than skipping, so that a mistake errs in the release's favour.
  */
-export function sumWhileAlike(periods: readonly RequestCounts[], by: readonly Measure[]): RequestCounts {
-  const isWorse = (a: RequestCounts, b: RequestCounts, falseAlarms?: number): boolean =>
-    by.some(({ count, worseBy }) => judge(count(a), count(b), worseBy, falseAlarms) === 'fail');
+export function poolSinceChange(periods: readonly RequestCounts[], by: readonly Measure[]): RequestCounts {
+  const isWorse = (a: RequestCounts, b: RequestCounts, alpha?: number): boolean =>
+    by.some(({ count, margin }) => judge(count(a), count(b), margin, alpha) === 'fail');
   let sum = noRequests;
   for (const [at, period] of periods.entries()) {
-    if (isWorse(sum, addCounts(...periods.slice(at)), lenientAlarms)) break;
+    if (isWorse(sum, addCounts(...periods.slice(at)), auxiliaryAlpha)) break;
     if (!isWorse(period, sum)) sum = addCounts(sum, period);
   }
   return sum;

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { lenientAlarms, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { auxiliaryAlpha, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { judge, type Sample } from '../../../proto/model/health/verdict.ts';
 import { optionsOf, type Service } from '../../../proto/model/index.ts';
 import { runtimePart } from '../../../proto/model/services/up-to-date.ts';
@@ -25,8 +25,8 @@ export function recordOf({ spec, failedReleases }: Service): FailedRelease | und
 }
 
 /** Whether the rule finds the requests that have failed a release worse than its new ones. */
-export function goesBetter(evidence: RequestEvidence, sample: Sample, { worseBy }: Measure): boolean {
-  return judge(evidence.candidate, sample, worseBy, lenientAlarms) === 'fail';
+export function goesBetter(evidence: RequestEvidence, sample: Sample, { margin }: Measure): boolean {
+  return judge(evidence.candidate, sample, margin, auxiliaryAlpha) === 'fail';
 }
 
 /** Stores the first evidence against the release that the service is being updated to. */

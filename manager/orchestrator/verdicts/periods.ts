@@ -12,18 +12,27 @@ export interface Releases {
   readonly update: UpdateStatus;
   readonly tasks: readonly Task[];
   readonly isDirty: IsDirty;
-  /** When a new task's time to start is over. */
+  /** When a new task's warm-up ends, which is the time that it is allowed for its start. */
   readonly startEndOf: (task: Task) => number;
 }
 
-/** The same requests, seen in three ways because an app may answer badly while it starts. */
+/**
+ * An app may answer badly while it warms up, so the requests since the update began are tested over three overlapping periods:
+ *
+ *     first new task serves      its warm-up ends (90 s by default)               now
+ *     |------------------------------------ whole ----------------------------------|
+ *                                |------------------- afterWarmUp ------------------|
+ *                                           |------------- secondHalf --------------|
+ *
+ * A release fails only if `whole` and `afterWarmUp` both fail. It passes if `whole` or `secondHalf` passes.
+ */
 export interface Periods {
-  /** All requests since the update began. */
+  /** Has the most requests, and so gives the earliest verdict. */
   readonly whole: Period;
-  /** Those that each task got after its time to start. They have to confirm a failure of the whole. */
-  readonly settled: Period;
-  /** Those of the later half of the time. If they pass, they lift a doubt that the start has raised. */
-  readonly late: Period;
+  /** Keeps a bad warm-up from failing a release. It is empty at first, and begins for each task at the end of its own warm-up. */
+  readonly afterWarmUp: Period;
+  /** Ends the wait soon after a short, bad warm-up, whose errors stay in `whole` for good. */
+  readonly secondHalf: Period;
 }
 
 export function periodsOf(reports: readonly Report[], middleMs: number, releases: Releases): Periods {
@@ -46,7 +55,7 @@ export function periodsOf(reports: readonly Report[], middleMs: number, releases
   };
   return {
     whole: since(() => 0),
-    settled: since((task) => startEndOf(task) + reportPeriodMs),
-    late: since(() => middleMs),
+    afterWarmUp: since((task) => startEndOf(task) + reportPeriodMs),
+    secondHalf: since(() => middleMs),
   };
 }

@@ -4,7 +4,7 @@ import { optionsOf, type Service, type Task } from '../../../proto/model/index.t
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
-import { thoroughWatchMs } from '../../../proto/model/services/release-watch.ts';
+import { extendedWatchMs } from '../../../proto/model/services/release-watch.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   awaitsVerdict,
@@ -109,7 +109,7 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
       ? 0
       : task.status.goodSinceMs +
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
-  const { watchMs, isStored } = context.watch ?? { watchMs: thoroughWatchMs, isStored: false };
+  const { watchMs, isStored } = context.watch ?? { watchMs: extendedWatchMs, isStored: false };
   const tasks = slots.flatMap((slot) => slot.tasks);
   const proxyIds = proxies().map(({ nodeId }) => nodeId);
   const watched = { service, update, tasks, isDirty, startEndOf, proxyIds, watchMs, isDeploying, nowMs };

@@ -2,7 +2,7 @@
  * Decides whether the visitors' requests fail an update, hold it, or let it go on.
  *
  * 1. Each measure (server errors, 4xx responses, unanswered requests) compares the new release with the previous one. If one fails, and the
- *    requests after the tasks' start confirm that, so does the update.
+ *    requests after the tasks' warm-up confirm that, so does the update. See `Periods`.
  * 2. Until all have passed, the update waits: for the cluster's watch, longer in a doubt, and not at all if too few visitors come.
  * 3. When the time is up, and every proxy has reported the requests of that time, the release is accepted.
  *
@@ -13,17 +13,17 @@ import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvid
 import {
   countVisits,
   describeEvidence,
-  lenientAlarms,
+  auxiliaryAlpha,
   measures,
   type Measure,
 } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { doubtMsMax, thorough } from '../../../proto/model/services/release-watch.ts';
+import { doubtMsMax, extendWatch } from '../../../proto/model/services/release-watch.ts';
 import { countOfTasks, type Report, type RequestHistory } from '../../routes/index.ts';
 import { isGood } from '../slot.ts';
-import { compare, usualVisitsPerMs, type Period, type Standard } from './comparison.ts';
+import { compare, usualVisitsPerMs, type Period, type ComparisonBasis } from './comparison.ts';
 import { periodsOf, type Periods, type Releases } from './periods.ts';
 import { failedReleaseOf, goesBetter } from './failed-releases.ts';
 import { adviseOnLogs, warningsOf } from './warnings.ts';
@@ -67,34 +67,37 @@ interface Finding {
 /** The period that stands for the present. */
 const recentMs = 30_000;
 
-/** A start with errors fails the whole period by itself. Only the confirmation protects such a release, so the measures share its false alarms. */
-const confirmationAlarms = lenientAlarms / Object.keys(measures).length;
+/**
+ * The significance level for `afterWarmUp`. A bad warm-up fails `whole` by itself, so only this test protects such a release. It is
+ * therefore divided among the measures (Bonferroni's correction).
+ */
+const confirmationAlpha = auxiliaryAlpha / Object.keys(measures).length;
 
 export function watchRequests(context: WatchContext): Watch {
   const { service, baseline, update, requests, nowMs } = context;
   const reports = requests.reports(service.id, update.startedAtMs);
   const sinceMs = countedSinceMs(context);
   const periods = periodsOf(reports, (sinceMs + nowMs) / 2, context);
-  const standard = { baseline, visitsPerMs: rateOf(reports), open: requests.openRequests(service.id) };
-  const lowestOpen = Math.min(standard.open, ...requests.reports(service.id, nowMs - recentMs).map(({ open }) => open));
+  const basis = { baseline, visitsPerMs: rateOf(reports), open: requests.openRequests(service.id) };
+  const lowestOpen = Math.min(basis.open, ...requests.reports(service.id, nowMs - recentMs).map(({ open }) => open));
   const unpassed = Object.values(measures)
     .filter(({ isExpected }) => !isExpected(service.spec.labels))
-    .map((measure) => findingOf(measure, periods, standard, lowestOpen))
+    .map((measure) => findingOf(measure, periods, basis, lowestOpen))
     .filter(({ state }) => state !== 'passed');
   const failure = unpassed.find(({ state }) => state === 'failed');
   if (failure !== undefined) return { state: 'failed', cause: causeOf(failure, context), evidence: failure.evidence };
 
   const doubt = unpassed.find(({ state }) => state === 'doubtful');
   const earlier = earlierEvidence(context);
-  const repeated = earlier && unrefutedFinding(earlier, unpassed, periods, standard);
-  const watchMs = earlier === undefined ? context.watchMs : thorough(context.watchMs);
+  const repeated = earlier && unrefutedFinding(earlier, unpassed, periods, basis);
+  const watchMs = earlier === undefined ? context.watchMs : extendWatch(context.watchMs);
   // A canary's trial is a wait of its own, and uses up none of the time, because the canary may get hardly any requests.
   const untilMs = Math.max(sinceMs, trialEndMs(context)) + (doubt === undefined ? watchMs : doubtMsMax);
   const isUndecided = doubt !== undefined || (unpassed.length > 0 && update.canary?.state !== 'CANARY_RUNNING');
-  const perMs = Math.max(standard.visitsPerMs, usualVisitsPerMs(baseline), unservedVisitsPerMs(context));
+  const perMs = Math.max(basis.visitsPerMs, usualVisitsPerMs(baseline), unservedVisitsPerMs(context));
   // The part of the watched time whose requests are still unknown. It runs out with the reports, and not with the clock.
   const unseenMs = untilMs - Math.max(sinceMs, requests.reportedUntilMs(context.proxyIds));
-  const expectsRequests = perMs * unseenMs >= 1 && couldFail(perMs, standard);
+  const expectsRequests = perMs * unseenMs >= 1 && couldFail(perMs, basis);
   // Even a service without known visitors waits for the reports once the time is up, because they take only a moment.
   const expectsVerdict = isUndecided && (expectsRequests || nowMs >= untilMs);
   if (unseenMs > 0 && (expectsVerdict || repeated !== undefined)) {
@@ -113,18 +116,18 @@ export function watchRequests(context: WatchContext): Watch {
 
 function findingOf(
   measure: Measure,
-  { whole, settled, late }: Periods,
-  standard: Standard,
+  { whole, afterWarmUp, secondHalf }: Periods,
+  basis: ComparisonBasis,
   lowestOpen: number,
 ): Finding {
-  const { verdict, isDoubtful, candidate, reference } = compare(measure, whole, standard);
+  const { verdict, isDoubtful, candidate, reference } = compare(measure, whole, basis);
   // Slow responses raise the number of open requests for a moment. Only requests that hang keep it up, and only those fail a release.
-  const fails = (period: Period, falseAlarms?: number): boolean =>
-    compare(measure, period, { ...standard, open: lowestOpen }, falseAlarms).verdict === 'fail';
+  const fails = (period: Period, alpha?: number): boolean =>
+    compare(measure, period, { ...basis, open: lowestOpen }, alpha).verdict === 'fail';
   const isWorse = verdict === 'fail' && fails(whole);
   const found = { measure, isWorse, evidence: { measure: measure.name, candidate, reference } };
-  if (isWorse && fails(settled, confirmationAlarms)) return { ...found, state: 'failed' };
-  if (verdict === 'pass' || compare(measure, late, standard).verdict === 'pass') return { ...found, state: 'passed' };
+  if (isWorse && fails(afterWarmUp, confirmationAlpha)) return { ...found, state: 'failed' };
+  if (verdict === 'pass' || compare(measure, secondHalf, basis).verdict === 'pass') return { ...found, state: 'passed' };
   return { ...found, state: isDoubtful ? 'doubtful' : 'undecided' };
 }
 
@@ -138,14 +141,14 @@ function earlierEvidence({ service, update, requests }: WatchContext): RequestEv
 function unrefutedFinding(
   evidence: RequestEvidence,
   unpassed: readonly Finding[],
-  { whole, late }: Periods,
-  standard: Standard,
+  { whole, secondHalf }: Periods,
+  basis: ComparisonBasis,
 ): Finding | undefined {
   const finding = unpassed.find(({ measure }) => measure.name === evidence.measure);
   if (finding === undefined) return undefined;
   const refutes = (period: Period): boolean =>
-    goesBetter(evidence, compare(finding.measure, period, standard).candidate, finding.measure);
-  return refutes(whole) || refutes(late) ? undefined : { ...finding, evidence };
+    goesBetter(evidence, compare(finding.measure, period, basis).candidate, finding.measure);
+  return refutes(whole) || refutes(secondHalf) ? undefined : { ...finding, evidence };
 }
 
 function causeOf(finding: Finding, { service, update }: WatchContext): string {
@@ -162,10 +165,10 @@ function adviseOnRetry({ service: { spec }, update, isDeploying }: WatchContext)
 }
 
 /** Whether a service has enough visitors for any verdict: a release that spoilt all requests for half of the longest watch would fail. */
-function couldFail(perMs: number, standard: Standard): boolean {
+function couldFail(perMs: number, basis: ComparisonBasis): boolean {
   const requests = (perMs * doubtMsMax) / 2;
   const fails = (measure: Measure, bad: Partial<Period['next']>): boolean =>
-    compare(measure, { next: { requests, errors: 0, ...bad } }, standard).verdict === 'fail';
+    compare(measure, { next: { requests, errors: 0, ...bad } }, basis).verdict === 'fail';
   return (
     fails(measures.errors, { errors: requests }) ||
     fails(measures.rejections, { rejected: requests, rejectedKnown: requests })

@@ -17,7 +17,7 @@ interface Accepted {
   readonly update: { readonly startedAtMs: number };
   readonly reports: readonly Report[];
   readonly whole: Period;
-  readonly late: Period;
+  readonly secondHalf: Period;
   readonly doubt: string | undefined;
 }
 
@@ -36,19 +36,19 @@ export function warningsOf(accepted: Accepted): string[] {
 }
 
 /** Errors that the previous release excuses still harm visitors, unless the new release has fewer. */
-function findErrors({ baseline, whole, late }: Accepted): string | undefined {
+function findErrors({ baseline, whole, secondHalf }: Accepted): string | undefined {
   const { count, describe } = measures.errors;
-  const isHarmful = isFailing(count(whole.next)) && count(late.next).errors > 0;
+  const isHarmful = isFailing(count(whole.next)) && count(secondHalf.next).errors > 0;
   const isBetter = errorShare(count(whole.next)) < errorShare(count(baseline.requests));
   return isHarmful && !isBetter ? describe(count(whole.next), count(baseline.outage ?? baseline.requests)) : undefined;
 }
 
 /** Compares all 4xx responses, including those to requests that the proxy has never seen succeed. */
 function findRejections({ service, baseline, whole }: Accepted): string | undefined {
-  const { isExpected, worseBy, describe } = measures.rejections;
+  const { isExpected, margin, describe } = measures.rejections;
   const count = ({ requests, rejected = 0 }: RequestCounts): Sample => ({ requests, errors: rejected });
   const [candidate, reference] = [count(whole.next), count(baseline.requests)];
-  const isNotable = !isExpected(service.spec.labels) && judge(candidate, reference, worseBy) === 'fail';
+  const isNotable = !isExpected(service.spec.labels) && judge(candidate, reference, margin) === 'fail';
   return isNotable ? describe(candidate, reference) : undefined;
 }
 

@@ -29,15 +29,15 @@ export function withoutUnanswered({ unanswered = 0, ...counts }: RequestCounts):
 }
 
 /** Applies the rule to requests that are judged at once. A few errors are not enough then, because one page view can cause them all. */
-export function failsMore(sample: Sample, reference: Sample, worseBy = errorMargin): boolean {
-  return sample.errors >= failedRequestsMin && judge(sample, reference, worseBy) === 'fail';
+export function failsMore(sample: Sample, reference: Sample, margin = errorMargin): boolean {
+  return sample.errors >= failedRequestsMin && judge(sample, reference, margin) === 'fail';
 }
 
-/** A reference without a bad request counts as at least this many requests, so that a short past does not excuse everything. */
-const flawlessMin = 50;
+const priorRequests = 50;
 
-export function orFlawless(reference: Sample): Sample {
-  return reference.errors === 0 && reference.requests < flawlessMin ? { requests: flawlessMin, errors: 0 } : reference;
+/** Presumes that a service works: a reference without a bad request counts as at least 50 good ones, so that a short past excuses nothing. */
+export function withPrior(reference: Sample): Sample {
+  return reference.errors === 0 && reference.requests < priorRequests ? { requests: priorRequests, errors: 0 } : reference;
 }
 
 /** From this error rate on, requests count as failing even if the service has always had it. */

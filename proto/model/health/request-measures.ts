@@ -12,7 +12,8 @@ type MeasureName = 'errors' | 'rejections' | 'unanswered';
 export interface Measure {
   /** Stored in `RequestEvidence.measure`. */
   readonly name: MeasureName;
-  readonly worseBy: number;
+  /** The share of good requests that a release has to spoil in this way to count as worse. */
+  readonly margin: number;
   readonly count: (counts: RequestCounts) => Sample;
   /** Whether a service's labels declare such requests to be normal. */
   readonly isExpected: (labels: Labels) => boolean;
@@ -32,16 +33,16 @@ export function comparing(what: string): Measure['describe'] {
     `${candidate.errors} of ${candidate.requests} requests ${what} the new version, and ${reference.errors} of ${reference.requests} ${what.split(' ').at(-1)} the previous one`;
 }
 
-/** The rule's `falseAlarms` for a side question, whose answer cannot fail a release by itself. */
-export const lenientAlarms = 1 / 30;
+/** The significance level of an auxiliary test, which cannot fail a release by itself and therefore needs less evidence. */
+export const auxiliaryAlpha = 1 / 30;
 
-/** The margin of the measures that clients can influence, by sending bad requests or long polls. */
+/** Wider than `errorMargin`, because clients can raise these shares by themselves, with bad requests or long polls. */
 const clientMargin = 0.05;
 
 export const measures: Readonly<Record<MeasureName, Measure>> = {
   errors: {
     name: 'errors',
-    worseBy: errorMargin,
+    margin: errorMargin,
     count: ({ unanswered = 0, ...counts }) => ({
       requests: countVisits(counts) - unanswered,
       errors: counts.errors - unanswered,
@@ -52,7 +53,7 @@ export const measures: Readonly<Record<MeasureName, Measure>> = {
   },
   rejections: {
     name: 'rejections',
-    worseBy: clientMargin,
+    margin: clientMargin,
     // A request that failed had no chance to be rejected.
     count: (counts) => ({ requests: countVisits(counts) - counts.errors, errors: counts.rejectedKnown ?? 0 }),
     isExpected: (labels) => readLabel(labels, label.expectStatus) !== undefined,
@@ -62,7 +63,7 @@ export const measures: Readonly<Record<MeasureName, Measure>> = {
   },
   unanswered: {
     name: 'unanswered',
-    worseBy: clientMargin,
+    margin: clientMargin,
     // A response that stops after its headers shows only as one more open request. Most other requests that hang are in both counts.
     count: ({ unanswered = 0, opened = 0, ...counts }) => ({
       requests: countVisits(counts) + Math.max(0, opened - unanswered),

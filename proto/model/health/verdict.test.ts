@@ -37,15 +37,15 @@ test('an error raises a doubt only if the reference makes it unlikely', () => {
 for (const share of [0.01, 0.1, 0.5])
   for (const size of [20, 500])
     test(`200 looks keep within the false alarms, at a share of ${share} and a reference of ${size}`, () => {
-      const [random, trials, falseAlarms] = [createRandom(size), 1000, 1 / 50];
+      const [random, trials, alpha] = [createRandom(size), 1000, 1 / 50];
       const fails = (): boolean => {
         const reference = draw(random, size, share);
         for (let [requests, errors] = [0, 0]; requests < 600;) {
           [requests, errors] = [requests + 3, errors + draw(random, 3, share).errors];
-          if (judge({ requests, errors }, reference, 0.02, falseAlarms) === 'fail') return true;
+          if (judge({ requests, errors }, reference, 0.02, alpha) === 'fail') return true;
         }
         return false;
       };
       const failures = Array.from({ length: trials }, fails).filter(Boolean).length;
-      assert.ok(failures <= trials * falseAlarms, `${failures} of ${trials}`);
+      assert.ok(failures <= trials * alpha, `${failures} of ${trials}`);
     });
