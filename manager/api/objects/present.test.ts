@@ -2,7 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodesByAnyId } from '../../../proto/model/cluster/node-ids.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { withoutStorage } from './present.ts';
+import type { RaftStatus } from '../../raft/index.ts';
+import { present, withoutStorage } from './present.ts';
+
+test("clients do not see a service's failed releases", () => {
+  const failedReleases = { releases: [{ release: 'digest', atMs: 1 }] };
+  const stored = decode('Service', encode('Service', { id: 'web', failedReleases }));
+  const { service } = present('SERVICE', stored, {} as RaftStatus);
+  assert.equal(stored.failedReleases?.releases.length, 1);
+  assert.deepEqual([service?.id, service?.failedReleases], ['web', undefined]);
+});
 
 test('clients see the former IDs of a node, but not its inventory', () => {
   const storage = { formerNodeIds: ['old'], entries: [{ source: 'db' }] };
