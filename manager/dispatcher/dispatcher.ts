@@ -1,4 +1,13 @@
-import { follow, newId, Reconciler, untilAborted, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import {
+  follow,
+  newId,
+  Notifier,
+  Reconciler,
+  untilAborted,
+  type Clock,
+  type Log,
+  type Running,
+} from '../../proto/base/index.ts';
 import { Pace } from '../../proto/base/pace.ts';
 import { runInSlices } from '../../proto/base/sliced-work.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
@@ -127,6 +136,7 @@ export class Dispatcher implements Running {
   readonly #built = Promise.withResolvers<void>();
   /** The store version of the last change that is included in the feeds that agents are sent. */
   #version = 0;
+  readonly #progress = new Notifier();
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
   readonly #starts: StartHolds;
@@ -143,10 +153,10 @@ export class Dispatcher implements Running {
     this.#broadcaster = new Broadcaster(clock, (feed) => this.#sessions.usersOf(feed.name));
     this.ingress = new ProxyNodes({
       store,
-      clock,
       sessions: this.#sessions,
       proxies: () => this.#proxies,
       upTo: () => this.#version,
+      progress: this.#progress,
     });
     const watcher = store.watch();
     const { view } = watcher;
@@ -274,6 +284,7 @@ export class Dispatcher implements Running {
     // contain yet.
     this.#version = events.at(-1)?.version ?? this.#version;
     for (const feed of feeds) feed.version = this.#version;
+    this.#progress.notify();
     this.#broadcaster.add(feeds, this.#sessionsAffectedBy(affected));
     for (const nodeId of affected.nodeAddresses) {
       this.#sessions.noteNode(nodeId);
@@ -346,6 +357,7 @@ export class Dispatcher implements Running {
     } finally {
       session.end(new AppError('cancelled', 'the session has ended'));
       if (this.#sessions.delete(session)) this.#content.disconnect(nodeId);
+      this.#progress.notify();
       if (session.proxyStatus !== undefined) this.ingress.changes.notify(nodeId);
     }
   }

@@ -1,4 +1,4 @@
-import { Notifier, sleep, type Clock } from '../../../proto/base/index.ts';
+import { Notifier, untilAborted, type Input } from '../../../proto/base/index.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
 import { runsProxy, type IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
@@ -9,14 +9,13 @@ import type { SessionIndex } from '../session-index.ts';
 
 export interface ProxyNodesOptions {
   readonly store: Store;
-  readonly clock: Clock;
   readonly sessions: SessionIndex;
   readonly proxies: () => ProxyFeed;
   /** Returns the store version up to which the proxy configuration that agents are sent is current. */
   readonly upTo: () => number;
+  /** Announces that `upTo` has advanced, or that a session has ended. */
+  readonly progress: Input;
 }
-
-const pollMs = 50;
 
 /** Exposes the state of the ingress nodes to the leader's other components. */
 export class ProxyNodes {
@@ -60,13 +59,23 @@ export class ProxyNodes {
    * proxy is failing.
    */
   async applied(storeVersion: number, signal: AbortSignal): Promise<void> {
-    const { clock, sessions, proxies, upTo } = this.#options;
-    while (upTo() < storeVersion) await sleep(clock, pollMs, signal);
+    const { sessions, proxies, upTo } = this.#options;
+    while (upTo() < storeVersion) await this.#nextChange(signal);
     const { version } = proxies().feed;
     const isBehind = (): boolean =>
       [...sessions.values()].some(
         (session) => session.acknowledgedVersion(ingressFeed) < version && this.includes(session.nodeId),
       );
-    while (isBehind()) await sleep(clock, pollMs, signal);
+    while (isBehind()) await this.#nextChange(signal);
+  }
+
+  async #nextChange(signal: AbortSignal): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const subscriptions = [this.changes, this.#options.progress].map((input) => input.subscribe(() => resolve()));
+    try {
+      await untilAborted(promise, signal);
+    } finally {
+      for (const unsubscribe of subscriptions) unsubscribe();
+    }
   }
 }

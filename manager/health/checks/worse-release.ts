@@ -118,7 +118,8 @@ function findWorse(
     judge(measure.count(afterWarmUp), measure.count(start), measure.margin) !== 'fail';
   const begins = (measure: Measure): boolean =>
     of(measure, count(0)).verdict === 'fail' && (isDoubtfulAtFirst(measure) || failsAfterWarmUp(measure));
-  const lasts = (measure: Measure): boolean => of(measure, secondHalf).isDoubtful && of(measure, latest).verdict !== 'pass';
+  const lasts = (measure: Measure): boolean =>
+    of(measure, secondHalf).isDoubtful && of(measure, latest).verdict !== 'pass';
   const worse = Object.values(measures).find(
     (measure) => !measure.isExpected(spec.labels) && lasts(measure) && (isOpen || begins(measure)),
   );

@@ -44,7 +44,9 @@ export function compare(
   // Old tasks that fail at the same time, as they do without their database, become the reference. The requests that end as they stop do
   // not make up for those that the previous release had left open.
   const present = { ...old, opened: Math.max(0, old.opened ?? 0) };
-  const seen = measure.count(poolSinceChange([present, (measure === measures.errors && outage) || requests], [measure]));
+  const seen = measure.count(
+    poolSinceChange([present, (measure === measures.errors && outage) || requests], [measure]),
+  );
   // Long polls go on when visitors leave, and then make up a larger share.
   const errors = measure === measures.unanswered && rise > 0 ? seen.errors / Math.min(1, rise) : seen.errors;
   const reference = withPrior({ requests: seen.requests, errors: Math.min(errors, seen.requests) });

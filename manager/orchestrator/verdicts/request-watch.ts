@@ -127,7 +127,8 @@ function findingOf(
   const isWorse = verdict === 'fail' && fails(whole);
   const found = { measure, isWorse, evidence: { measure: measure.name, candidate, reference } };
   if (isWorse && fails(afterWarmUp, confirmationAlpha)) return { ...found, state: 'failed' };
-  if (verdict === 'pass' || compare(measure, secondHalf, basis).verdict === 'pass') return { ...found, state: 'passed' };
+  if (verdict === 'pass' || compare(measure, secondHalf, basis).verdict === 'pass')
+    return { ...found, state: 'passed' };
   return { ...found, state: isDoubtful ? 'doubtful' : 'undecided' };
 }
 

@@ -37,7 +37,9 @@ const priorRequests = 50;
 
 /** Presumes that a service works: a reference without a bad request counts as at least 50 good ones, so that a short past excuses nothing. */
 export function withPrior(reference: Sample): Sample {
-  return reference.errors === 0 && reference.requests < priorRequests ? { requests: priorRequests, errors: 0 } : reference;
+  return reference.errors === 0 && reference.requests < priorRequests
+    ? { requests: priorRequests, errors: 0 }
+    : reference;
 }
 
 /** From this error rate on, requests count as failing even if the service has always had it. */

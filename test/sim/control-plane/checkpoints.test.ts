@@ -504,7 +504,7 @@ describe('a detached deploy', { concurrency: 4 }, () => {
   it('warns of a task that fails directly after the checkpoint, and exits with 0', async (t) => {
     const shop = await start(t, app('app:1'));
     const options = { store: shop.sim.store, clock: shop.sim.clock, raft: { linearizableRead: async () => undefined } };
-    // The task fails between two polls, so the client never sees the deployment wait for it.
+    // The task fails between two statuses, so the client never sees the deployment wait for it.
     shop.methods.WatchDeployment = async function* (request, { signal }) {
       for await (const status of watchDeployment(options, request, signal)) if (!status.waiting) yield status;
     };
@@ -512,6 +512,26 @@ describe('a detached deploy', { concurrency: 4 }, () => {
       await shop.deploy(app('app:2-bad'), '--detach'),
       /\+ checkpoint of volume shop_data\n[^]*warning: the deploy was submitted, and has failed since: .*shop_app/,
     );
+  });
+
+  it('is watched without polling, and only while this manager leads', async (t) => {
+    const { sim } = await start(t, app('app:1'));
+    const { store, clock } = sim;
+    const last = store.view().list('DEPLOYMENT').at(-1) ?? assert.fail();
+    const setState = (state: 'DEPLOYMENT_RUNNING' | 'DEPLOYMENT_SUCCEEDED') =>
+      store.update((tx) => tx.patch('DEPLOYMENT', last.id, { status: { ...last.status, state } }));
+    await sim.abdicate();
+    await setState('DEPLOYMENT_RUNNING');
+    const raft = { linearizableRead: () => Promise.reject(new Error('not the leader')) };
+    const open = () => watchDeployment({ store, clock, raft }, { stack: 'shop', number: 0 }, t.signal);
+    const deposed = assert.rejects(Array.fromAsync(open()), /not the leader/);
+    await clock.advance(3000);
+    await deposed;
+    const statuses = open();
+    await statuses.next();
+    await setState('DEPLOYMENT_SUCCEEDED');
+    assert.equal((await statuses.next()).value?.state, 'DEPLOYMENT_SUCCEEDED');
+    await statuses.return(undefined);
   });
 
   it('cannot upgrade or copy data, because its exit code would not show a failure', async (t) => {

@@ -136,12 +136,21 @@ for (const [image, status] of [
   ['errors', 'failed'],
 ] as const)
   test(`a release with a domain that outlasts its timeout is ${status} once its tasks run as ${image}`, async (t) => {
-    const delayed = { replicas: 2, update: { parallelism: 1, delayMs: 30_000, failureAction: 'FAILURE_CONTINUE' } } as const;
+    const delayed = {
+      replicas: 2,
+      update: { parallelism: 1, delayMs: 30_000, failureAction: 'FAILURE_CONTINUE' },
+    } as const;
     const { stack, cluster, images } = await start(t, site('v1', {}, delayed));
     const { error } = await stack.deploy(site(image, {}, delayed), { timeoutMs: 10_000 });
     assert.deepEqual([error?.code, stack.history()], ['timeout', ['deploy healthy', 'deploy failed']]);
     await cluster.clock.advance(300_000);
-    assert.deepEqual([images(), stack.history()], [[image, image], ['deploy healthy', `deploy ${status}`]]);
+    assert.deepEqual(
+      [images(), stack.history()],
+      [
+        [image, image],
+        ['deploy healthy', `deploy ${status}`],
+      ],
+    );
   });
 
 test('a second broken release fails like the first, also after a restart', async (t) => {
