@@ -215,7 +215,10 @@ await describeUpgrade('dd273dc', [], () => {
     assert.deepEqual({ ...restored, volumes: '' }, { ...backedUp, volumes: '' });
     await eventually('the copy that was moved after the backup is found', async () => {
       const { volumes } = await show('$new', 'h4', 'spare');
-      assert.match(volumes, /store_rows h2 stale\nstore_rows h3 stale\nstore_rows h4 active/);
+      assert.match(
+        volumes,
+        /store_rows h2 stale .*\nstore_rows h3 stale .*\nstore_rows h4 active .*no report from h1, h2/,
+      );
       return true;
     });
     await eventually('the records are stored as kinds', async () => {
