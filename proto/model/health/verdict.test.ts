@@ -28,6 +28,11 @@ for (const [name, candidate, reference, verdict] of [
 ] as const)
   test(`${name}: ${verdict}`, () => assert.equal(judge(candidate, reference, 0.02), verdict));
 
+test('a few good requests lift the doubt that one error has raised', () => {
+  const doubts = (requests: number): boolean => raisesDoubt({ requests, errors: 1 }, { requests: 50, errors: 0 }, 0.02);
+  assert.deepEqual([doubts(2), doubts(14)], [true, false]);
+});
+
 test('an error raises a doubt only if the reference makes it unlikely', () => {
   assert.equal(raisesDoubt(of(1, 10), of(0, 500), 0.02), true);
   assert.equal(raisesDoubt(of(1, 10), of(25, 500), 0.02), false);

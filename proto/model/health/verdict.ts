@@ -24,6 +24,8 @@ export type Verdict = 'pass' | 'fail' | 'inconclusive';
 
 /** A pass needs less evidence than a failure, because it only ends a wait, and the health checks keep comparing. */
 const passOdds = 1 / 20;
+/** A doubt costs time, so odds that are barely above even are not enough. On a quiet site, one chance error keeps those up for minutes. */
+const doubtOdds = 2;
 /**
  * A service's share of bad requests varies from hour to hour, however many it has. A reference therefore counts as at most
  * `referenceMax / margin` requests, such as 750 for a margin of 2%. That is just enough to show a difference of `margin`.
@@ -37,9 +39,9 @@ export function judge(candidate: Sample, reference: Sample, margin: number, alph
   return odds <= passOdds ? 'pass' : 'inconclusive';
 }
 
-/** Whether the counts favour "worse", however slightly. */
+/** Whether the counts favour "worse", although they may be too few for a verdict. */
 export function raisesDoubt(candidate: Sample, reference: Sample, margin: number): boolean {
-  return candidate.errors > 0 && oddsOfWorse(candidate, reference, margin) > 1;
+  return candidate.errors > 0 && oddsOfWorse(candidate, reference, margin) > doubtOdds;
 }
 
 function oddsOfWorse(candidate: Sample, reference: Sample, margin: number): number {
