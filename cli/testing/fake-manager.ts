@@ -29,6 +29,7 @@ export interface FakeBehaviour {
   readonly methods?: Partial<Implementation<'Control'>>;
   readonly backups?: Implementation<'Backups'>;
   readonly telemetry?: Implementation<'Telemetry'>;
+  readonly notifications?: Implementation<'Notifications'>;
   readonly departures?: Implementation<'Departures'>;
 }
 
@@ -57,6 +58,7 @@ export class FakeManager {
         Control: { ...manager.#control(), ...behaviour.methods },
         ...(behaviour.backups && { Backups: behaviour.backups }),
         ...(behaviour.telemetry && { Telemetry: behaviour.telemetry }),
+        ...(behaviour.notifications && { Notifications: behaviour.notifications }),
         ...(behaviour.departures && { Departures: behaviour.departures }),
       },
       onError: (method, error) => errors.push(method, error),

@@ -7,6 +7,7 @@ import { remedyArguments } from '../../../proto/model/legacy/remedy-command.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { columnsOf, note } from '../../base/io.ts';
+import { isTransient } from '../../client/retry.ts';
 import type { Context } from '../../context.ts';
 import type { ListFlags } from '../../output/list.ts';
 import { drawEntries } from './draw-status.ts';
@@ -27,10 +28,28 @@ export async function listIfKnown(context: Context, stack = ''): Promise<Known> 
     const options = { signal: control.signal, timeoutMs };
     return await control.service('Notifications').listProblems({ stack }, options);
   } catch (error) {
-    const { code, message } = toAppError(error);
-    if (code !== 'unsupported') note(context.io, `note: problems were not checked: ${message}; see \`tsctl status\``);
-    return { problems: [], risks: [], notes: [] };
+    return withoutList(context, error);
   }
+}
+
+/**
+ * Reads the leader's list for a command that reports health, which would call a failing service healthy without it. Like the command's other
+ * reads, it waits for a leader, and throws if none answers.
+ */
+export async function readList(context: Context, stack: string): Promise<Known> {
+  const control = await context.control();
+  try {
+    return await control.call((_, options) => control.service('Notifications').listProblems({ stack }, options));
+  } catch (error) {
+    if (isTransient(error, control.signal) || control.signal.aborted) throw error;
+    return withoutList(context, error);
+  }
+}
+
+function withoutList({ io }: Context, error: unknown): Known {
+  const { code, message } = toAppError(error);
+  if (code !== 'unsupported') note(io, `note: problems were not checked: ${message}; see \`tsctl status\``);
+  return { problems: [], risks: [], notes: [] };
 }
 
 export async function problemsIfKnown(context: Context, stack = ''): Promise<OpenProblem[]> {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import type { TaskStatusInput } from '../../../../proto/gen/tallship/v1/TaskStatus.ts';
 import { stackLabel } from '../../../../proto/model/stacks/stack.ts';
-import { decode, encode } from '../../../../proto/rpc/index.ts';
-import { FakeManager } from '../../../testing/fake-manager.ts';
+import { AppError, decode, encode, type Implementation } from '../../../../proto/rpc/index.ts';
+import { FakeManager, type FakeBehaviour } from '../../../testing/fake-manager.ts';
 import { runTsctl } from '../../../testing/run-tsctl.ts';
 import { serveTunnel } from '../../../testing/serve-tunnel.ts';
 import { statusOf, type ServiceStatus } from './service-status.ts';
@@ -11,8 +11,13 @@ import { statusOf, type ServiceStatus } from './service-status.ts';
 const healthy = { state: 'RUNNING', healthy: true } as const;
 
 /** The row of a service with one replica, whose tasks had these statuses, oldest first. Its node cannot be reached. */
-async function statusAfter(t: TestContext, statuses: TaskStatusInput[], ports: object[] = []) {
-  const manager = await FakeManager.start({ onTunnel: (stream) => serveTunnel(stream, {}) });
+async function statusAfter(
+  t: TestContext,
+  statuses: TaskStatusInput[],
+  ports: object[] = [],
+  more: FakeBehaviour = {},
+) {
+  const manager = await FakeManager.start({ onTunnel: (stream) => serveTunnel(stream, {}), ...more });
   t.after(() => manager.stop());
   const spec = { name: 'shop_web', replicas: 1, ports, labels: { [stackLabel]: 'shop' } };
   manager.put('SERVICE', { id: 's', specVersion: 1, spec });
@@ -68,4 +73,16 @@ it("shows a slot's fault although the leader has no entry for it, as while a sch
 it('says so when it could not check the published ports', async (t) => {
   const { err } = await statusAfter(t, [healthy], [{ targetPort: 80 }]);
   assert.match(err, /note: service shop_web: its ports were not checked: \w/);
+});
+
+it("waits for the leader's list before it calls a service healthy", async (t) => {
+  let calls = 0;
+  const ListProblems = async () => {
+    if (++calls === 1) throw new AppError('unavailable', 'no leader');
+    return { problems: [{ id: 'p', kind: 'domain-failing', title: 'shop.test is down', serviceIds: ['s'] }] };
+  };
+  const notifications = new Proxy({}, { get: () => ListProblems }) as Implementation<'Notifications'>;
+  const { health, err } = await statusAfter(t, [healthy], [], { notifications });
+  assert.equal(health, 'degraded');
+  assert.doesNotMatch(err, /problems were not checked/);
 });

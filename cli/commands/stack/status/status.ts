@@ -6,7 +6,7 @@ import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
 import { readEvidence } from '../../shared/log-evidence.ts';
-import { isOfRepository, listIfKnown, noteEntries, noteListed } from '../../shared/problems.ts';
+import { isOfRepository, noteEntries, noteListed, readList } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
 import { callIfSupported } from '../../../legacy/managers.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../../output/list.ts';
@@ -69,7 +69,7 @@ export function statusCommand(context: Context): Command {
         callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
         listRevisions(context, stack),
-        listIfKnown(context, stack),
+        readList(context, stack),
         listPreviews(context),
         readRoutes(context, isForReading ? services : []),
       ]);
