@@ -61,7 +61,7 @@ export const riskKinds = {
   'pool-filling':
     "The pool that holds a node's replicated volumes is 85% full, or grows fast enough to fill up within a day.",
   'bind-filling':
-    'A local disk that tasks write to through a bind mount is 85% full, or grows fast enough to fill up within a day. A full disk is a problem.',
+    'A local disk that tasks write to through a bind mount is 85% full, is short of inodes, or grows fast enough to fill up within a day. A disk without space or inodes is a problem.',
   'memory-low': 'A node uses 90% of its memory.',
   'memory-limit': 'A task uses 90% of its memory limit.',
   'clock-skew': "A node's clock differs from those of most other nodes by 5 seconds or more.",

@@ -34,3 +34,22 @@ function describe(needed: number, free: number, reserve: number, format: (amount
 function mebibytes(bytes: number): string {
   return `${(bytes / 1024 ** 2).toFixed(1)} MiB`;
 }
+
+/** What a node reports of a file system that tasks write to. */
+export interface Fullness {
+  readonly usedBytes: number;
+  /** It is 0 if the size is unknown. */
+  readonly totalBytes: number;
+  /** Set if the file system is short of inodes. */
+  readonly freeInodes?: number | undefined;
+}
+
+/** Writes fail before the last byte is used, because a program deletes the temporary file that it could not finish. */
+const full = { freeShare: 0.01, freeBytes: 64 * 1024 ** 2, freeInodes: 100 } as const;
+
+/** The resource that a file system has run out of, so that writes to it fail. */
+export function exhaustedResource({ usedBytes, totalBytes, freeInodes }: Fullness): keyof DiskUsage | undefined {
+  if (freeInodes !== undefined && freeInodes < full.freeInodes) return 'inodes';
+  const freeBytes = Math.max(0, totalBytes - usedBytes);
+  return freeBytes < Math.min(full.freeBytes, full.freeShare * totalBytes) ? 'bytes' : undefined;
+}

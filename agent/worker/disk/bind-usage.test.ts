@@ -3,7 +3,7 @@ import { statfsSync } from 'node:fs';
 import { test } from 'node:test';
 import { bindUsage } from './bind-usage.ts';
 
-const space = (free: number) => ({ type: 1, blocks: 100, bsize: 10, bfree: free, bavail: free });
+const space = (free: number) => ({ type: 1, blocks: 100, bsize: 10, bfree: free, bavail: free, files: 0, ffree: 0 });
 
 test("the fullest disk with a bind mount is reported, unless it is one of the node's own", () => {
   const disks: Record<string, number> = { '/': 1, '/srv': 20, '/media': 60 };
@@ -27,4 +27,10 @@ test('every written path on the fullest disk is reported once', () => {
   const binds = ['/srv/b', '/srv/a', '/srv/b', '/media/c'].map((path) => ({ path, mountPoint: path.slice(0, -2) }));
   const usage = bindUsage(binds, [], (path) => space(path === '/srv' ? 1 : 50));
   assert.deepEqual([usage?.bindPath, usage?.otherBinds], ['/srv/a', { paths: ['/srv/b'] }]);
+});
+
+test('a disk without inodes is reported before one that has fewer free bytes', () => {
+  const binds = ['/srv', '/media'].map((path) => ({ path, mountPoint: path }));
+  const usage = bindUsage(binds, [], (path) => (path === '/srv' ? { ...space(90), files: 256 } : space(5)));
+  assert.deepEqual([usage?.bindPath, usage?.bindInodesFree], ['/srv', 0]);
 });

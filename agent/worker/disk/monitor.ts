@@ -7,7 +7,7 @@ import type { CheckpointStore, DeletedVolumes, Pool, Volume } from '../../volume
 import type { BoundPath } from '../storage/node-storage.ts';
 import { bindUsage, type BindStats } from './bind-usage.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
-import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
+import { fullestOf, isShortOfInodes, margins, shortageOf, type DiskStats } from './space.ts';
 
 export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
@@ -91,7 +91,7 @@ export class DiskMonitor {
   inodeUsage(): { inodesPath: string; inodesFree: number } | undefined {
     const { stateDirectory, disk } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const short = this.#spaces.entries().find(([, space]) => shortageOf(space, disk.minFree, margin) === 'inodes');
+    const short = this.#spaces.entries().find(([, space]) => isShortOfInodes(space, disk.minFree, margin));
     return short && { inodesPath: join(stateDirectory, short[0]), inodesFree: short[1].ffree };
   }
 

@@ -34,9 +34,12 @@ export function minimumOf(space: Space, minFree: string | undefined): DiskUsage 
 
 /** Returns `space` or `inodes` if the file system has less of it free than `margin` times the minimum. */
 export function shortageOf(space: Space, minFree: string | undefined, margin: number): 'space' | 'inodes' | undefined {
-  const { bytes, inodes } = minimumOf(space, minFree);
-  if (space.bavail * space.bsize < bytes * margin) return 'space';
-  return space.ffree < inodes * margin ? 'inodes' : undefined;
+  if (space.bavail * space.bsize < minimumOf(space, minFree).bytes * margin) return 'space';
+  return isShortOfInodes(space, minFree, margin) ? 'inodes' : undefined;
+}
+
+export function isShortOfInodes(space: Space, minFree: string | undefined, margin: number): boolean {
+  return space.ffree < minimumOf(space, minFree).inodes * margin;
 }
 
 export interface DiskStats {

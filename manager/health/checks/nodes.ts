@@ -1,3 +1,4 @@
+import { exhaustedResource, type Fullness } from '../../../proto/base/free-space.ts';
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import {
   conditionsOf,
@@ -28,7 +29,7 @@ import { nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import type { ProblemKind } from '../kinds.ts';
 import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
 import { bytesText } from '../risks/risk.ts';
-import { spaceAdvice } from '../risks/space.ts';
+import { inodeShortage, spaceAdvice } from '../risks/space.ts';
 
 /** Returns a node, or undefined once it has left the cluster or was removed. */
 export function memberOf(view: View, nodeId: string): Node | undefined {
@@ -150,35 +151,21 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
   };
 }
 
-/** A file system counts as full if less than both this share and this amount is free. */
-const full = { freeShare: 0.01, freeBytes: 64 * 1024 ** 2 } as const;
-/** It also counts as full with fewer free inodes than this. */
-const freeInodesMin = 100;
-
-interface Usage {
-  readonly usedBytes: number | undefined;
-  readonly totalBytes: number | undefined;
+interface Usage extends Fullness {
   /** What a prune would free, if that would end the pressure. */
   readonly prunableBytes?: number | undefined;
-  /** Set if the file system is short of inodes, and not of space. */
-  readonly inodes?: { readonly path: string; readonly free: number } | undefined;
+  /** The directory whose file system has `freeInodes`. */
+  readonly inodesPath?: string | undefined;
 }
 
 type Shortage = Pick<Description, 'cause' | 'remedy'> & { readonly state: string; readonly isFull: boolean };
 
-function shortageOf(hostname: string, pressure: string, usage: Usage | undefined): Shortage {
-  const { usedBytes = 0, totalBytes = 0, prunableBytes, inodes } = { ...usage };
-  if (inodes !== undefined) {
-    const isFull = inodes.free < freeInodesMin;
-    return {
-      state: isFull ? 'out of inodes' : 'running out of inodes',
-      cause: `${pressure}; ${inodes.free} more files fit, whatever space is free, so find the directory with many files`,
-      remedy: suggest('machine ssh', hostname, 'sudo', 'du', '--inodes', '-x', '--threshold=1000', inodes.path, '/'),
-      isFull,
-    };
-  }
+function shortageOf(hostname: string, pressure: string, usage: Usage = { usedBytes: 0, totalBytes: 0 }): Shortage {
+  const { usedBytes, totalBytes, prunableBytes, inodesPath = '/' } = usage;
+  const isFull = exhaustedResource(usage) !== undefined;
+  const inodes = inodeShortage(hostname, usage, { paths: [inodesPath, '/'], filesMin: 1000 });
+  if (inodes !== undefined) return { ...inodes, cause: `${pressure}; ${inodes.cause}`, isFull };
   const freeBytes = Math.max(0, totalBytes - usedBytes);
-  const isFull = freeBytes < Math.min(full.freeBytes, full.freeShare * totalBytes);
   const figures = totalBytes === 0 ? '' : `; ${bytesText(freeBytes)} of ${bytesText(totalBytes)} are free`;
   const cause = (isFull ? pressure.replace('is low on space', 'is full') : pressure) + figures;
   return { state: isFull ? 'full' : 'filling up', ...spaceAdvice(hostname, cause, prunableBytes), isFull };
@@ -237,8 +224,9 @@ export function diskLow(): Check {
     'disk',
     nodeDisk,
     ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
-    ({ diskBytes, diskTotalBytes, prunableBytes, inodesPath, inodesFree = 0 }) => ({
-      inodes: inodesPath === undefined ? undefined : { path: inodesPath, free: inodesFree },
+    ({ diskBytes = 0, diskTotalBytes = 0, prunableBytes, inodesPath, inodesFree }) => ({
+      inodesPath,
+      freeInodes: inodesFree,
       usedBytes: diskBytes,
       totalBytes: diskTotalBytes,
       prunableBytes,
@@ -252,6 +240,6 @@ export function poolLow(): Check {
     'volume pool',
     poolDisk,
     ({ poolPressure }) => poolPressure,
-    ({ poolBytes, poolTotalBytes }) => ({ usedBytes: poolBytes, totalBytes: poolTotalBytes }),
+    ({ poolBytes = 0, poolTotalBytes = 0 }) => ({ usedBytes: poolBytes, totalBytes: poolTotalBytes }),
   );
 }

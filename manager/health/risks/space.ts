@@ -1,4 +1,5 @@
 import type { Node } from '../../../proto/model/index.ts';
+import { exhaustedResource, type Fullness } from '../../../proto/base/free-space.ts';
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import { covered, flapMs, nameOf, suggest, suggestOn, unknown, type Check, type Description } from '../check.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../disks.ts';
@@ -10,15 +11,11 @@ import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
 const fullShare = { start: 0.85, end: 0.83 } as const;
 /** The trend is taken from one sample a minute, over the last hour. It needs half an hour of them. */
 const trend = { stepMs: minuteMs, spanMsMin: 30 * minuteMs, spanMsMax: 60 * minuteMs, parts: 3 } as const;
-/** A file system that is 99% full and has less than this free makes writes fail. */
-const fullBytes = 1024 ** 2;
 const hourMs = 60 * minuteMs;
 
-interface Sample {
+interface Sample extends Fullness {
   /** The time by the node's clock, which is right even for a report that arrives late. */
   readonly atMs: number;
-  readonly usedBytes: number;
-  readonly totalBytes: number;
   readonly prunableBytes: number | undefined;
   /** The bind-mounted path, if the file system is not one of the node's own. */
   readonly path: string | undefined;
@@ -37,7 +34,8 @@ function withSample(history: History | undefined, last: Sample): History {
     ({ atMs, path }) => path === last.path && atMs <= last.atMs && atMs >= last.atMs - trend.spanMsMax,
   );
   const isDue = last.atMs - (samples.at(-1)?.atMs ?? -Infinity) >= trend.stepMs;
-  const wasFull = history?.wasFull === true || last.usedBytes >= fullShare.end * last.totalBytes;
+  const wasFull =
+    history?.wasFull === true || last.freeInodes !== undefined || last.usedBytes >= fullShare.end * last.totalBytes;
   return { last, samples: isDue ? [...samples, last] : samples, wasFull };
 }
 
@@ -72,6 +70,23 @@ export function spaceAdvice(
   };
 }
 
+/** Describes a file system that is short of inodes, unless its bytes have run out first. The remedy lists the directories below `paths` that have `filesMin` files. */
+export function inodeShortage(
+  hostname: string,
+  usage: Fullness,
+  { paths, filesMin }: { readonly paths: readonly string[]; readonly filesMin: number },
+): (Pick<Description, 'cause' | 'remedy'> & { readonly state: string }) | undefined {
+  const exhausted = exhaustedResource(usage);
+  if (usage.freeInodes === undefined || exhausted === 'bytes') return undefined;
+  // The remote shell reads the paths a second time, so they need quotes of their own.
+  const quoted = paths.map((path) => quoteForShell(path));
+  return {
+    state: exhausted === 'inodes' ? 'out of inodes' : 'running out of inodes',
+    cause: `${usage.freeInodes} more files fit, whatever space is free, so find the directory with many files`,
+    remedy: suggest('machine ssh', hostname, 'sudo', 'du', '--inodes', '-x', `--threshold=${filesMin}`, ...quoted),
+  };
+}
+
 function bindAdvice(hostname: string, cause: string, path: string): Pick<Description, 'cause' | 'remedy'> {
   // The remote shell reads the path a second time, so it needs quotes of its own.
   const quoted = quoteForShell(path);
@@ -91,6 +106,7 @@ interface Space {
     total: number | undefined,
     prunable?: number | undefined,
     path?: string | undefined,
+    freeInodes?: number | undefined,
   ];
   readonly diskOf: (stats: StatsReport['stats']) => Disk;
   /** Whether the space is so short that a problem is listed in place of the risk. */
@@ -101,10 +117,18 @@ function fillingCheck({ kind, what, usageOf, diskOf, isLow }: Space): Check {
   return nodeStatsCheck<History | undefined>({
     kind,
     remember({ stats, endMs }, history) {
-      const [usedBytes = 0, totalBytes = 0, prunableBytes, path] = usageOf(stats);
+      const [usedBytes = 0, totalBytes = 0, prunableBytes, path, freeInodes] = usageOf(stats);
       return totalBytes === 0
         ? undefined
-        : withSample(history, { atMs: endMs, usedBytes, totalBytes, prunableBytes, path, disk: diskOf(stats) });
+        : withSample(history, {
+            atMs: endMs,
+            usedBytes,
+            totalBytes,
+            freeInodes,
+            prunableBytes,
+            path,
+            disk: diskOf(stats),
+          });
     },
     judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
@@ -116,7 +140,7 @@ function fillingCheck({ kind, what, usageOf, diskOf, isLow }: Space): Check {
       const growth = growthOf(history, isOpen ? 1 : trend.parts);
       const leftMs = growth !== undefined && growth > 0 ? freeOf(last) / growth : Infinity;
       const isSoon = leftMs <= (isOpen ? 2 : 1) * dayMs;
-      if (!isSoon && share < (isOpen ? fullShare.end : fullShare.start)) {
+      if (!isSoon && last.freeInodes === undefined && share < (isOpen ? fullShare.end : fullShare.start)) {
         // A new leader has no trend yet, so it cannot tell that a risk which came from the trend is over.
         const mayBeTrend = isOpen && growth === undefined && !history.wasFull;
         return mayBeTrend ? unknown : { state: 'ok', cause: `the ${what} has enough space again` };
@@ -132,16 +156,22 @@ function fillingCheck({ kind, what, usageOf, diskOf, isLow }: Space): Check {
       const { path } = last;
       const subject = path === undefined ? `the ${what} of node ${object}` : `the disk of ${path} on node ${object}`;
       // The node reports no pressure for the disk of a bind mount, so no other check turns this risk into a problem.
-      const isFull = path !== undefined && share >= 0.99 && freeOf(last) < fullBytes;
-      const description = {
-        object,
-        title: `${subject} is ${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
+      const isFull = path !== undefined && exhaustedResource(last) !== undefined;
+      // The disk of a bind mount may be small, so the search for its files starts at a low count.
+      const inodes = path === undefined ? undefined : inodeShortage(object, last, { paths: [path], filesMin: 100 });
+      const { state, ...advice } = inodes ?? {
+        state: `${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
         ...(path === undefined
           ? spaceAdvice(object, cause, isPruneEnough ? last.prunableBytes : undefined)
           : bindAdvice(object, cause, path)),
+      };
+      const description = {
+        object,
+        title: `${subject} is ${state}`,
+        ...advice,
         nodeIds: [node.id],
         disk: { ...last.disk, isFull },
-        grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
+        grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon, inodes].filter(Boolean).length,
       };
       return isFull ? { state: 'failing', description, delayMs: flapMs } : risk(description);
     },
@@ -172,7 +202,7 @@ export function bindFilling(): Check {
   return fillingCheck({
     kind: 'bind-filling',
     what: 'disk of a bind mount',
-    usageOf: ({ bindBytes, bindTotalBytes, bindPath }) => [bindBytes, bindTotalBytes, undefined, bindPath],
+    usageOf: (stats) => [stats.bindBytes, stats.bindTotalBytes, undefined, stats.bindPath, stats.bindInodesFree],
     diskOf: ({ bindPath = '', otherBinds }) => bindDisk([bindPath, ...(otherBinds?.paths ?? [])]),
     isLow: () => false,
   });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
-import { site } from './compose.ts';
+import { on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 import type { Program } from './programs.ts';
 
@@ -87,3 +87,32 @@ test('an update in doubt that has replaced all tasks is the cause of the domain 
   await expectEntry(cluster, 'domain-failing', new RegExp(`is down: .*${blame.source}`));
   await followRemedy(cluster, 'domain-failing', 'stack rollback', { ends: true });
 });
+
+const roomy = { totalBytes: 32 * 2 ** 20, usedBytes: 2 ** 20 };
+
+for (const [state, usage, shows] of [
+  ['out of inodes', { ...roomy, freeInodes: 0 }, /256 \/srv\/data/],
+  ['100% full', { ...roomy, usedBytes: roomy.totalBytes }, /100% \/srv\/data/],
+] as const)
+  test(`the outage of a client stands under the bind mount of its running database, which is ${state}`, async (t) => {
+    const cluster = await Installation.start(t);
+    cluster.server(2).mount('/srv/data', roomy);
+    cluster.programs.set(
+      'v1',
+      client(() => answer(200)),
+    );
+    const db = { image: 'db', volumes: ['/srv/data:/data'], deploy: on('node2') };
+    await cluster.deploy({ services: { web: { ...site('v1'), deploy: on('node1') }, db } });
+    cluster.visited.add('shop.test');
+    await cluster.wait(130_000);
+    cluster.server(2).mount('/srv/data', usage);
+    breakPages(cluster, () => answer(500));
+    await expectEntry(cluster, 'domain-failing', /is down/);
+    const entries = (await listEntries(cluster)).filter(({ severity }) => severity !== 'risk');
+    const roots = entries.filter(({ causedBy }) => causedBy === undefined);
+    assert.deepEqual(
+      roots.map(({ severity, title }) => `${severity}: ${title}`),
+      [`critical: the disk of /srv/data on node node2 is ${state}`],
+    );
+    await followRemedy(cluster, 'bind-filling', 'machine ssh', { shows });
+  });

@@ -42,6 +42,13 @@ export interface ServerOptions {
 }
 
 const blockBytes = 4096;
+const inodeCount = 256;
+
+export interface MountUsage {
+  readonly totalBytes: number;
+  readonly usedBytes: number;
+  readonly freeInodes?: number;
+}
 
 export class Server {
   readonly host: SimulatedHost;
@@ -49,7 +56,7 @@ export class Server {
   /** The log of the host's agents. */
   readonly journal: string[] = [];
   readonly #options: ServerOptions;
-  readonly #mounts = new Map<string, { readonly totalBytes: number; readonly usedBytes: number }>();
+  readonly #mounts = new Map<string, MountUsage>();
   #credentials: Credentials;
   #flush: (() => void) | undefined;
   #engine: ReturnType<typeof makeServer> | undefined;
@@ -64,7 +71,7 @@ export class Server {
   }
 
   /** Mounts a further disk, or changes how much of it is used. */
-  mount(path: string, usage: { readonly totalBytes: number; readonly usedBytes: number }): void {
+  mount(path: string, usage: MountUsage): void {
     this.host.disk.states.set(path, 'STORAGE_EMPTY');
     this.host.disk.driver.mountTable.set(path, 'ext4');
     this.#mounts.set(path, usage);
@@ -108,6 +115,8 @@ export class Server {
     if (!host.isOn) return { code: 255, stdout: '', stderr: 'ssh: connection timed out' };
     if (mount !== undefined)
       return done(`${Math.round((100 * mount[1].usedBytes) / mount[1].totalBytes)}% ${mount[0]}`);
+    const counted = this.#mounts.entries().find(([path]) => /^sudo du --inodes .* (\S+)$/.exec(command)?.[1] === path);
+    if (counted !== undefined) return done(`${inodeCount - (counted[1].freeInodes ?? inodeCount)} ${counted[0]}`);
     if (command === 'sudo journalctl -u tsagent -n 50') return done(this.journal.slice(-50).join('\n'));
     if (command === 'sudo systemctl restart tsagent') host.restart(1000);
     else if (command === 'sudo timedatectl set-ntp true') host.machine.clockOffsetMs = this.#options.trueOffsetMs();
@@ -193,9 +202,10 @@ export class Server {
     const { peers, programs, publish } = this.#options;
     const runId = String(host.machine.world.count);
     const statfs = (path: string): Parameters<typeof bindUsage>[1][number] => {
-      const { totalBytes, usedBytes } = this.#mounts.get(path) ?? { totalBytes: 0, usedBytes: 0 };
+      const { totalBytes = 0, usedBytes = 0, freeInodes = inodeCount } = { ...this.#mounts.get(path) };
+      const inodes = { files: inodeCount, ffree: freeInodes };
       const free = (totalBytes - usedBytes) / blockBytes;
-      return { type: 0xef53, bsize: blockBytes, blocks: totalBytes / blockBytes, bfree: free, bavail: free };
+      return { type: 0xef53, bsize: blockBytes, blocks: totalBytes / blockBytes, bfree: free, bavail: free, ...inodes };
     };
     host.machine.disk.put('/proc/stat', 'cpu 0');
     let sequence = 0;

@@ -52,6 +52,10 @@ export interface NodeStatsInput {
    */
   'inodesPath'?: (string);
   'inodesFree'?: (number | string | Long);
+  /**
+   * The free inodes of the file system of `bind_path`. It is absent unless that file system is short of them.
+   */
+  'bindInodesFree'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -102,4 +106,8 @@ export interface NodeStats {
    */
   'inodesPath'?: (string);
   'inodesFree'?: (number);
+  /**
+   * The free inodes of the file system of `bind_path`. It is absent unless that file system is short of them.
+   */
+  'bindInodesFree'?: (number);
 }
