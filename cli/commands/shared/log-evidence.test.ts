@@ -42,3 +42,21 @@ test('a log that is not read in time is quoted as far as it has arrived, or said
   const late = await readEvidence(unconnected, [entryOf('silent')], timeout.signal);
   assert.deepEqual(Object.fromEntries(late), { silent: '(not read in time)' });
 });
+
+test('a running service is quoted by the message that it repeats since the fault, whatever its words', async () => {
+  const sinceMs = 1_000_000;
+  const quote = async (before: readonly string[], after: readonly string[]): Promise<string | undefined> => {
+    async function* logs({ untilMs }: { untilMs?: number }) {
+      for (const line of untilMs === sinceMs ? before : after) yield { line: Buffer.from(line), taskId: 't', atMs: 0 };
+    }
+    const io = { clock: systemClock, signal: new AbortController().signal };
+    const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
+    const entry = { id: 'e', logSource: 'web', serviceIds: ['web'], logScope: { taskIds: ['t'], sinceMs } };
+    return (await readEvidence(context, [decode('OpenProblem', encode('OpenProblem', entry))])).get('e');
+  };
+  const refusal = '500 -ERR max number of clients reached';
+  const usual = ['synced 7 items', 'synced 12 items'];
+  assert.equal(await quote(['synced 3 items'], [`${refusal}\r`, '', `${refusal}\r`, '', ...usual]), refusal);
+  assert.equal(await quote(['synced 3 items'], ['started', '', '', ...usual]), undefined);
+  assert.equal(await quote([], ['FATAL: no space', '']), 'FATAL: no space');
+});
