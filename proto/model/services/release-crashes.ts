@@ -15,7 +15,7 @@ import { isActive, isServing, slotOf } from './task-status.ts';
 const startMsMax = 60_000;
 /** How many times as long as a crashed task its replacement must run. */
 const outliveFactor = 2;
-/** How long after a release a crash is blamed on it. A later crash likely has another cause. */
+/** How long after a release a fault is blamed on it. A later fault likely has another cause. */
 const blameMs = 300_000;
 
 const ofHost: ReadonlySet<FaultKind | undefined> = new Set(['host-went-down', 'host-shut-down', 'fenced']);
@@ -88,17 +88,27 @@ function describeCrash(task: Task): string {
   return `${Math.round(runMsOf(task) / 1000)}s after it was ready, ${reasonOf(task)}`;
 }
 
+function releasedAtMsOf({ update, createdAtMs }: Service): number {
+  return update.completedAtMs || createdAtMs;
+}
+
+/** Whether a fault that began at a time is early enough to be blamed on the service's release. */
+export function isSoonAfterRelease(service: Service, atMs: number): boolean {
+  return atMs - releasedAtMsOf(service) <= blameMs;
+}
+
 /** Whether a service has crashed soon after its release, and none of its tasks has clearly outlived those that crashed. */
 export function crashesSinceRelease(service: Service, tasks: readonly Task[], nowMs: number): boolean {
   if (isJob(service.spec.mode) || !tasks.some(hasCrashed)) return false;
-  const releasedAtMs = service.update.completedAtMs || service.createdAtMs;
   const current = tasks.filter((task) => isUpToDate(task, service));
-  const crashed = current.filter((task) => hasCrashed(task) && task.status.atMs >= releasedAtMs);
+  const crashed = current.filter((task) => hasCrashed(task) && task.status.atMs >= releasedAtMsOf(service));
   const longestMs = crashed.reduce((most, task) => Math.max(most, runMsOf(task)), 0);
   const hasOutlived = (task: Task): boolean =>
     task.status.state === 'COMPLETE' ||
     (isServing(task) && nowMs - task.status.goodSinceMs >= outliveFactor * longestMs);
   // One crash after a long run is not a crash loop.
   const isSeries = crashed.length > 1 || longestMs < startMsMax;
-  return isSeries && crashed.some(({ status }) => status.atMs - releasedAtMs <= blameMs) && !current.some(hasOutlived);
+  return (
+    isSeries && crashed.some(({ status }) => isSoonAfterRelease(service, status.atMs)) && !current.some(hasOutlived)
+  );
 }
