@@ -14,6 +14,7 @@ import type { ChangeEvent, View } from '../../store/index.ts';
 import { endWithAdvice, need, type Check, type Description, type Need } from '../check.ts';
 import type { DnsServerCheck } from '../network/dns-servers.ts';
 import type { Traffic } from '../network/traffic.ts';
+import { withRecentRelease } from '../remedies/recent-release.ts';
 import { taskStep, withStep } from '../remedies/ways.ts';
 import { namesText } from '../risks/risk.ts';
 import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
@@ -75,14 +76,22 @@ export function withCauses(
         isOfApplication || own.isUnanswered === true ? dependenciesOf(view, service, own, nowMs) : [];
       // Other services and full disks can explain only a failure of the application itself.
       const description = isOfApplication ? withDependencies(view, service, stated, dependencies, nowMs) : stated;
+      const releases = failedReleases(view, service);
+      const ofLinks = needsOfLinks(view, links, { service, description: own, nodeIds, dependencies });
       const needs = [
         ...(description.needs ?? []),
         ...ofDns.neededBy(id),
-        ...failedReleases(view, service),
+        ...releases,
         ...volumesOf(view, id),
-        ...needsOfLinks(view, links, { service, description: own, nodeIds, dependencies }),
+        ...ofLinks,
       ];
-      return { ...verdict, description: { ...description, needs } };
+      const isExplained =
+        [...needsOfNodes(view, nodeIds), ...ofDns.neededBy(id), ...releases, ...ofLinks].length > 0 ||
+        nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
+        dependencies.some((one) => explain(view, one, nowMs) !== undefined);
+      const times = { sinceMs: failing.get(id) ?? nowMs, nowMs };
+      const advised = isExplained ? description : withRecentRelease(view, service, description, times);
+      return { ...verdict, description: { ...advised, needs } };
     },
   };
 }
