@@ -5,7 +5,8 @@ import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
 import { extendedWatchMs } from '../../../proto/model/services/release-watch.ts';
-import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { domainPortLabel } from '../../../proto/model/routes/domain-labels.ts';
+import { domainOf, portOfSpec } from '../../../proto/model/routes/routes.ts';
 import {
   awaitsVerdict,
   hasReported,
@@ -123,7 +124,9 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
     if (watch.state === 'accepted') return undefined;
     if (watch.state === 'failed')
-      return watch.isRepeated || nowMs >= startEndOf(task) ? { cause: watch.cause, isFinal: true } : { isFinal: false };
+      return watch.isRepeated || nowMs >= startEndOf(task)
+        ? { cause: withChangedPort(watch.cause, service, task), isFinal: true }
+        : { isFinal: false };
     if (watch.reason === undefined) return { isFinal: false, awaitsRequests: isStored };
     return { isFinal: false, reason: watch.reason, doubt: isStored ? watch.doubt : undefined };
   };
@@ -156,4 +159,15 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   }
   if (watch.state !== 'accepted') return checkNew;
   return Object.assign(checkNew, { warning: watch.warnings.join('; ') || undefined, doubt: watch.doubt });
+}
+
+/**
+ * Names the port, if the update has changed it under a running task. A task keeps the label that it was created with, and became ready only
+ * once it listened on that port. Its visitors' requests can fail the update before the proxies' probes have found the new port closed.
+ */
+function withChangedPort(cause: string, { spec, previousSpec }: Service, { labels }: Task): string {
+  const [listening, port] = [labels[domainPortLabel], portOfSpec(spec)];
+  const isChanged = previousSpec !== undefined && portOfSpec(previousSpec) !== port;
+  if (!isChanged || listening === undefined || listening === String(port)) return cause;
+  return `${cause}; the tasks listen on port ${listening}, but the label ${domainPortLabel} now says ${port}`;
 }
