@@ -17,6 +17,7 @@ import { presentFault } from '../health/slot-fault.ts';
 import { awaitsOtherPort, portOfSpec } from '../routes/routes.ts';
 import { stackLabel } from '../stacks/stack.ts';
 import { awaitsHooks, hasFailedMigration } from './pre-start.ts';
+import { awaitsRequests } from './release-watch.ts';
 import { hasFailed, isActive, isFailingCheck, isFrozen, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
@@ -62,6 +63,8 @@ export type Goal = 'started' | 'healthy' | 'completed';
 
 /** How the message begins that explains why an update or a deploy waits for new tasks that fail their domain. */
 export const startWaitPrefix = 'waiting in case the app is still starting: ';
+
+const requestWait = 'comparing the requests with those of the previous version';
 
 /** The number of failed tasks after which a slot counts as failed. `rejectionsMax` is the same limit for rejected tasks. */
 const failuresMax = 3;
@@ -161,7 +164,8 @@ export function judge(
   const waiting = unhealthy[0] ?? due.find((task) => !isGood(task, goal) && !hasOldPort(task, service));
   const { update } = service;
   const isExplained = update.state === 'UPDATING' && update.canary === undefined && update.message !== '';
-  const starting = isExplained && { startWait: update.message };
+  const startWait = isExplained ? update.message : awaitsRequests(service) && requestWait;
+  const starting = startWait !== false && { startWait };
   const working = { state: 'working', ...shown, ...starting, ...(held[0] && { waitsFor: held[0].waitsFor }) } as const;
   const doubt = update.state === 'UPDATING' ? update.doubt : undefined;
   if (waiting === undefined) return { ...working, detail: doubt === undefined ? '' : describeEvidence(doubt) };
