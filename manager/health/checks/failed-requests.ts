@@ -4,6 +4,7 @@ import { errorMargin, expectsUnanswered, withoutUnanswered } from '../../../prot
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { raisesDoubt } from '../../../proto/model/health/verdict.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
+import { versionsOf } from '../../orchestrator/index.ts';
 import { countOfTasks, type RequestHistory, type RouteFault } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Description } from '../check.ts';
@@ -52,7 +53,9 @@ export function suspectsSince(
   if (service.update.state !== 'UPDATING') return { suspectTaskIds: failed };
   const isNew = (id: string): boolean => isNewTask(view, service, id);
   const candidate = countOfTasks(reports, isNew);
-  const reference = countOfTasks(history.reports(service.id, 0), (id) => !isNew(id));
+  const previous = versionsOf((service.previousSpec ?? service.spec).task, view.tasksOfService(service.id));
+  const isPrevious = (id: string): boolean => !isNew(id) && previous.has(view.get('TASK', id)?.specVersion ?? -1);
+  const reference = countOfTasks(history.reports(service.id, 0), isPrevious);
   // The update stores no doubt while it gives a failing task time to start.
   const isWorse = reference.requests > 0 && raisesDoubt(candidate, reference, errorMargin);
   const updateDoubt = service.update.doubt ?? (isWorse ? { measure: 'errors', candidate, reference } : undefined);
