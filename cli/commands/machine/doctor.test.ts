@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { systemClock, type Clock } from '../../../proto/base/clock.ts';
 import { runTsctl, type Outcome } from '../../testing/run-tsctl.ts';
 
-/** The host `frozen` accepts the login, and then blocks in the script that reads its disks. */
+/** The host `frozen` accepts the login, and then blocks in the script that reads its disks. The other host answers after that. */
 const ssh = `#!/bin/bash
 [[ " $* " = *' -G '* ]] && exit
 [[ " $* " = *' -O '* ]] && exit
@@ -17,7 +17,8 @@ case $script in
   *'id -un'*) printf '%s\\n' root root ;;
   *'date +%s'*) date +%s ;;
   *'tsctl info'*)
-    [[ $* = *frozen* ]] && exec sleep 600
+    [[ $* = *frozen* ]] && touch blocked && exec sleep 600
+    until [ -e blocked ]; do sleep 0.05; done
     printf '%s\\n' 'uname Linux sound 6.12.9 x86_64' 'disk /dev/vda 8000000 1 7000000' ;;
 esac
 `;
@@ -29,14 +30,12 @@ async function start(t: TestContext, flags: string) {
   const sockets = { TALLSHIP_MANAGER_SOCKET: join(cwd, 'manager'), TALLSHIP_AGENT_SOCKET: join(cwd, 'agent') };
   const env = { ...sockets, TALLSHIP_CLIENT_CONFIG: cwd, PATH: `${cwd}:/usr/bin:/bin` };
   const timers = new Set<{ readonly delayMs: number; readonly fire: () => void }>();
-  let steps = 0;
   const clock: Clock = {
     ...systemClock,
     now: () => systemClock.now(),
     after(delayMs, fire) {
       const timer = { delayMs, fire };
       timers.add(timer);
-      if (delayMs === 20_000) steps += 1;
       return () => void timers.delete(timer);
     },
   };
@@ -50,11 +49,19 @@ async function start(t: TestContext, flags: string) {
   };
   const waiting = (delayMs: number) => [...timers].filter((timer) => timer.delayMs === delayMs);
   // The sound host has four steps, and the frozen one stays in its second.
-  await until(() => steps === 6 && waiting(20_000).length === 1);
+  await until(() => waiting(60_000).length === 6);
+  const expire = (due: ReturnType<typeof waiting>): void =>
+    due.forEach((timer) => timers.delete(timer) && timer.fire());
   return {
     outcome,
-    printed: (text: string) => until(() => output.includes(text)).then(() => output),
-    expire: (delayMs: number) => waiting(delayMs).forEach(({ fire }) => fire()),
+    /** Lets the table's delay pass, and returns the output once it has `text`. */
+    async printed(text: string): Promise<string> {
+      await until(() => (expire([...waiting(10_000), ...waiting(1000)]), output.includes(text)));
+      return output;
+    },
+    /** Lets the deadlines of the first two steps of both hosts pass. */
+    expireSteps: () => expire(waiting(60_000).slice(0, 4)),
+    expireDelay: () => expire(waiting(10_000)),
   };
 }
 
@@ -62,13 +69,12 @@ test(
   'a frozen host does not hold back the rows of another, and its silence is an error',
   { timeout: 60_000 },
   async (t) => {
-    const { outcome, printed, expire } = await start(t, '');
-    expire(10_000);
+    const { outcome, printed, expireSteps } = await start(t, '');
     assert.match(await printed('note: waiting for frozen'), /^sound +disk +ok/m);
-    expire(20_000);
+    expireSteps();
     const { code, out } = await outcome;
     const [header = '', ...lines] = out.trimEnd().split('\n');
-    assert.match(lines.at(-1) ?? '', /^frozen +ssh +error +reading the host's disks.* did not finish within 20s$/);
+    assert.match(lines.at(-1) ?? '', /^frozen +ssh +error +reading the host's disks.* did not finish within 60s$/);
     for (const line of lines) assert.match(line.slice(header.indexOf('STATUS')), /^(ok|warning|error) /);
     assert.equal(lines.filter((line) => /^sound +disk/.test(line)).length, 1);
     assert.equal(code, 1);
@@ -76,9 +82,9 @@ test(
 );
 
 test('JSON stays one sorted array when a host is frozen', { timeout: 60_000 }, async (t) => {
-  const { outcome, expire } = await start(t, '-o json');
-  expire(10_000);
-  expire(20_000);
+  const { outcome, expireDelay, expireSteps } = await start(t, '-o json');
+  expireDelay();
+  expireSteps();
   const { code, out } = await outcome;
   const rows = JSON.parse(out) as { machine: string }[];
   assert.deepEqual([code, [...new Set(rows.map(({ machine }) => machine))]], [1, ['frozen', 'sound']]);

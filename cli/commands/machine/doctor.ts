@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import { untilAborted } from '../../../proto/base/abort.ts';
+import { timeoutSignal } from '../../../proto/base/clock.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import { conditionsOf, describeConditions } from '../../../proto/model/health/conditions.ts';
 import { isOfNodes } from '../../../proto/model/health/problem-scope.ts';
@@ -11,7 +13,6 @@ import { checkFeatures, unchecked, type Finding, type Verdict } from '../../../p
 import { checkDomainPorts } from '../../machine/checks/domain-ports.ts';
 import { emptyLayout, examine, loadLayout, type Layout } from '../../machine/checks/examine.ts';
 import { collectFacts, isMember, nodeIdOf, type Facts } from '../../machine/checks/facts.ts';
-import { withDeadline } from '../../machine/deadline.ts';
 import { attemptAll, Fleet } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import { destinationOf, type Host, type Login } from '../../machine/host.ts';
@@ -42,8 +43,8 @@ interface Diagnosis {
 /** Receives the results of the hosts that have finished, the names of the others, and every name that a later row may have. */
 type OnDelay = (partial: Diagnosis, pending: readonly string[], machines: readonly string[]) => void;
 
-/** How long one step may take on a host. It is well above the 8 s for which a probe waits. */
-const stepMsMax = 20_000;
+/** How long one step may take on a host. A host that is merely slow, such as an emulated VM, must stay below it. */
+const stepMsMax = 60_000;
 /** What the network's checks may take in addition for each node, because the probes of silent nodes time out in batches. */
 const probesMsPerNode = 2000;
 /** After this long, a table starts with the hosts that have finished. */
@@ -177,8 +178,13 @@ async function diagnose(
   return { found: rows, nodeIds: nodes.map(({ id }) => id) };
 }
 
+/** Returns the result of `work`, or throws an error that names it as `what` if it misses its deadline. */
 function step<T>({ io }: Context, what: string, work: Promise<T>, extraMs = 0): Promise<T> {
-  return withDeadline(io.clock, stepMsMax + extraMs, what, work);
+  const limitMs = stepMsMax + extraMs;
+  const deadline = timeoutSignal(io.clock, limitMs);
+  return untilAborted(work, deadline).catch((error: unknown) => {
+    throw deadline.aborted ? new AppError('timeout', `${what} did not finish within ${limitMs / 1000}s`) : error;
+  });
 }
 
 async function checkHost(context: Context, host: Host, facts: Facts, layout: Layout): Promise<Finding[]> {
