@@ -90,6 +90,8 @@ export type Verdict = (
       /** `delayMs` and `listDelayMs` override the check's own delays for this verdict. */
       readonly delayMs?: number;
       readonly listDelayMs?: number;
+      /** Set if the fault no longer shows, and the entry stays only in case it returns. Such a verdict starts no alert. */
+      readonly hasStopped?: boolean;
       /**
        * Set if the problem is a single event, such as a failed move. `end` is set once its consequences are over, which may be before
        * anyone has seen it.

@@ -1,6 +1,6 @@
 import { Reconciler, type Clock, type Input, type Log } from '../../proto/base/index.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
-import type { Node } from '../../proto/model/index.ts';
+import { isEqual, type Node } from '../../proto/model/index.ts';
 import { runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
@@ -13,6 +13,7 @@ import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
 import { unlessRehearsed } from './checks/backups.ts';
 import { ProxyReports } from './checks/domains.ts';
 import { createChecks, probesOf } from './checks/index.ts';
+import { nextEpisode } from './episodes.ts';
 import { HostProbes } from './host-probes.ts';
 import { transitionOf, type Finding, type Transition, type Problems, type Tree } from './incidents.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
@@ -66,7 +67,6 @@ const roomRetryMs = 60_000;
 const catchUpMs = 30_000;
 /** How long a consequence may take to recover after the announced problem is over. After that, it is announced as a problem of its own. */
 export const recoveryMs = 15 * 60_000;
-const ceased: Verdict = { state: 'ok', cause: 'it is over' };
 
 /**
  * Runs the health checks on the subjects that have changed, and lists the problems. For the notification targets, it also stores each
@@ -229,7 +229,8 @@ export class Detector {
     const moved = this.#updateTrees(view, clock.now());
     const problems = { get: (id: string) => view.get('PROBLEM', id), values: () => view.list('PROBLEM').values() };
     const due = judged.flatMap((one) => this.#findingsOf(view, problems, one, clock.now()));
-    const listings = this.#listingsOf(view, clock.now());
+    const episodes = judged.flatMap((one) => this.#episodeOf(view, problems, one, clock.now()));
+    const listings = [...this.#listingsOf(view, clock.now()), ...episodes];
     this.#dirty.clear();
     const needed = this.#list.needed(clock.now());
     for (const id of [...moved, ...needed.symmetricDifference(this.#needed)]) this.#markId(id);
@@ -273,6 +274,23 @@ export class Detector {
     return stored.flatMap((problem) => this.#list.listingOf(problem, nowMs) ?? []);
   }
 
+  /** Returns a stored problem's episode if it has changed. A new fault leaves it alone, because that fault is judged against it. */
+  #episodeOf(view: View, problems: Problems, judged: Judged, nowMs: number): Listing[] {
+    const { id } = judged;
+    const stored = problems.get(id);
+    if (stored === undefined || stored.occurrence !== '' || clusterVersion(view) < 6) return [];
+    const finding = this.#findingOf(judged, nowMs);
+    const episode = nextEpisode(stored.episode, { ...finding, sinceMs: nowMs });
+    if (episode === undefined || isEqual(episode, stored.episode)) return [];
+    return transitionOf(problems, finding)?.type === 'ceased' ? [] : [{ id, episode }];
+  }
+
+  #findingOf({ id, check, verdict }: Judged, nowMs: number): Finding {
+    const pending = this.#pending.get(id);
+    const sinceMs = pending?.state === verdict.state ? Math.min(pending.sinceMs, nowMs) : nowMs;
+    return { id, kind: check.kind, verdict, sinceMs, tree: this.#trees.get(id) };
+  }
+
   #judge(view: View, id: string, nowMs: number): Judged | undefined {
     const check = this.#checksByKind.get(id.slice(0, id.indexOf('/')));
     // Skip a problem of an unknown kind, which a leader of a later version may have stored.
@@ -288,9 +306,10 @@ export class Detector {
   }
 
   /** Returns what to record if the verdict is news that has held for long enough. Otherwise it schedules the next look at the problem. */
-  #findingsOf(view: View, problems: Problems, { id, check, verdict }: Judged, nowMs: number): Finding[] {
+  #findingsOf(view: View, problems: Problems, judged: Judged, nowMs: number): Finding[] {
+    const { id, check, verdict } = judged;
     const stored = view.get('PROBLEM', id);
-    const finding = { id, kind: check.kind, verdict, sinceMs: nowMs, tree: this.#trees.get(id) };
+    const finding = this.#findingOf(judged, nowMs);
     const { state, expiresAtMs = Infinity } = verdict;
     const isWanted =
       stored !== undefined || (verdict.state === 'failing' && audienceOf(view, verdict.description).length > 0);
@@ -306,9 +325,8 @@ export class Detector {
     const awaited = isOutlasted(transition) ? 'outlasted' : state;
     const sinceMs = pending?.state === awaited ? Math.min(pending.sinceMs, nowMs) : nowMs;
     this.#pending.set(id, { state: awaited, sinceMs });
-    if (transition.type === 'ceased')
-      return transition.problems.map((one) => ({ id: one.id, kind: one.start.kind, verdict: ceased, sinceMs }));
-    const dueMs = sinceMs + (isOutlasted(transition) ? recoveryMs : delayMsOf(view, check, verdict));
+    const delayMs = isOutlasted(transition) ? recoveryMs : delayMsOf(view, check, verdict);
+    const dueMs = verdict.state === 'failing' && verdict.hasStopped === true ? Infinity : sinceMs + delayMs;
     // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
     if (nowMs >= dueMs || (transition.type === 'join' && this.#list.has(id, nowMs))) return [{ ...finding, sinceMs }];
     this.#timers.set(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));

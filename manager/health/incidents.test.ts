@@ -73,7 +73,7 @@ test('a service that also fails on a healthy node does not stand under a sick on
   await notified.expect(2 * minuteMs, ['started host-sick a', 'started tasks-failing db']);
 });
 
-test('an incident that has left the list ends as over, although a worse fault follows at once', async (t) => {
+test('an incident that has left the list ends as over, although a worse fault follows before its ending', async (t) => {
   const { notified, store, setTask } = await start(t);
   const setSecond = (healthy: boolean): Promise<unknown> =>
     store.update((tx) => {
@@ -86,9 +86,8 @@ test('an incident that has left the list ends as over, although a worse fault fo
   await notified.expectListed(15_000, []);
   await setTask('db', 'a', false);
   await store.update((tx) => tx.remove('TASK', 'db2'));
-  await notified.expect(1000, ['ended tasks-failing db']);
-  assert.equal(notified.payloads().at(-1)?.cause, 'it is over');
-  await notified.expect(2 * minuteMs, ['started tasks-failing db']);
+  await notified.expect(2 * minuteMs, ['ended tasks-failing db', 'started tasks-failing db']);
+  assert.equal(notified.payloads().at(-2)?.cause, 'it is over');
   const severities = notified.payloads().map(({ severity }) => severity);
   assert.deepEqual(severities, ['warning', 'warning', 'critical']);
 });

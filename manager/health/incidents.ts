@@ -6,6 +6,7 @@
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { storedLevelOf } from '../legacy/problem-level.ts';
 import { asText, levelOf, weightOf, type Verdict } from './check.ts';
+import { hasStoppedBefore, isNewFault } from './episodes.ts';
 import { affectedServiceOf } from './needs.ts';
 
 /** A health check's verdict on one subject. */
@@ -40,7 +41,7 @@ export type Transition =
   | { readonly type: 'concluded' }
   /** The stored problem describes something else than the verdict does, and must make room for it. */
   | { readonly type: 'outdated'; readonly why: 'repeated' | 'eased' | 'worse' }
-  /** The problems of an incident that only waits out the delay of its end, and that must end now, because a worse fault has begun. */
+  /** The entry shows a new fault, so the problems of the one that had stopped must make room for it. */
   | { readonly type: 'ceased'; readonly problems: readonly Problem[] }
   | { readonly type: 'start' }
   /** The entry belongs to an open incident, which sends no message. */
@@ -78,20 +79,33 @@ export function transitionOf(problems: Problems, finding: Finding): Transition |
 
 function transitionOfProblem(problems: Problems, finding: FailingFinding): Transition | undefined {
   const { description } = finding.verdict;
+  const ceased = ceasedBefore(problems, finding);
+  if (ceased.length > 0) return { type: 'ceased', problems: ceased };
   const [stored, primary] = [problems.get(finding.id), incidentOf(problems, finding)];
   if (primary === undefined) return { type: 'start' };
   const isWorse = levelOf(description) > storedLevelOf(primary);
-  // The end is delayed to spare the targets a relapse's messages. A worse fault is announced anyway, so it does not reopen the incident.
-  if (isWorse && primary.hasLeft === true) {
-    const members = membersOf(problems, primary);
-    if (members.every(({ hasLeft }) => hasLeft === true)) return { type: 'ceased', problems: [...members, primary] };
-  }
   if (stored?.start.problemId !== primary.start.problemId) return { type: 'join', primary };
   if (isWorse) return { type: 'restart', why: 'worse', primary };
   if (levelOf(description) > storedLevelOf(stored)) return { type: 'join', primary };
   // What was announced is over, and this consequence does not recover by itself, as a failed backup does not.
   const isLeftOver = stored === primary && !isNamedBy(primary, finding) && description.wait === undefined;
   return isLeftOver ? { type: 'restart', why: 'outlasted', primary } : undefined;
+}
+
+/** If an entry shows a new fault, the problems that it would otherwise continue, and the lesser ones of the same service and incident. */
+function ceasedBefore(problems: Problems, finding: FailingFinding): Problem[] {
+  const earlier: Problem[] = [];
+  for (const relative of relativesOf(problems, finding)) {
+    if (primaryOf(problems, relative) === undefined) continue;
+    if (!hasStoppedBefore(relative, finding)) return [];
+    earlier.push(relative);
+  }
+  if (!isNewFault(finding, earlier)) return [];
+  const stagesOf = (one: Problem): Problem[] => {
+    const serviceId = affectedServiceOf(one.id);
+    return serviceId === undefined ? [] : membersOf(problems, one).filter(({ id }) => affectedServiceOf(id) === serviceId);
+  };
+  return [...earlier, ...earlier.flatMap(stagesOf).filter(({ acknowledgedWeight }) => acknowledgedWeight === undefined)];
 }
 
 /**

@@ -13,17 +13,14 @@ export const problemsMax = 1000;
 /** The most consequences that one message names. */
 const effectsMax = 10;
 
-/** The news that the entry of a stored problem has left the list, or has returned to it. */
-export interface Listing {
-  readonly id: string;
-  readonly hasLeft: boolean;
-  readonly returnedAtMs?: number;
-}
+/** The news that the entry of a stored problem has left the list or returned to it, or that its fault has changed. */
+export type Listing = Pick<Problem, 'id' | 'hasLeft' | 'returnedAtMs' | 'episode'>;
 
 type Ending = Pick<Notification, 'cause' | 'hasWorsened' | 'hasNewCause'>;
 
 /** What the message says that ends a problem although its fault continues. */
 const endings = {
+  ceased: { cause: 'it is over' },
   repeated: { cause: 'it has happened again' },
   eased: { cause: 'only a risk remains' },
   worse: { cause: 'it has become worse', hasWorsened: true },
@@ -44,7 +41,7 @@ export function recordFindings(tx: Transaction, findings: readonly Finding[]): v
   }
 }
 
-/** Stores which entries have left the list or returned. That sends no message. */
+/** Stores the news that sends no message. */
 export function recordListings(tx: Transaction, listings: readonly Listing[]): void {
   for (const { id, ...fields } of listings) if (tx.get('PROBLEM', id) !== undefined) tx.patch('PROBLEM', id, fields);
 }
@@ -92,8 +89,9 @@ class Recorder {
     if (transition.type === 'start') this.#announce(failing);
     if (transition.type === 'join') this.#join(failing, transition.primary);
     if (transition.type === 'restart') this.#announce(failing, transition.primary, endings[transition.why]);
-    if (transition.type !== 'outdated') return;
-    this.#release(id, endings[transition.why]);
+    if (transition.type === 'ceased') for (const one of transition.problems) this.#release(one.id, endings.ceased);
+    else if (transition.type === 'outdated') this.#release(id, endings[transition.why]);
+    else return;
     this.record(finding);
   }
 

@@ -55,6 +55,8 @@ const slices = { count: 6, badMin: 4, spanMin: 5 };
 const recoveryMs = 60_000;
 /** On a quiet service, an incident ends only after the time in which this many more bad requests were to be expected. */
 const missedErrorsMin = 8;
+/** The absence of bad requests says something only if this many were to be expected. */
+export const expectedErrorsMin = 3;
 /** A shorter past may lack a service's long polls, which count as unanswered only after a wait. */
 const pollsShowMs = 60_000;
 /** From this share of slow responses on, the 95th percentile is slow. */
@@ -158,6 +160,17 @@ export function isOver(
   if (nowMs - startMs > pastMs && findIncident(buckets, symptom, 0, nowMs) === undefined) return true;
   const latest = countSince(buckets, measure, Math.max(nowMs - recoveryMs, replacedAtMs > startMs ? replacedAtMs : 0));
   return latest.requests >= 2 * requestsMin && !isHigh(latest, measure) && failsMore(evidence, latest);
+}
+
+/** Whether the latest requests lack the symptom, although the incident's rate would have shown it in them. */
+export function hasStopped(buckets: readonly Bucket[], { measure, evidence }: Incident): boolean {
+  let latest = noRequests;
+  for (const bucket of buckets.toSorted((a, b) => b.atMs - a.atMs)) {
+    latest = addCounts(latest, measure.count(bucket));
+    const expected = latest.requests * errorShare(evidence);
+    if (expected >= expectedErrorsMin) return latest.errors < expected / 4;
+  }
+  return false;
 }
 
 export function countSince(buckets: readonly Bucket[], { count }: Measure, sinceMs: number): RequestCounts {

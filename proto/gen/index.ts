@@ -123,6 +123,7 @@ import type * as DumpMount_ from './tallship/v1/DumpMount.ts';
 import type * as Endpoint_ from './tallship/v1/Endpoint.ts';
 import type * as EndpointRequest_ from './tallship/v1/EndpointRequest.ts';
 import type * as EnvironmentSource_ from './tallship/v1/EnvironmentSource.ts';
+import type * as Episode_ from './tallship/v1/Episode.ts';
 import type * as ExitRequest_ from './tallship/v1/ExitRequest.ts';
 import type * as ExtendedBridges_ from './tallship/v1/ExtendedBridges.ts';
 import type * as FailedChecks_ from './tallship/v1/FailedChecks.ts';
@@ -626,6 +627,7 @@ export interface MessageTypes {
   Endpoint: { input: Endpoint_.EndpointInput; output: Endpoint_.Endpoint };
   EndpointRequest: { input: EndpointRequest_.EndpointRequestInput; output: EndpointRequest_.EndpointRequest };
   EnvironmentSource: { input: EnvironmentSource_.EnvironmentSourceInput; output: EnvironmentSource_.EnvironmentSource };
+  Episode: { input: Episode_.EpisodeInput; output: Episode_.Episode };
   ExitRequest: { input: ExitRequest_.ExitRequestInput; output: ExitRequest_.ExitRequest };
   ExtendedBridges: { input: ExtendedBridges_.ExtendedBridgesInput; output: ExtendedBridges_.ExtendedBridges };
   FailedChecks: { input: FailedChecks_.FailedChecksInput; output: FailedChecks_.FailedChecks };

@@ -26,7 +26,9 @@ import { Repairs, stateAfterRepair } from '../repairs.ts';
 import {
   countSince,
   errors,
+  expectedErrorsMin,
   findIncident,
+  hasStopped,
   isOver,
   isSuspected,
   slowResponses,
@@ -83,7 +85,6 @@ const undecidedDelayMs = 120_000;
 
 /** An incident is ending if this last period has no errors, although its rate would have brought at least `expectedErrorsMin`. */
 const errorFreeMs = 25_000;
-const expectedErrorsMin = 3;
 
 /**
  * Detects services whose visitors get errors or slow responses. It leaves out a domain that is down or whose connections time out,
@@ -228,6 +229,7 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, failing
             return {
               state: 'failing',
               description: { ...described, ...recoveringAdvice(service, earlierRelease) },
+              hasStopped: true,
               expiresAtMs,
             };
           const latest = countSince(buckets, incident.measure, nowMs - errorFreeMs);
@@ -235,6 +237,7 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, failing
           return {
             state: 'failing',
             description: { ...description, ...(isErrorFree && recoveringAdvice(service)) },
+            hasStopped: isErrorFree || hasStopped(buckets, incident),
             expiresAtMs,
           };
         }

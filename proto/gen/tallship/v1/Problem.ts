@@ -3,6 +3,7 @@
 
 import type { NotificationInput as _tallship_v1_NotificationInput, Notification as _tallship_v1_Notification } from '../../tallship/v1/Notification.ts';
 import type { AnnouncementsInput as _tallship_v1_AnnouncementsInput, Announcements as _tallship_v1_Announcements } from '../../tallship/v1/Announcements.ts';
+import type { EpisodeInput as _tallship_v1_EpisodeInput, Episode as _tallship_v1_Episode } from '../../tallship/v1/Episode.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -50,6 +51,7 @@ export interface ProblemInput {
    * The parts of the subject that were failing when the problem was stored, such as routes.
    */
   'parts'?: (string)[];
+  'episode'?: (_tallship_v1_EpisodeInput);
 }
 
 /**
@@ -97,4 +99,5 @@ export interface Problem {
    * The parts of the subject that were failing when the problem was stored, such as routes.
    */
   'parts': (string)[];
+  'episode'?: (_tallship_v1_Episode);
 }
