@@ -62,8 +62,8 @@ test('the entry of an ingress node that is down says what happens to the domains
   assert.doesNotMatch(await causeAfter('a'), /domain/);
   const labels = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80' };
   await notified.store.update((tx) => void tx.create('SERVICE', { id: 'web', spec: { name: 'web', labels } }));
-  assert.match(await causeAfter(''), /if the host is off, every domain fails for the visitors sent to it/);
-  assert.match(await causeAfter('bc'), /if the host is off, every domain is down/);
+  assert.match(await causeAfter(''), /even if the host runs, every domain can fail for visitors sent to it/);
+  assert.match(await causeAfter('bc'), /every domain may be down/);
   const errorOf = (): string | undefined =>
     ingressOverview(notified.store.view(), [], notified.clock.now(), notified.problems()).nodes[0]?.error;
   assert.equal(errorOf(), 'the node is down');

@@ -39,9 +39,9 @@ function domainsText(view: View, node: Node): string | undefined {
   const settings = ingressSettingsOf(view);
   if (view.routedServices().length === 0 || !isIngressNode(node, settings)) return undefined;
   const hasOther = view.list('NODE').some((one) => one.status.state !== 'DOWN' && isIngressNode(one, settings));
-  const effect = hasOther ? 'every domain fails for the visitors sent to it' : 'every domain is down';
-  // A host that went silent may only be cut off from the other nodes, and still serve its visitors.
-  return isExpectedBack(node) ? effect : `if the host is off, ${effect}`;
+  if (isExpectedBack(node)) return hasOther ? 'every domain fails for the visitors sent to it' : 'every domain is down';
+  // A host that went silent may only be cut off. Its proxy then still gets visitors, but its tasks lack the services on other nodes.
+  return hasOther ? 'even if the host runs, every domain can fail for visitors sent to it' : 'every domain may be down';
 }
 
 /** Adds to the check of `node-down` how much of the host still answers, and the step that follows from that. */

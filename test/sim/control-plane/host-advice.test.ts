@@ -63,7 +63,7 @@ test('a host that is only cut off is not said to be off, or to fail its visitors
   });
   agent.cut(true);
   await cluster.clock.advance(60_000);
-  assert.match(entry('node-down').cause, /it is off or only cut off; .*; if the host is off, every domain fails/);
+  assert.match(entry('node-down').cause, /it is off or only cut off; .*; even if the host runs, every domain can fail/);
 });
 
 test('a host that was shut down is awaited, until it is overdue', async (t) => {
