@@ -103,9 +103,14 @@ function ceasedBefore(problems: Problems, finding: FailingFinding): Problem[] {
   if (!isNewFault(finding, earlier)) return [];
   const stagesOf = (one: Problem): Problem[] => {
     const serviceId = affectedServiceOf(one.id);
-    return serviceId === undefined ? [] : membersOf(problems, one).filter(({ id }) => affectedServiceOf(id) === serviceId);
+    return serviceId === undefined
+      ? []
+      : membersOf(problems, one).filter(({ id }) => affectedServiceOf(id) === serviceId);
   };
-  return [...earlier, ...earlier.flatMap(stagesOf).filter(({ acknowledgedWeight }) => acknowledgedWeight === undefined)];
+  return [
+    ...earlier,
+    ...earlier.flatMap(stagesOf).filter(({ acknowledgedWeight }) => acknowledgedWeight === undefined),
+  ];
 }
 
 /**

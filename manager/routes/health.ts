@@ -47,6 +47,8 @@ export interface RouteFault {
   readonly isUnanswered?: boolean;
   /** Whether some of the route's ready tasks do not have the fault. */
   readonly hasHealthyTasks?: boolean;
+  /** Whether the proxies avoid each of these tasks, because it fails their probe or far more requests than its peers. */
+  readonly isAvoided?: boolean;
   /** The node of a task to which every proxy's connections time out, while that is not so for all tasks. */
   readonly hungNodeId?: string;
   /** For each connection that fails, the nodes of the proxy and of the task. */
@@ -288,8 +290,9 @@ function judgeRequests(
   // Failed requests make the route only degraded if some clients are served, because one client that repeats a failing request can
   // outnumber all the others.
   const isPartial = confirmed.length === 0 || (isServed && first.failedRequests > 0);
-  const which =
-    failing < ready ? `${failing} of ${ready} tasks fail, such as that on ${nameOf(first.task.nodeId)}: ` : '';
+  const { slot, nodeId: taskNodeId } = first.task;
+  const replica = `${service.spec.name}${slot === 0 ? '' : `.${slot}`} on ${nameOf(taskNodeId)}`;
+  const which = failing < ready ? `${failing} of ${ready} tasks fail, such as ${replica}: ` : '';
   const where = isLocal ? ` (seen from ${nodeIds.map(nameOf).join(', ')})` : '';
   // A process that hangs accepts connections until its listen queue is full. No link explains a timeout on the task's own node.
   const silent = [...Map.groupBy(faults.filter(isTimeout), ({ task }) => task.id).values()].filter(
@@ -306,6 +309,7 @@ function judgeRequests(
     isUnreachable: first.isUnreachable,
     ...((first.isDropped === true || first.kind === 'ROUTE_FAULT_STALLED') && { isUnanswered: true }),
     hasHealthyTasks: failing < ready,
+    isAvoided: failing < ready && taskIds.every((id) => probed.some(({ task }) => task.id === id)),
     ...(isOfRequests(first) && { ofRequests: { prefix: which } }),
     ...(hungNodeId !== undefined && { hungNodeId }),
     links: unreached.map(({ nodeId, task }) => [nodeId, task.nodeId] as const),

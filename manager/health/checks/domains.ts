@@ -36,10 +36,10 @@ import {
   type Verdict,
 } from '../check.ts';
 import type { Denials } from './denials.ts';
-import { outageMsOf, recentMs, refineFault, suspectsSince } from './failed-requests.ts';
-import { hangRemedy } from './hang-advice.ts';
+import { isConfined, outageMsOf, recentMs, refineFault, suspectsSince } from './failed-requests.ts';
 import { memberOf } from './nodes.ts';
 import { portAdvice } from './port-advice.ts';
+import { restartRemedy } from './restart-advice.ts';
 import { faultOf, isCrashing, routesText } from './services.ts';
 import { downText } from './silent-proxies.ts';
 import { scaleRemedy } from './start-advice.ts';
@@ -191,7 +191,7 @@ export function domainFailing(
         return { state: 'failing', description: { ...description, ...more }, listDelayMs: 0 };
       };
       const hanging = (error: string): Failing => {
-        const restart = hangRemedy(view, service, fault);
+        const restart = restartRemedy(view, service, fault);
         const ofLog = { logSource: id, isWaiting: true, insteadOfLog: traceRemedy(service, fault.route) };
         return restart === undefined ? confirmed(error, logsRemedy(name), ofLog) : confirmed(error, restart);
       };
@@ -207,20 +207,20 @@ export function domainFailing(
       const denial = denials.get(id, nowMs);
       if (denial === undefined) {
         const isStalled = fault.kind === 'ROUTE_FAULT_STALLED';
+        const isOfTask = isConfined(history, service, fault, nowMs);
         // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
-        if (!isStalled && fault.health === 'degraded' && failingServiceIds.has(id))
+        if (!isStalled && !isOfTask && fault.health === 'degraded' && failingServiceIds.has(id))
           return { ...covered, expiresAtMs: nowMs + reportPeriodMs };
         const refined = isStalled ? undefined : refineFault(history, service, fault, nowMs);
         const { error, hangs } = refined ?? { error: fault.error, hangs: isStalled };
         // The proxies name no tasks for a route that is down by its requests.
         const suspects = suspectsSince(view, history, service, nowMs - recentMs);
-        const { description, ...delays } = hangs
-          ? hanging(error)
-          : confirmed(error, logsRemedy(name), { logSource: id });
+        const remedy = (isOfTask ? restartRemedy(view, service, fault) : undefined) ?? logsRemedy(name);
+        const { description, ...delays } = hangs ? hanging(error) : confirmed(error, remedy, { logSource: id });
         const verdict = {
           ...delays,
           description: { ...description, ...suspects, suspectTaskIds: fault.taskIds ?? suspects.suspectTaskIds },
-          ...(refined && { expiresAtMs: nowMs + reportPeriodMs }),
+          ...((refined !== undefined || fault.isAvoided === true) && { expiresAtMs: nowMs + reportPeriodMs }),
           // The proxies confirm an outage late, and that time counts toward the delay. What remains lets a cause be listed first.
           ...(outageMsOf(history, id) >= flapMs && { delayMs: listDelayMs }),
         };

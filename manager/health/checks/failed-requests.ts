@@ -1,6 +1,11 @@
 /** Tells from a service's counts how its requests fail, and on which tasks. */
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
-import { errorMargin, expectsUnanswered, withoutUnanswered } from '../../../proto/model/health/request-health.ts';
+import {
+  errorMargin,
+  expectsUnanswered,
+  isFailing,
+  withoutUnanswered,
+} from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { raisesDoubt } from '../../../proto/model/health/verdict.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
@@ -30,6 +35,18 @@ export function refineFault(
     return { error: `${ofRequests.prefix}many requests end without a response`, hangs: true };
   const areAnswered = counts.errors > 0 && counts.unanswered === undefined && counts.abandoned === undefined;
   return { error: areAnswered ? `${ofRequests.prefix}many requests end with a 5xx status` : error, hangs: false };
+}
+
+/** Whether the proxies avoid a fault's tasks, and the other tasks serve the visitors. */
+export function isConfined(
+  history: RequestHistory,
+  { id, spec }: Service,
+  { isAvoided, taskIds = [] }: RouteFault,
+  nowMs: number,
+): boolean {
+  if (isAvoided !== true) return false;
+  const others = countOfTasks(history.reports(id, nowMs - recentMs), (taskId) => !taskIds.includes(taskId));
+  return !isFailing(expectsUnanswered(spec.labels) ? withoutUnanswered(others) : others);
 }
 
 /** For how long every proxy's reports have had mostly failed requests, up to the latest report. */

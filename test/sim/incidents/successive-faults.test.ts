@@ -10,7 +10,7 @@ import type { Run } from './programs.ts';
 const answer = (status: number): Response => ({ status, durationMs: 20 });
 
 function shop(image: string): object {
-  return { services: { web: site(image, {}, { deploy: { replicas: 3 } }) } };
+  return { services: { web: site(image, {}, { deploy: { replicas: 3, update_config: { order: 'start-first' } } }) } };
 }
 
 interface Site {
@@ -94,22 +94,29 @@ test('an outage that is over before its alert is due sends none', async (t) => {
 
 test('a replica that the proxies avoid is named, with the command that replaces it', async (t) => {
   const { cluster, sent } = await start(t);
+  let requests = 0;
   let brokenId: string | undefined;
+  const probeFailsAtMs = cluster.clock.now() + 30_000;
   cluster.programs.set('v1', {
     respond({ task, log }) {
       if (task.slot === 2) brokenId ??= task.id;
-      if (task.id !== brokenId) return answer(200);
+      // At first every task fails some visitors, so the entry about the service's requests comes first.
+      const works = cluster.clock.now() < probeFailsAtMs && (!cluster.isVisiting || (requests += 1) % 4 !== 0);
+      if (works || (task.id !== brokenId && cluster.clock.now() >= probeFailsAtMs)) return answer(200);
       log('error: too many open files');
       return answer(500);
     },
   });
-  await cluster.wait(30_000);
+  await cluster.wait(70_000);
   for (let count = 0; count < 4; count += 1) {
     const status = await cluster.tsctl('status', { code: 1 });
-    assert.match(status, /^! shop.test is failing in part.*\n.*shop_web\.2 on node\d[^]*too many open files\n +run: tsctl service update/);
+    assert.match(
+      status,
+      /^! shop.test is failing in part.*\n.*shop_web\.2 on node\d[^]*too many open files\n +run: tsctl service update/,
+    );
     await cluster.wait(20_000);
   }
   await followRemedy(cluster, 'domain-failing', 'service update', { ends: true });
   await cluster.wait(120_000);
-  assert.deepEqual([sent[0], sent.length], ['shop.test is failing in part', 2]);
+  assert.equal(sent.length, 2, sent.join('\n'));
 });

@@ -7,10 +7,10 @@ import type { View } from '../../store/index.ts';
 import { suggest, type Remedy } from '../check.ts';
 
 /**
- * The restart for a task that accepts requests and never answers. Such a task seldom logs anything, and a restart repairs it. The restart
+ * The restart for a task that hangs, or that the proxies avoid. Such a task passes its health check, so nothing else replaces it. The restart
  * is returned only if other tasks show that the same version works, and if it can neither spread a release nor interrupt a writer of data.
  */
-export function hangRemedy(
+export function restartRemedy(
   view: View,
   service: Service,
   { hasHealthyTasks }: Pick<RouteFault, 'hasHealthyTasks'>,
