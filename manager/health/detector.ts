@@ -279,6 +279,8 @@ export class Detector {
     const { id } = judged;
     const stored = problems.get(id);
     if (stored === undefined || stored.occurrence !== '' || clusterVersion(view) < 6) return [];
+    // A relapse counts only once it is listed.
+    if (stored.episode !== undefined && judged.verdict.state === 'failing' && !this.#list.has(id, nowMs)) return [];
     const finding = this.#findingOf(judged, nowMs);
     const episode = nextEpisode(stored.episode, { ...finding, sinceMs: nowMs });
     if (episode === undefined || isEqual(episode, stored.episode)) return [];

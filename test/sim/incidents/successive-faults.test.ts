@@ -22,7 +22,7 @@ interface Site {
 }
 
 async function start(t: TestContext): Promise<Site> {
-  const cluster = await Installation.start(t, 3);
+  const cluster = await Installation.start(t);
   const sent: string[] = [];
   cluster.sites.set('chat.test', ({ body }) => {
     const { event, title, cause, isRisk } = JSON.parse(body) as Record<string, string>;
