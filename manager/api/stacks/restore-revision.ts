@@ -12,7 +12,7 @@ import { namesIn, stopped, updateStack, type RestoreOptions } from '../../deploy
 import type { RaftStatus } from '../../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../../volumes/index.ts';
 import { describeVolumeRollback } from '../../volumes/settings/index.ts';
-import { declareReplicas, markCompleted, replacesTasks } from '../../orchestrator/index.ts';
+import { declareReplicas, markCompleted, rejectedReleaseWarnings, replacesTasks } from '../../orchestrator/index.ts';
 import { clusterVersion, viewAfter, type Transaction, type View } from '../../store/index.ts';
 import { checkCapacity } from '../admission/capacity.ts';
 import { planChanges } from '../objects/change.ts';
@@ -81,6 +81,7 @@ export function restoreRevision(
   return [
     ...warnings,
     ...idle,
+    ...rejectedReleaseWarnings(view, written),
     ...checkCapacity('rollback', { before: view, after: viewAfter(tx), written }).warnings,
     ...describeVolumeRollback(view, written),
     ...lostPolicyWarnings(view, wanted.services),

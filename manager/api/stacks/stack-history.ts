@@ -25,6 +25,7 @@ import {
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { crashPeriodMsMax, hasWorked } from '../../orchestrator/index.ts';
 import { awaitedJobsAmong, sinceVersion5, type Transaction, type View } from '../../store/index.ts';
+import { rejectionOf } from './rejected-revisions.ts';
 
 const revisionsMax = 10;
 /** How many healthy revisions are always kept. However many deploys fail, the running revision and the one before it can be restored. */
@@ -62,8 +63,9 @@ export function listRevisions(
       services.flatMap(({ task }) => task.container[kind].map(({ source }) => source));
     const passwords = services.flatMap(({ labels }) => passwordSecretsOf(labels));
     const current = matches(record, live);
+    const rejection = rejectionOf(view, record);
     return {
-      ...record.summary,
+      ...(rejection === undefined ? record.summary : disproved(view, record, rejection)),
       ...(current && disproof(view, record, running)),
       ...(!current && matches(asScaled(record), live) && { isCurrentAsScaled: true }),
       current,
@@ -143,9 +145,23 @@ function faultFields(view: View, fault: Fault | undefined, error = ''): Omit<Out
 
 /**
  * Records the stack's current specs as a revision, and returns the new history. Idempotent, unless `isEarly` or `hasNewData` is set. A
- * stack without services has no history.
+ * stack without services has no history. Rollback targets are chosen from the result, so it also stores what requests have disproved.
  */
 export function recordRevision(
+  tx: Transaction,
+  request: RecordStackRevisionRequest,
+  actor: string,
+  options: RecordOptions = {},
+): Revision[] {
+  return recordSpecs(tx, request, actor, options).map((record) => {
+    const rejection = rejectionOf(tx.view, record);
+    if (rejection === undefined) return record;
+    disproveRevision(tx, record.id, rejection);
+    return tx.get('REVISION', record.id) ?? record;
+  });
+}
+
+function recordSpecs(
   tx: Transaction,
   request: RecordStackRevisionRequest,
   actor: string,
@@ -157,7 +173,7 @@ export function recordRevision(
     fault,
     startedAtMs,
     ownSpecs,
-  }: RecordOptions = {},
+  }: RecordOptions,
 ): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
@@ -233,9 +249,12 @@ export function verifyRevision(tx: Transaction, record: Revision): void {
 }
 
 export function disproveRevision(tx: Transaction, id: string, fault: Fault): void {
-  const { summary } = { ...tx.get('REVISION', id) };
-  if (summary !== undefined)
-    tx.patch('REVISION', id, { summary: { ...summary, status: 'unverified', ...faultFields(tx.view, fault) } });
+  const record = tx.get('REVISION', id);
+  if (record !== undefined) tx.patch('REVISION', id, { summary: disproved(tx.view, record, fault) });
+}
+
+function disproved(view: View, record: Revision, fault: Fault): Revision['summary'] {
+  return withOutcome(record, { status: 'unverified', ...faultFields(view, fault) });
 }
 
 export function isCurrent(view: View, record: Revision): boolean {

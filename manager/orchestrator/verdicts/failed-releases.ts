@@ -3,10 +3,11 @@ import { createHash } from 'node:crypto';
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { auxiliaryAlpha, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { auxiliaryAlpha, describeEvidence, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { judge, type Sample } from '../../../proto/model/health/verdict.ts';
 import { optionsOf, type Service } from '../../../proto/model/index.ts';
 import { runtimePart } from '../../../proto/model/services/up-to-date.ts';
+import type { View } from '../../store/index.ts';
 import type { Plan } from '../action.ts';
 
 const releasesMax = 10;
@@ -22,6 +23,16 @@ export function recordOf({ spec, failedReleases }: Service): FailedRelease | und
   if (failedReleases === undefined) return undefined;
   const release = releaseOf(spec);
   return failedReleases.releases.find((one) => one.release === release);
+}
+
+/** The warnings for services that start a rejected release, or try it again after a pause. `before` has the services as they were. */
+export function rejectedReleaseWarnings(before: View, services: readonly Service[]): string[] {
+  return services.flatMap((service) => {
+    const [failed, old] = [recordOf(service), before.get('SERVICE', service.id)];
+    if (failed === undefined || old === undefined || service.removing) return [];
+    if (releaseOf(old.spec) === failed.release && old.update.state !== 'UPDATE_PAUSED') return [];
+    return `service ${service.spec.name}: this release has failed before: ${describeEvidence(failed.evidence)}`;
+  });
 }
 
 /** Whether the rule finds the requests that have failed a release worse than its new ones. */

@@ -21,4 +21,7 @@ export const releaseFaults = {
   /** The revision had counted as healthy. `pattern` is `loop` for a crash loop, and otherwise `early`. */
   'crashed-after-deploy': ({ service, pattern }: Record<'service' | 'pattern', string>): string =>
     `${service} ${pattern === 'loop' ? 'failed repeatedly' : 'crashed soon'} after the deploy`,
+  /** The revision had counted as healthy, but holds a release that is among its service's `failedReleases`. */
+  'release-rejected': ({ service }: Record<'service', string>): string =>
+    `${service} answered its visitors worse than the release before`,
 };
