@@ -70,7 +70,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
     if (!isWriteDeniedToReadOnly(toAppError(error))) throw error;
     throw deniedToReadOnly('deploy a stack; to see what a deploy would change, use `tsctl stack diff`');
   });
-  const { project, specs, desired } = prepared;
+  const { project, specs, desired, shownWarnings } = prepared;
   // Add registry credentials only after planning. The API never returns them, so the plan would always show them as a change.
   for (const spec of desired.services) addRegistryAuth(context, spec, flags);
   await flags.beforeChange?.(project);
@@ -93,7 +93,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   });
   await reportPreview(context, prepared.desired, status, flags, report);
   try {
-    await followDeployment(context, status, flags, report);
+    await followDeployment(context, status, { ...flags, shownWarnings }, report);
   } catch (error) {
     if (report.outcome === 'rolled-back') await awaitStackProxies(context, project.name, specs.services);
     throw error;

@@ -4,6 +4,7 @@ import type { Service } from '../../../proto/model/index.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { AppError } from '../../../proto/rpc/index.ts';
 import { allocationProblems, blockingProblems } from '../../allocator/index.ts';
+import { rejectedReleaseWarnings } from '../../orchestrator/index.ts';
 import { checkPasswords, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { DataPreview, leftBehind } from '../../volumes/index.ts';
@@ -71,6 +72,7 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
   const warnings = [
     ...labels.warnings,
     ...passwords.warnings,
+    ...rejectedReleaseWarnings(before, after, specs),
     ...securityWarnings(specs),
     ...portWarnings(after, specs),
     ...left.warnings,

@@ -32,6 +32,7 @@ import {
   statusOf,
 } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
+import { rejectedReleaseWarnings } from '../../orchestrator/index.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import {
@@ -191,7 +192,7 @@ function startDeploy(
   refuseImportConflict(view, stack, desired);
   const changes = deployChanges(view, stack, desired);
   requireUpgraded(view, changes.flat());
-  rehearse(view, [
+  const after = rehearse(view, [
     (scratch) => recordPreview(scratch, stack, desired),
     ...changes.map((one) => (scratch: Transaction) => void writer.change(scratch, one)),
   ]);
@@ -201,7 +202,7 @@ function startDeploy(
     rerunsExited: options.rerunsExited,
     unverified,
   });
-  const warnings = cancelledDataChange(view, stack);
+  const warnings = [...cancelledDataChange(view, stack), ...rejectedReleaseWarnings(view, after, desired.services)];
   takeOver(tx, raft, stack, { by: `a later deploy by ${actor}`, keep: 0 });
   const updated = plan.services.flatMap(
     ({ action, name }) => (action === 'update' && view.byName('SERVICE', name)) || [],

@@ -78,11 +78,12 @@ export function restoreRevision(
       ({ spec: { name } }) => `service ${name} stays scaled to 0; start it with \`tsctl service scale ${name}=COUNT\``,
     );
   const written = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
+  const after = viewAfter(tx);
   return [
     ...warnings,
     ...idle,
-    ...rejectedReleaseWarnings(view, written),
-    ...checkCapacity('rollback', { before: view, after: viewAfter(tx), written }).warnings,
+    ...rejectedReleaseWarnings(view, after, wanted.services),
+    ...checkCapacity('rollback', { before: view, after, written }).warnings,
     ...describeVolumeRollback(view, written),
     ...lostPolicyWarnings(view, wanted.services),
     ...lockedValueWarnings(view, wanted.services),

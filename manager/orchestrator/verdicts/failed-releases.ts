@@ -25,13 +25,14 @@ export function recordOf({ spec, failedReleases }: Service): FailedRelease | und
   return failedReleases.releases.find((one) => one.release === release);
 }
 
-/** The warnings for services that start a rejected release, or try it again after a pause. `before` has the services as they were. */
-export function rejectedReleaseWarnings(before: View, services: readonly Service[]): string[] {
-  return services.flatMap((service) => {
-    const [failed, old] = [recordOf(service), before.get('SERVICE', service.id)];
-    if (failed === undefined || old === undefined || service.removing) return [];
+/** The warnings for services that start a rejected release, or try it again after a pause, when they are given these specs. */
+export function rejectedReleaseWarnings(before: View, after: View, specs: readonly ServiceSpec[]): string[] {
+  return specs.flatMap(({ name }) => {
+    const [old, service] = [before.byName('SERVICE', name), after.byName('SERVICE', name)];
+    const failed = service && recordOf(service);
+    if (failed === undefined || old === undefined) return [];
     if (releaseOf(old.spec) === failed.release && old.update.state !== 'UPDATE_PAUSED') return [];
-    return `service ${service.spec.name}: this release has failed before: ${describeEvidence(failed.evidence)}`;
+    return `service ${name}: this release has failed before: ${describeEvidence(failed.evidence)}`;
   });
 }
 

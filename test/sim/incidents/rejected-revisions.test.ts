@@ -72,3 +72,18 @@ test('a worse release that recovers while it serves is a rollback target again',
   await cluster.deploy(shop('broken'), { flags: '--rollback-on-failure', code: 6 });
   assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
 });
+
+test('the plan warns of a release that has failed before, even with a release watch of 0', async (t) => {
+  const cluster = await startWorse(t);
+  await cluster.tsctl('stack rollback shop 1');
+  await cluster.configure({ releaseWatchMs: 0 });
+  const deploy = (flags: string, image: string) =>
+    cluster.type(`tsctl stack deploy --no-resolve-image ${flags} -c - shop`, JSON.stringify(shop(image)));
+  assert.doesNotMatch((await deploy('--dry-run', 'v3')).stderr, warning);
+  assert.match((await deploy('--dry-run', 'v2')).stderr, warning);
+  const { code, stdout, stderr } = await deploy('-o json', 'v2');
+  assert.deepEqual([code, stderr.match(new RegExp(warning, 'g'))?.length], [0, 1]);
+  assert.match(JSON.parse(stdout).warnings.join(), warning);
+  await cluster.tsctl('stack rollback shop 1');
+  assert.match((await cluster.type(`tsctl ${update}`)).stderr, warning);
+});

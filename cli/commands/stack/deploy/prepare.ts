@@ -94,6 +94,8 @@ export interface PreparedStack {
   readonly stored: readonly Service[];
   /** Whether the managers were recent enough to run deploys themselves, as checked before the builds. */
   readonly leaderDeploys: boolean;
+  /** The leader's warnings that the plan has printed. */
+  readonly shownWarnings: readonly string[];
   /** Compares the specs with the cluster's current state. */
   readonly planned: () => Promise<StackPlan>;
 }
@@ -194,6 +196,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     differences: [],
   }));
   report.changes = [...builds, ...listChanges(plan, prune, flags.showValues)];
+  const shownWarnings: string[] = [];
   await withHeldNotes(context, async () => {
     printMessage(context.io, `stack ${project.name}`);
     for (const { name } of builds)
@@ -217,13 +220,14 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
       builds: dryRun && flags.build ? buildOrder(project).flatMap(({ tags }) => tags) : [],
     });
     if (flags.upgradeData) await refuseOldUpgrade(control, rehearsal?.dataLines ?? []);
-    for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
+    shownWarnings.push(...(rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])));
+    for (const warning of shownWarnings) note(context.io, `warning: ${warning}`);
     await showVolumePlan(context, specs.services, volumes ?? askVolumes());
     for (const line of rehearsal?.dataLines ?? []) printMessage(context.io, line);
   });
   const pruned = prune && !dryRun ? stored.filter(({ id }) => extrasOf(plan.services).includes(id)) : [];
   if (pruned.length > 0) for (const line of await describeRemovedData(control, pruned)) note(context.io, line);
-  return { project, specs, desired, stored, leaderDeploys: version >= 3, planned };
+  return { project, specs, desired, stored, leaderDeploys: version >= 3, shownWarnings, planned };
 }
 
 /** The names of the services that the deploy creates. */
