@@ -153,7 +153,10 @@ export function isOfUnderlay({ kind }: OpenProblem): boolean {
   return /^(node-down|link-|network-fault)/.test(kind);
 }
 
+export function warningOfProblem({ title, cause, command, wait }: OpenProblem): string {
+  return `${title}: ${cause}; ${wait === undefined ? `run \`${command}\`` : `wait: ${wait}`}`;
+}
+
 export function warnOfProblems({ io }: Context, problems: readonly OpenProblem[]): void {
-  for (const { title, cause, command, wait } of problems)
-    note(io, `warning: ${title}: ${cause}; ${wait === undefined ? `run \`${command}\`` : `wait: ${wait}`}`);
+  for (const problem of problems) note(io, `warning: ${warningOfProblem(problem)}`);
 }

@@ -107,7 +107,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   warnOfMissingData(context, tasks);
   for (const line of portNotes) note(context.io, line);
   if (flags.detach) return;
-  await reportRemainingProblems(context, problems);
+  await reportRemainingProblems(context, problems, report);
   const recoveryMs = flags.rollbackOnFailure ? Math.min(startMsMax, waitOptionsOf(flags).timeoutMs) : 0;
   const routes = await reportUrls(context, specs.services, { quiet: flags.quiet, recoveryMs });
   addRoutes(report, routes);

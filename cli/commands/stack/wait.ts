@@ -56,7 +56,7 @@ async function wait(context: Context, stack: string, flags: FollowFlags, report:
     if (report.outcome === 'rolled-back') await awaitStackProxies(context, stack);
     throw error;
   }
-  await reportRemainingProblems(context, await problemsIfKnown(context, stack));
+  await reportRemainingProblems(context, await problemsIfKnown(context, stack), report);
   const routes = await warnOfDomains(context, stack);
   addRoutes(report, routes);
   if (!latest.needsWorkingRoutes || !routes.some(isBroken)) return;

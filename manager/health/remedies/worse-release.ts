@@ -8,7 +8,7 @@ import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dataChanger, lastRelease, needsCheckpoint } from '../../deployments/index.ts';
+import { dataChanger, needsCheckpoint } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice } from './advice.ts';
 import { toCheckpoint } from './earlier-data.ts';
@@ -48,8 +48,10 @@ function deployOf(view: View, { spec, update }: Service): { deployment: Deployme
 }
 
 /** Whether the stack is as the deployment has left it, so that rolling the stack back would undo nothing else. */
-function isLatestChange(view: View, { id, version, status: { stack } }: Deployment): boolean {
+function isLatestChange(view: View, { version, status: { stack, revision } }: Deployment): boolean {
   // Each run of a scheduled job has a spec version of its own.
   const isChanged = (one: Service): boolean => one.specVersion > version && !optionsOf(one).schedule;
-  return lastRelease(view, stack)?.id === id && !view.lookup('SERVICE', 'stack', stack).some(isChanged);
+  // A later deploy that has changed nothing has added no revision.
+  const newest = view.lookup('REVISION', 'stack', stack).at(-1);
+  return newest?.summary.revision === revision && !view.lookup('SERVICE', 'stack', stack).some(isChanged);
 }

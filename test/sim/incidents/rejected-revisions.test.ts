@@ -87,3 +87,13 @@ test('the plan warns of a release that has failed before, even with a release wa
   await cluster.tsctl('stack rollback shop 1');
   assert.match((await cluster.type(`tsctl ${update}`)).stderr, warning);
 });
+
+test('an unchanged deploy names the same way back as the status, also in its JSON', async (t) => {
+  const cluster = await startWorse(t);
+  const stdin = JSON.stringify(shop('v2'));
+  for (const command of ['stack deploy --no-resolve-image -c -', 'stack wait']) {
+    const { warnings } = JSON.parse(await cluster.tsctl(`${command} -o json shop`, { stdin }));
+    assert.match(warnings.join(), /shop_web is worse: .*run `tsctl stack rollback shop 1`/);
+    await cluster.wait(10_000);
+  }
+});

@@ -4,7 +4,8 @@ import { stableRunMs } from '../../../../proto/model/services/crash-loop.ts';
 import { isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
-import { warnOfProblems } from '../../shared/problems.ts';
+import { warningOfProblem, warnOfProblems } from '../../shared/problems.ts';
+import type { Report } from '../report.ts';
 
 /** `reportUrls` names the problems with domains too, and without the problem list's delay. */
 const domainKinds = ['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow', 'certificate-failed'];
@@ -13,7 +14,7 @@ const domainKinds = ['domain-failing', 'proxy-failed', 'requests-failing', 'requ
  * Prints the problems that are still listed after a successful deploy. A crash loop stays listed until its tasks have run stably, which
  * can be after the end of the deploy that repaired it.
  */
-export async function reportRemainingProblems(context: Context, problems: readonly OpenProblem[]): Promise<void> {
+export async function reportRemainingProblems(context: Context, problems: readonly OpenProblem[], report: Report): Promise<void> {
   for (const problem of problems.filter(({ kind }) => !domainKinds.includes(kind))) {
     // A failed read must not fail a deploy that has succeeded.
     if (problem.kind === 'crash-loop' && (await isRunningNow(context, problem).catch(() => false)))
@@ -22,7 +23,10 @@ export async function reportRemainingProblems(context: Context, problems: readon
         `note: service ${problem.object} is running now, after repeated failures; \`tsctl status\` lists it until it has run for ` +
           `${stableRunMs / 1000}s; if it stays listed, run \`${problem.command}\``,
       );
-    else warnOfProblems(context, [problem]);
+    else {
+      warnOfProblems(context, [problem]);
+      report.warnings = [...(report.warnings ?? []), warningOfProblem(problem)];
+    }
   }
 }
 
