@@ -13,4 +13,10 @@ export { startTaskDateRepair } from './task-dates.ts';
 export { protectionLostBy } from './lost-protection.ts';
 export { versionsOf, visitsPerMs } from './verdicts/baseline.ts';
 export { compare, type Comparison } from './verdicts/comparison.ts';
-export { goesBetter, recordOf, rejectedReleaseWarnings, releaseOf, withFailedRelease } from './verdicts/failed-releases.ts';
+export {
+  goesBetter,
+  recordOf,
+  rejectedReleaseWarnings,
+  releaseOf,
+  withFailedRelease,
+} from './verdicts/failed-releases.ts';

@@ -60,7 +60,8 @@ export function releaseWorse(history: RequestHistory): Check {
       const failed = recordOf(service);
       const expiresAtMs = nowMs + reportPeriodMs;
       if (found !== undefined) {
-        const isUnrecorded = failed === undefined && clusterVersion(view) >= 6;
+        const isUnrecorded =
+          found.evidence.candidate.requests > (failed?.evidence.candidate.requests ?? 0) && clusterVersion(view) >= 6;
         const record = isUnrecorded && { record: (tx: Transaction) => setRecord(tx, service, found.evidence) };
         return { state: 'failing', description: describe(view, service, found.cause), expiresAtMs, ...record };
       }
@@ -150,7 +151,8 @@ function hasRecovered(
 function setRecord(tx: Transaction, { id, spec }: Service, evidence: RequestEvidence | undefined): void {
   const [service, release] = [tx.get('SERVICE', id), releaseOf(spec)];
   if (service === undefined) return;
-  tx.update('SERVICE', withFailedRelease(service, release, evidence && { release, atMs: tx.nowMs, evidence }));
+  const atMs = recordOf({ ...service, spec })?.atMs ?? tx.nowMs;
+  tx.update('SERVICE', withFailedRelease(service, release, evidence && { release, atMs, evidence }));
 }
 
 function describe(view: View, service: Service, cause: string): Description {

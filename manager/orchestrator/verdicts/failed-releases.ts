@@ -41,11 +41,16 @@ export function goesBetter(evidence: RequestEvidence, sample: Sample, { margin }
   return judge(evidence.candidate, sample, margin, auxiliaryAlpha) === 'fail';
 }
 
-/** Stores the first evidence against the release that the service is being updated to. */
+/** Stores the latest evidence against the release that the service is being updated to, because that is what the update reports. */
 export function planFailedRelease(service: Service, evidence: RequestEvidence, nowMs: number, plan: Plan): void {
   const release = newReleaseOf(service);
-  if (release === undefined || failedReleaseOf(service) !== undefined) return;
-  plan.add({ type: 'setFailedRelease', release, failed: { release, atMs: nowMs, evidence } });
+  const failed = recordOf(service);
+  if (release === undefined || (failed !== undefined && isSameEvidence(failed.evidence, evidence))) return;
+  plan.add({ type: 'setFailedRelease', release, failed: { release, atMs: failed?.atMs ?? nowMs, evidence } });
+}
+
+function isSameEvidence(a: RequestEvidence, b: RequestEvidence): boolean {
+  return describeEvidence(a) === describeEvidence(b);
 }
 
 export function planAcceptance(service: Service, plan: Plan): void {

@@ -104,7 +104,8 @@ export function watchRequests(context: WatchContext): Watch {
     const reason = doubt
       ? `watching the requests, because more of them ${doubt.measure.symptom}`
       : repeated && 'waiting for requests, because those of an earlier try rejected this release';
-    const evidence = unpassed.find(({ isWorse }) => isWorse)?.evidence;
+    // Only a confirmed failure replaces the evidence of an earlier try.
+    const evidence = earlier === undefined ? unpassed.find(({ isWorse }) => isWorse)?.evidence : undefined;
     return { state: 'waiting', untilMs, reason, doubt: (doubt ?? repeated)?.evidence, evidence };
   }
 

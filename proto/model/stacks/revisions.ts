@@ -6,7 +6,11 @@ import { revisionFaultOf } from '../health/recorded-faults.ts';
 export type Revisions = readonly StackRevision[];
 
 /** The faults of an unverified revision itself. Others say only why its deploy did not finish. */
-const ownFaultKinds: ReadonlySet<FaultKind | undefined> = new Set(['routes-unproven', 'crashed-after-deploy', 'release-rejected']);
+const ownFaultKinds: ReadonlySet<FaultKind | undefined> = new Set([
+  'routes-unproven',
+  'crashed-after-deploy',
+  'release-rejected',
+]);
 
 /** Whether the services that the revision changed were seen to be healthy. */
 export function isVerified({ status, awaitsUnchanged }: StackRevision): boolean {

@@ -178,3 +178,14 @@ test('requests that hang during the brief watch keep a release from the replicas
   assert.match(error?.message ?? '', /got no complete response/);
   assert.equal(images().filter((image) => image === 'h25').length, 1);
 });
+
+test('a second try cites the requests that the first one has reported', async (t) => {
+  const { stack, clock, traffic } = await start(t, site('v1'), 30);
+  const countsOf = (message = ''): string =>
+    /\d+ of \d+ requests.*previous one/.exec(message)?.[0] ?? assert.fail(message);
+  const first = await stack.deploy(site('e100'), { rollbackOnFailure: true });
+  traffic.visitors = 0;
+  await clock.advance(180_000);
+  const second = await stack.deploy(site('e100'));
+  assert.equal(countsOf(second.error?.message), countsOf(first.error?.message));
+});

@@ -32,7 +32,9 @@ async function startWorse(
 }
 
 async function statuses(cluster: Installation): Promise<string[]> {
-  const revisions: { revision: number; status: string }[] = JSON.parse(await cluster.tsctl('stack history -o json shop'));
+  const revisions: { revision: number; status: string }[] = JSON.parse(
+    await cluster.tsctl('stack history -o json shop'),
+  );
   return revisions.toSorted((a, b) => a.revision - b.revision).map(({ status }) => status);
 }
 
@@ -96,4 +98,15 @@ test('an unchanged deploy names the same way back as the status, also in its JSO
     assert.match(warnings.join(), /shop_web is worse: .*run `tsctl stack rollback shop 1`/);
     await cluster.wait(10_000);
   }
+});
+
+test('the warning cites the requests that the status has last listed', async (t) => {
+  const cluster = await startWorse(t);
+  await cluster.wait(60_000);
+  cluster.visited.clear();
+  await cluster.wait(15_000);
+  const status = (await cluster.tsctl('status', { code: 1 })).replaceAll(/\s+/g, ' ');
+  const [, counts = assert.fail(status)] = /is worse.*?(\d+ of \d+ requests)/.exec(status) ?? [];
+  await cluster.tsctl('stack rollback shop 1');
+  assert.match((await cluster.type('tsctl stack rollback shop 2')).stderr, new RegExp(`failed before: ${counts}`));
 });

@@ -14,7 +14,11 @@ const domainKinds = ['domain-failing', 'proxy-failed', 'requests-failing', 'requ
  * Prints the problems that are still listed after a successful deploy. A crash loop stays listed until its tasks have run stably, which
  * can be after the end of the deploy that repaired it.
  */
-export async function reportRemainingProblems(context: Context, problems: readonly OpenProblem[], report: Report): Promise<void> {
+export async function reportRemainingProblems(
+  context: Context,
+  problems: readonly OpenProblem[],
+  report: Report,
+): Promise<void> {
   for (const problem of problems.filter(({ kind }) => !domainKinds.includes(kind))) {
     // A failed read must not fail a deploy that has succeeded.
     if (problem.kind === 'crash-loop' && (await isRunningNow(context, problem).catch(() => false)))
