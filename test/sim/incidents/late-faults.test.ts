@@ -104,6 +104,19 @@ test('a fault soon after a release names no way back if a dependency explains it
   assert.doesNotMatch(text, /rollback/);
 });
 
+test('a fault soon after a release names no way back if it shows only on a sick host', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy(shop('v2'));
+  await cluster.wait(60_000);
+  const host = cluster.host(2);
+  host.faults.break('disk', 'read-only file system');
+  await textOf(cluster, 'host-sick');
+  cluster.programs.set('v2', {
+    respond: (run) => ({ status: cluster.isVisiting && run.host === host ? 500 : 200, durationMs: 5 }),
+  });
+  assert.doesNotMatch(await textOf(cluster, 'requests-failing'), /rollback/);
+});
+
 test('a deploy that fails after changing only the port says which port its tasks listen on', async (t) => {
   const cluster = await start(t);
   cluster.programs.set(
