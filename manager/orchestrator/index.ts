@@ -15,6 +15,7 @@ export { versionsOf, visitsPerMs } from './verdicts/baseline.ts';
 export { compare, type Comparison } from './verdicts/comparison.ts';
 export {
   goesBetter,
+  outgrowsRecord,
   recordOf,
   rejectedReleaseWarnings,
   releaseOf,

@@ -12,6 +12,7 @@ import { domainOf } from '../../../proto/model/routes/routes.ts';
 import {
   compare,
   goesBetter,
+  outgrowsRecord,
   recordOf,
   releaseOf,
   versionsOf,
@@ -60,8 +61,7 @@ export function releaseWorse(history: RequestHistory): Check {
       const failed = recordOf(service);
       const expiresAtMs = nowMs + reportPeriodMs;
       if (found !== undefined) {
-        const isUnrecorded =
-          found.evidence.candidate.requests > (failed?.evidence.candidate.requests ?? 0) && clusterVersion(view) >= 6;
+        const isUnrecorded = outgrowsRecord(service, found.evidence) && clusterVersion(view) >= 6;
         const record = isUnrecorded && { record: (tx: Transaction) => setRecord(tx, service, found.evidence) };
         return { state: 'failing', description: describe(view, service, found.cause), expiresAtMs, ...record };
       }

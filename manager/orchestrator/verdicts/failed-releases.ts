@@ -41,12 +41,18 @@ export function goesBetter(evidence: RequestEvidence, sample: Sample, { margin }
   return judge(evidence.candidate, sample, margin, auxiliaryAlpha) === 'fail';
 }
 
-/** Stores the latest evidence against the release that the service is being updated to, because that is what the update reports. */
+/** Stores the evidence against the release that the service is being updated to. */
 export function planFailedRelease(service: Service, evidence: RequestEvidence, nowMs: number, plan: Plan): void {
   const release = newReleaseOf(service);
   const failed = recordOf(service);
   if (release === undefined || (failed !== undefined && isSameEvidence(failed.evidence, evidence))) return;
   plan.add({ type: 'setFailedRelease', release, failed: { release, atMs: failed?.atMs ?? nowMs, evidence } });
+}
+
+/** Whether evidence that is still growing is worth a write: it is the first, or has twice the requests of the stored one. */
+export function outgrowsRecord(service: Service, { candidate }: RequestEvidence): boolean {
+  const failed = recordOf(service);
+  return failed === undefined || candidate.requests >= 2 * Math.max(1, failed.evidence.candidate.requests);
 }
 
 function isSameEvidence(a: RequestEvidence, b: RequestEvidence): boolean {

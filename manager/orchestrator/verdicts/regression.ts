@@ -23,7 +23,7 @@ import { outageRequests, requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../dirty.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
-import { planAcceptance, planFailedRelease } from './failed-releases.ts';
+import { outgrowsRecord, planAcceptance, planFailedRelease } from './failed-releases.ts';
 import { watchRequests, type Watch } from './request-watch.ts';
 
 export interface WatchOptions {
@@ -119,8 +119,12 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
       ? undefined
       : watchRequests({ ...watched, baseline: service.baseline, requests });
   const watch: Watch = judged ?? { state: 'accepted', warnings: [] };
+  // The evidence of a final failure is stored as it is reported, because a later try cites it.
+  const isFinal =
+    watch.state === 'failed' && tasks.some((task) => isGood(task) && !isDirty(task) && nowMs >= startEndOf(task));
   if (judged?.state === 'accepted') planAcceptance(service, plan);
-  else if (isStored && watch.evidence !== undefined) planFailedRelease(service, watch.evidence, nowMs, plan);
+  else if (isStored && watch.evidence !== undefined && (isFinal || outgrowsRecord(service, watch.evidence)))
+    planFailedRelease(service, watch.evidence, nowMs, plan);
   const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
     if (watch.state === 'accepted') return undefined;
     if (watch.state === 'failed')
