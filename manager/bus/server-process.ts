@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { Backoff, Reconciler, type Clock, type Log } from '../../proto/base/index.ts';
+import { Backoff, backoffMs, Reconciler, type Clock, type Log } from '../../proto/base/index.ts';
 
 export interface ServerProcessOptions {
   readonly configFile: string;
@@ -18,7 +18,7 @@ const stopGraceMs = 3000;
 /** How long after its start nats-server is assumed to have installed its signal handlers. */
 const settleMs = 5000;
 /** How long a new server may take to pass its first check. It doubles with each server that misses it, because a large history loads slowly. */
-const startMsMax = 60_000;
+const startLimit = { firstMs: 60_000, maxMs: 3600_000 } as const;
 const recheckMs = 2000;
 const failedChecksMax = 3;
 
@@ -32,7 +32,7 @@ export class ServerProcess {
   #cancelRestart: () => void = () => undefined;
   #cancelReload: () => void = () => undefined;
   #startedMs = 0;
-  #startLimitMs = startMsMax;
+  #missedStarts = 0;
   /** Set until the running server has passed a check. */
   #cancelStartDeadline: (() => void) | undefined;
   #stopped = false;
@@ -98,7 +98,7 @@ export class ServerProcess {
     }
     if (this.#child !== child) return;
     this.#failedChecks = 0;
-    this.#startLimitMs = startMsMax;
+    this.#missedStarts = 0;
     this.#endStart();
   }
 
@@ -117,11 +117,12 @@ export class ServerProcess {
     const command = ['--pdeathsig', 'TERM', 'nohup', 'nats-server', '-c', configFile];
     const child = spawn('setpriv', command, { stdio: descriptorsFor(configFile) });
     this.#child = child;
+    const limitMs = backoffMs(startLimit, this.#missedStarts);
     this.#cancelStartDeadline = clock.after(
-      this.#startLimitMs,
+      limitMs,
       () => {
-        log.warn({ configFile, limitMs: this.#startLimitMs }, 'nats-server has not started in time');
-        this.#startLimitMs *= 2;
+        log.warn({ configFile, limitMs }, 'nats-server has not started in time');
+        this.#missedStarts += 1;
         this.restart();
       },
       'deadline',
