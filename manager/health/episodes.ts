@@ -2,7 +2,7 @@
 import type { Episode } from '../../proto/gen/tallship/v1/Episode.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { levelOf, type Verdict } from './check.ts';
-import type { FailingFinding, Finding } from './incidents.ts';
+import type { FailingFinding, Finding } from './finding.ts';
 import { affectedServiceOf, brokenBy, need } from './needs.ts';
 
 /** A shorter pause is no stop, because the checks need this long to find the next stage of the same fault. */

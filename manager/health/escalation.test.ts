@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { suggest } from '../../proto/model/health/remedy.ts';
 import { ingressCapability } from '../../proto/model/routes/ingress-nodes.ts';
 import { startWithNodes } from '../notifications/testing/nodes.ts';
-import type { FailingFinding } from './incidents.ts';
+import type { FailingFinding } from './finding.ts';
 import { acknowledge, recordFindings } from './record-findings.ts';
 
 function findingOf(isCritical: boolean): FailingFinding {

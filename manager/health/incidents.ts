@@ -5,28 +5,10 @@
  */
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import { storedLevelOf } from '../legacy/problem-level.ts';
-import { asText, levelOf, weightOf, type Verdict } from './check.ts';
+import { asText, levelOf, weightOf } from './check.ts';
 import { hasStoppedBefore, isNewFault } from './episodes.ts';
+import type { FailingFinding, Finding } from './finding.ts';
 import { affectedServiceOf } from './needs.ts';
-
-/** A health check's verdict on one subject. */
-export interface Finding {
-  /** The ID of the finding's `Problem` object. */
-  readonly id: string;
-  readonly kind: string;
-  readonly verdict: Verdict;
-  readonly sinceMs: number;
-  /** Set if the entry has a cause or consequences. */
-  readonly tree?: Tree | undefined;
-}
-
-export type FailingFinding = Finding & { readonly verdict: { readonly state: 'failing' } };
-
-/** A root cause, and the listed entries that stand under it. */
-export interface Tree {
-  readonly root: FailingFinding;
-  readonly effects: readonly FailingFinding[];
-}
 
 /** The stored problems, by ID. */
 export interface Problems {

@@ -2,7 +2,7 @@ export { durationText, flapMs, timeText } from './check.ts';
 export { configuredServices } from './checks/dependencies.ts';
 export { Detector, recoveryMs, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
-export type { Finding } from './incidents.ts';
+export type { Finding } from './finding.ts';
 export { recordFindings } from './record-findings.ts';
 export { maintenanceNotes, rebootNotes, stoppedNotes } from './notes.ts';
 export type { Present, Probes } from './remedies/index.ts';

@@ -14,7 +14,8 @@ import {
   type Verdict,
 } from './check.ts';
 import { volumesOn, writesTo } from './disks.ts';
-import { isAcknowledged, type FailingFinding, type Tree } from './incidents.ts';
+import type { FailingFinding, Tree } from './finding.ts';
+import { isAcknowledged } from './incidents.ts';
 import { logScopeOf } from './log-scope.ts';
 import { brokenBy, affectedServiceOf, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';

@@ -5,7 +5,8 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { levelFields, storedLevelOf } from '../legacy/problem-level.ts';
 import { clusterVersion, type NewObject, type Transaction } from '../store/index.ts';
 import { asRootCause, asText, levelOf, severityOf, weightOf } from './check.ts';
-import { membersOf, transitionOf, type FailingFinding, type Finding } from './incidents.ts';
+import type { FailingFinding, Finding } from './finding.ts';
+import { membersOf, transitionOf } from './incidents.ts';
 import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
 export const problemsMax = 1000;

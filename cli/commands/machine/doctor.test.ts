@@ -55,7 +55,7 @@ async function start(t: TestContext, flags: string) {
   return {
     outcome,
     /** Lets the table's delay pass, and returns the output once it has `text`. */
-    async printed(text: string): Promise<string> {
+    printed: async (text: string): Promise<string> => {
       await until(() => (expire([...waiting(10_000), ...waiting(1000)]), output.includes(text)));
       return output;
     },

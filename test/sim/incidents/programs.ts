@@ -5,7 +5,7 @@ import { Applications, type ApplicationHosts, type Instance, type Response } fro
 /** One container's process. */
 export interface Run extends Instance {
   readonly ageMs: number;
-  log(line: string): void;
+  readonly log: (line: string) => void;
   exit(code: number, line?: string): void;
   /** Opens a connection to a running task of a service, which accepts it. */
   connect(serviceName: string): void;
