@@ -70,7 +70,7 @@ volumes: { state: {} }\n`;
     await followRemedy(hosts.onCall, 'import-unfinished', 'stack import --undo', { ends: true });
     await writer.expectAll(inDocker);
     assert.equal(await hosts.containers(), running);
-    await hosts.followAdvice(await hosts.fails(`${importCommand} --dry-run`));
+    assert.match(await hosts.shell(`${importCommand} --dry-run`), /becomes notes_web/);
   });
 
   it('leaves the project to Docker when the host reboots', async () => {
