@@ -2,7 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, systemClock } from '../../proto/base/index.ts';
 import { RequestHistory } from '../routes/index.ts';
-import { errors, findIncident, isOver, slowResponses, type Incident, type Symptom } from './request-incident.ts';
+import {
+  errors,
+  findIncident,
+  hasStopped,
+  isOver,
+  slowResponses,
+  type Incident,
+  type Symptom,
+} from './request-incident.ts';
 
 /** A site with random visitors. A bad request gets a 500 and takes 2 s, and any other takes 10 ms. */
 function start(symptom: Symptom, seed: number) {
@@ -80,4 +88,23 @@ test('slow responses are an incident only for a service that was fast', () => {
   expectOnly(fast(300, 10, 0.01), 'ends', 70);
   // At night, only the long polls are left.
   assert.deepEqual([polled(1200, 10, 0.1), polled(600, 1, 1)], [[], []]);
+});
+
+test('a fault that eases has not stopped, but one that ends has', () => {
+  let nowMs = 1e12;
+  const history = new RequestHistory({ ...systemClock, now: () => nowMs });
+  const serve = (reports: number, bad: number): void => {
+    for (let index = 0; index < reports; index++) {
+      nowMs += 5000;
+      const responses = [0, 500 - bad, 0, 0, bad];
+      history.observe({ requests: [{ serviceId: 'web', service: 'web', responses, latencies: [], tasks: {} }] });
+    }
+  };
+  serve(120, 0);
+  serve(7, 225);
+  const incident = findIncident(history.buckets('web'), errors, 0, nowMs) ?? assert.fail();
+  serve(12, 25);
+  assert.equal(hasStopped(history.buckets('web'), incident), false);
+  serve(12, 0);
+  assert.equal(hasStopped(history.buckets('web'), incident), true);
 });

@@ -162,13 +162,13 @@ export function isOver(
   return latest.requests >= 2 * requestsMin && !isHigh(latest, measure) && failsMore(evidence, latest);
 }
 
-/** Whether the latest requests lack the symptom, although the incident's rate would have shown it in them. */
+/** Whether the latest requests lack the symptom, although the incident's rate would have shown it in them. A fault that only eases has not stopped. */
 export function hasStopped(buckets: readonly Bucket[], { measure, evidence }: Incident): boolean {
   let latest = noRequests;
   for (const bucket of buckets.toSorted((a, b) => b.atMs - a.atMs)) {
     latest = addCounts(latest, measure.count(bucket));
     const expected = latest.requests * errorShare(evidence);
-    if (expected >= expectedErrorsMin) return latest.errors < expected / 4;
+    if (expected >= expectedErrorsMin) return latest.errors < expected / 4 && !isHigh(latest, measure);
   }
   return false;
 }
