@@ -86,7 +86,7 @@ export class HeartbeatMonitor {
       if (node?.status.state !== 'READY' || !isSilent(id)) return;
       const message = node.status.shutdown ? 'it was shut down' : 'its heartbeats stopped';
       const mayBeBooting = followsOutage === true && liveness.isAwaited(id) && clusterVersion(tx.view) >= 4;
-      const presumed = mayBeBooting && { shutdown: { startedAtMs: Math.floor(tx.nowMs) } };
+      const presumed = mayBeBooting && { shutdown: { startedAtMs: Math.floor(tx.nowMs), isPresumed: true } };
       const evictionPosition = this.#evictions.positionOf(id);
       const host = latestClaimOf?.(node);
       tx.patch('NODE', id, {

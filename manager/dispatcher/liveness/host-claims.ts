@@ -211,7 +211,8 @@ export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolea
 /** Whether the claim is from a new boot, although neither the host's shutdown nor the agent's exit was announced. */
 export function isUnannouncedReboot(node: Node, claim: HostClaim | undefined): boolean {
   const { shutdown, exitAnnouncedAtMs } = node.status;
-  return claim !== undefined && !isSameHost(node, claim) && shutdown === undefined && exitAnnouncedAtMs === undefined;
+  const isAnnounced = (shutdown !== undefined && shutdown.isPresumed !== true) || exitAnnouncedAtMs !== undefined;
+  return claim !== undefined && !isSameHost(node, claim) && !isAnnounced;
 }
 
 /**

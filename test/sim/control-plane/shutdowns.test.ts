@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { isUnannouncedReboot } from '../../../manager/dispatcher/liveness/host-claims.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
@@ -306,6 +307,20 @@ test('a host that shuts down without a quorum keeps its volume if it boots last'
   await cluster.wait(120);
   await cluster.power(1, 'on');
   assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1)], [[1], ['a', 'b']]);
+});
+
+test('a host that boots late after a power cut of all hosts has rebooted without notice', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  const setLeading = await followElections(cluster);
+  setLeading(false);
+  cluster.agent(1).powerOff();
+  await cluster.wait(60);
+  setLeading(true);
+  await cluster.wait(120);
+  const node = cluster.sim.store.view().get('NODE', 'node1') ?? assert.fail();
+  assert.notEqual(node.status.shutdown, undefined);
+  const host = { generation: 1, bootId: 'earlier' };
+  assert.equal(isUnannouncedReboot({ ...node, host }, { ...host, bootId: 'later' }), true);
 });
 
 for (const hasLeader of [true, false]) {

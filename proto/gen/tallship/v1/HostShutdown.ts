@@ -13,6 +13,10 @@ export interface HostShutdownInput {
    * True if the host has been down for longer than a reboot takes, so the cluster has stopped waiting for its data.
    */
   'isOverdue'?: (boolean);
+  /**
+   * True if the host has announced nothing, and is only taken to be booting because the whole cluster has been down.
+   */
+  'isPresumed'?: (boolean);
 }
 
 export interface HostShutdown {
@@ -25,4 +29,8 @@ export interface HostShutdown {
    * True if the host has been down for longer than a reboot takes, so the cluster has stopped waiting for its data.
    */
   'isOverdue'?: (boolean);
+  /**
+   * True if the host has announced nothing, and is only taken to be booting because the whole cluster has been down.
+   */
+  'isPresumed'?: (boolean);
 }
