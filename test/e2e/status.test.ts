@@ -169,5 +169,8 @@ it('names the faults of hosts and of the network between them', async (t) => {
     /^domain-failing: good.test is failing in part: the proxy cannot connect to port 80: .*seen from h2/,
   ]);
   await lab.powerOff(cluster.lab, 'h3');
-  await expectProblems(t, [/^node-down: node h3 is down/, /^tasks-failing: .* good.test is down: /]);
+  await expectProblems(t, [
+    /^node-down: node h3 is down/,
+    /^tasks-failing: .* good.test is down, except possibly on h3: /,
+  ]);
 });

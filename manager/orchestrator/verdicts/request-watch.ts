@@ -4,7 +4,7 @@
  * 1. Each measure (server errors, 4xx responses, unanswered requests) compares the new release with the previous one. If one fails, and the
  *    requests after the tasks' warm-up confirm that, so does the update. See `Periods`.
  * 2. Until all have passed, the update waits: for the cluster's watch, longer in a doubt, and not at all if too few visitors come.
- * 3. When the time is up, and every proxy has reported the requests of that time, the release is accepted.
+ * 3. When the time is up, and every proxy that still answers has reported the requests of that time, the release is accepted.
  *
  * A release that has failed before is the exception. It waits even without visitors, and fails again unless it has clearly done better.
  */
