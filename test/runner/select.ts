@@ -18,21 +18,14 @@ const labsOfGate = [
   /^test\/(compat\/transcript|e2e\/upgrade)\./,
   /^test\/(compat\/deleted-volumes|e2e\/(privileges|volumes|services))\./,
 ];
-/** The slowest integration tests and simulations. Cheaper tests of data, rights, restores and bad releases stay in the gate. */
-const beyondGate = [
-  /^agent\/ingress\/(ingress-node|proxy\/(posts|proxy|reload|failures|route-options|known-requests))\./,
-  /^agent\/(network\/(cloud|hosts|multicast\/multicast|.*-swarm-layout)|engine-api\/broken-clients|build\/build)\./,
-  /^agent\/(network\/(policy\/(policies|open-connections)|wireguard\/tunnel)|engine-api\/engine-api)\./,
-  /^agent\/(volume\/rsync|backup\/(repository|capture|s3\/history)|image\/drivers\/drivers)\./,
-  /^agent\/(ingress\/proxy\/(unanswered|http)|host\/through-proxy|engine-api\/bandwidth|telemetry\/flow-table)\./,
-  /^agent\/network\/(bandwidth\/shaper|namespaces\/increments|paths\/path-monitor|diagnostics\/tcp-test)\./,
-  /^(agent\/(runtime\/resources\/priority|image\/crash)|proto\/http\/distant-server|deploy\/prometheus\/alerts)\./,
-  /^cli\/client\/ssh\/ssh-(sharing|timeouts)\./,
-  /\/absent-agent\./,
-  /^(manager\/main|test\/api\/docker-api|cli\/client\/remote\/ssh-link)\./,
-  /^manager\/certificates\/(issuer|dns-hook|renewal-info)\./,
-  /^manager\/bus\/server-versions\./,
-  /^test\/clouds\/(?!guards\.)/,
+/** The integration tests of the gate. They protect data, rights or stored formats. */
+const integrationOfGate = [
+  /^agent\/(backup\/(clone|maintenance|planted-links|restore\/\w+)|volume\/(archive|databases|data-paths|pool\/pool))\./,
+  /^agent\/(worker\/(move\/steps|replica\/[\w-]+)|runtime\/data\/[\w-]+|network\/firewall\/firewall|secret-variables)\./,
+  /^(manager\/(access|raft\/(crash|full-disk))|proto\/gate\/marks|test\/(clouds\/guards|api\/release-watch))\./,
+];
+/** The slowest simulations. Cheaper tests of data, rights, restores and bad releases stay in the gate. */
+const slowSimulations = [
   /^test\/sim\/(truth\/|incidents\/|(cluster\/(overload|replicated\/chaos)|agent\/commands)\.)/,
   /^test\/sim\/control-plane\/(autoscale|members|mixed-architectures|plan-agreement|shutdowns|updates|late-update)\./,
   /^test\/sim\/control-plane\/(domains|failing-routes|route-options|floating-ip|request-problems|label-mistakes)\./,
@@ -48,6 +41,7 @@ const beyondGate = [
   /^test\/sim\/control-plane\/(replication-commands|frequent-copies|planned-moves|repairing-deploy|upgrade-choice)\./,
   /^test\/sim\/control-plane\/(operations|one-outcome|prompt-return|volume-labels|changed-mounts|added-replicas)\./,
   /^test\/sim\/control-plane\/(replace-floating-ips|stored-faults|waiting-faults|feeds|rejected-release|sick-hosts|port-ranges)\./,
+  /^test\/sim\/control-plane\/(split-volumes|release-cases|placeholder-images|clones|bucket-history|replace-refusals)\./,
   /^test\/sim\/(control-plane\/(placement-groups|volume-preparation)|cluster\/replicated\/fast-failover)\./,
 ];
 /** The seeds and crash points of a sweep that its file in the gate leaves out. */
@@ -71,7 +65,8 @@ function isQuick({ kind, name }: Job): boolean {
 function isInGate(job: Job): boolean {
   const matches = (pattern: RegExp): boolean => pattern.test(job.name);
   if (isQuick(job) || labsOfGate.some(matches)) return true;
-  return (job.kind === 'sim' || job.kind === 'integration') && ![...beyondGate, restOfSweep].some(matches);
+  if (job.kind === 'integration') return integrationOfGate.some(matches);
+  return job.kind === 'sim' && ![...slowSimulations, restOfSweep].some(matches);
 }
 
 /** Whether an argument of `test/run` selects a job. */

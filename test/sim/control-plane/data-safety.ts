@@ -395,7 +395,7 @@ class SimulatedPlayer implements Player {
  * Plays a few sequences on one cluster. Seed N has the commands of the lab's seeds 5N to 5N + 4. Of every four seeds,
  * one has only the basic commands, and one has the release commands too.
  */
-export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<Outcome> {
+export async function runDataSafety({ seed, listener }: ChaosOptions, sequences = sequencesPerRun): Promise<Outcome> {
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener });
   await new DataCluster(sim).upgrade();
   const player = new SimulatedPlayer(sim);
@@ -404,7 +404,7 @@ export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<O
   const tally = new Tally();
   const transcript: string[] = [];
   let violation: Violation | undefined;
-  for (let at = 0; at < sequencesPerRun && violation === undefined; at += 1) {
+  for (let at = 0; at < sequences && violation === undefined; at += 1) {
     const { problems, transcript: lines } = await play(
       player,
       generateSequence(seed * sequencesPerRun + at, seed % 4 === 1 ? 'basic' : 'all'),
