@@ -136,7 +136,7 @@ it('names the faults of services, and forgets them with their tasks', async (t) 
     /silent.test is down: .*listens? on port 80/,
     /errors.test is down: the task responds with HTTP 500/,
     /api.test is down: many requests end with a 5xx status/,
-    /slow.test is down: many requests end .* without a response/,
+    /slow.test is down: many requests end .*without a response/,
     /hangup.test is down: the task closes the connection without a response/,
     /stalled.test is down: the task does not respond/,
     /crash.test is down: .*exit \(3\)/,
