@@ -1,6 +1,6 @@
 /** One attempt to get a domain's certificate: the DNS check, and then the order. */
 import { randomBytes } from 'node:crypto';
-import { sleep, untilAborted } from '../../proto/base/index.ts';
+import { untilAborted } from '../../proto/base/index.ts';
 import type { HttpChallenge } from '../../proto/gen/tallship/v1/HttpChallenge.ts';
 import { certificateId, isPublicAuthority, type Issuance } from '../../proto/model/routes/certificates.ts';
 import {
@@ -25,13 +25,13 @@ export interface AttemptPorts extends TxtRecordPorts {
   readonly proxies: {
     /** Resolves once every connected ingress node serves the state that the store had at `version`. */
     applied(version: number, signal: AbortSignal): Promise<void>;
+    nextChange(signal: AbortSignal): Promise<void>;
     nodes(): readonly { nodeId: string; connected: boolean; status: { serving: boolean } }[];
   };
 }
 
 /** How long an attempt waits for the proxies to serve a challenge, so that a hung node or a failed proxy cannot hold it up for longer. */
 const publishMsMax = 10_000;
-const servingPollMs = 200;
 const errorLengthMax = 1000;
 
 /**
@@ -191,7 +191,7 @@ export class Attempt {
     const cancel = clock.after(publishMsMax, () => timeout.abort());
     const signal = AbortSignal.any([this.#signal, timeout.signal]);
     try {
-      while (!isReady()) await sleep(clock, servingPollMs, signal);
+      while (!isReady()) await proxies.nextChange(signal);
       await proxies.applied(version, signal);
     } catch (error) {
       if (!timeout.signal.aborted) throw error;

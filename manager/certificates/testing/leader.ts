@@ -105,8 +105,10 @@ export class Leader {
       if (this.hasHungNode) await pause(600_000, undefined, { signal });
     };
     const nodes = () => [{ nodeId: 'h2', connected: true, status: { serving: this.isServing } }];
+    const nextChange = (signal: AbortSignal): Promise<void> => pause(10, undefined, { signal });
     const log = createLog({ component: 'certificates', level: 'error' });
-    this.#running = startIssuer({ store, clock, log, hookSteps: this.#hookSteps, proxies: { applied, nodes } });
+    const proxies = { applied, nodes, nextChange };
+    this.#running = startIssuer({ store, clock, log, hookSteps: this.#hookSteps, proxies });
   }
 
   /** Moves the date without an election. */

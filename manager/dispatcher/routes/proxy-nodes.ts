@@ -60,16 +60,17 @@ export class ProxyNodes {
    */
   async applied(storeVersion: number, signal: AbortSignal): Promise<void> {
     const { sessions, proxies, upTo } = this.#options;
-    while (upTo() < storeVersion) await this.#nextChange(signal);
+    while (upTo() < storeVersion) await this.nextChange(signal);
     const { version } = proxies().feed;
     const isBehind = (): boolean =>
       [...sessions.values()].some(
         (session) => session.acknowledgedVersion(ingressFeed) < version && this.includes(session.nodeId),
       );
-    while (isBehind()) await this.#nextChange(signal);
+    while (isBehind()) await this.nextChange(signal);
   }
 
-  async #nextChange(signal: AbortSignal): Promise<void> {
+  /** Resolves when the result of `nodes` may have changed. */
+  async nextChange(signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const subscriptions = [this.changes, this.#options.progress].map((input) => input.subscribe(() => resolve()));
     try {
