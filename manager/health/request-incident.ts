@@ -162,7 +162,7 @@ export function isOver(
   return latest.requests >= 2 * requestsMin && !isHigh(latest, measure) && failsMore(evidence, latest);
 }
 
-/** Whether the latest requests lack the symptom, although the incident's rate would have shown it in them. A fault that only eases has not stopped. */
+/** Whether the latest requests lack the symptom, although the incident's rate would have shown it in them. */
 export function hasStopped(buckets: readonly Bucket[], { measure, evidence }: Incident): boolean {
   let latest = noRequests;
   for (const bucket of buckets.toSorted((a, b) => b.atMs - a.atMs)) {

@@ -45,8 +45,8 @@ export interface RegressionContext {
 }
 
 /**
- * How often a failing or unconfirmed task is checked again. Polling is needed because the proxies' reports are not in the store and trigger
- * no plan.
+ * How often a failing or unconfirmed task is checked again. A proxy's report triggers a plan at once, so this only notices what the passing
+ * of time decides, such as a proxy that has gone silent.
  */
 const pollMs = 1000;
 /** How long a new leader waits for the first report of a proxy, before it starts an update and before it accepts a new task. */
