@@ -88,6 +88,18 @@ test('a risk leaves the exit code and the JSON alone, and stays acknowledged unt
   assert.match((await tsctl('status ack no-backup/blog')).err, /no problem or risk is called no-backup\/blog/);
 });
 
+test('during a problem, an unrelated risk is only counted', async (t) => {
+  const data = await DataCluster.start(t);
+  await deployData(data, 'shop', ['shop_a']);
+  const { tsctl, listed } = await watch(t, data);
+  await data.power(2, 'off');
+  assert.ok((await listed(60)).includes('risk no-backup shop'));
+  const { code, out } = await tsctl('status');
+  assert.match(`${code} ${out}`, /^1 [^]*\n1 risk found.\n1 problem found.\n$/);
+  assert.doesNotMatch(out, /without a backup/);
+  assert.match((await tsctl('status --all')).out, /without a backup/);
+});
+
 test("a one-off command that mounts a stack's volume adds no risk", async (t) => {
   const data = await DataCluster.start(t);
   await deployData(data, 'shop', ['shop_data']);
