@@ -22,6 +22,8 @@ const labsOfGate = [
 const integrationOfGate = [
   /^agent\/(backup\/(clone|maintenance|planted-links|restore\/\w+)|volume\/(archive|databases|data-paths|pool\/pool))\./,
   /^agent\/(worker\/(move\/steps|replica\/[\w-]+)|runtime\/data\/[\w-]+|network\/firewall\/firewall|secret-variables)\./,
+  /^agent\/(build\/scope|image\/hostile|runtime\/security\/security-profiles|state-disks|worker\/disk\/disk)\./,
+  /^(manager\/ca\/rotation|proto\/model\/data\/other-files|test\/api\/audit)\./,
   /^(manager\/(access|raft\/(crash|full-disk))|proto\/gate\/marks|test\/(clouds\/guards|api\/release-watch))\./,
 ];
 /** The slowest simulations. Cheaper tests of data, rights, restores and bad releases stay in the gate. */
