@@ -11,7 +11,7 @@ import { servedRoutes } from '../routes/index.ts';
 import { clusterVersion, type Batch, type Store, type Transaction, type View } from '../store/index.ts';
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
 import { unlessRehearsed } from './checks/backups.ts';
-import { ProxyReports } from './checks/domains.ts';
+import { ProxyReports } from './checks/proxies.ts';
 import { createChecks, probesOf } from './checks/index.ts';
 import { nextEpisode } from './episodes.ts';
 import { HostProbes } from './host-probes.ts';

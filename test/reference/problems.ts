@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ProxyReports } from '../../manager/health/checks/domains.ts';
+import { ProxyReports } from '../../manager/health/checks/proxies.ts';
 import { createChecks } from '../../manager/health/checks/index.ts';
 import { HostProbes } from '../../manager/health/host-probes.ts';
 import { problemKinds, riskKinds } from '../../manager/health/kinds.ts';

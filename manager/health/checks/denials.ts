@@ -5,7 +5,7 @@ import type { View } from '../../store/index.ts';
 /** How long a denied connection is remembered. It is as long as a proxy remembers failed requests. */
 const keptMs = 60_000;
 
-interface Denial {
+export interface Denial {
   readonly text: string;
   readonly expiresAtMs: number;
 }

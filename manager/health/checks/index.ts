@@ -13,7 +13,7 @@ import { backupFailed, rehearsalFailed } from './backups.ts';
 import { withCauses, withFailedDependency } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
-import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
+import { domainFailing } from './domains.ts';
 import { reportsMissing } from './event-bus.ts';
 import { withHostState, withNodeRecovery } from './host-advice.ts';
 import { dockerCopyRunning, importUnfinished } from './imports.ts';
@@ -25,6 +25,7 @@ import { managerNotVoting, networkUnencrypted, upgradeUnfinished, versionsMixed 
 import { dataMissing } from './missing-data.ts';
 import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
+import { proxyFailed, type ProxyReports } from './proxies.ts';
 import { requestChecks } from './requests.ts';
 import { restarting } from './restarts.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';

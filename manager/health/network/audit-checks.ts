@@ -9,7 +9,7 @@ import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, need, suggest, type Check, type Description, type Verdict } from '../check.ts';
-import type { ProxyReports } from '../checks/domains.ts';
+import type { ProxyReports } from '../checks/proxies.ts';
 import { memberOf } from '../checks/nodes.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import type { ProblemKind } from '../kinds.ts';

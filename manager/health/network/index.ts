@@ -1,5 +1,5 @@
 import type { Check } from '../check.ts';
-import type { ProxyReports } from '../checks/domains.ts';
+import type { ProxyReports } from '../checks/proxies.ts';
 import { hostUnfit, kernelTableFull, networkFault, portClosed, proxyBlocked } from './audit-checks.ts';
 import type { DnsServerCheck } from './dns-servers.ts';
 import { portBlocked } from './port-blocked.ts';

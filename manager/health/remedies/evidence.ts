@@ -8,7 +8,7 @@ import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { hasFailed, isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import { outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import type { View } from '../../store/index.ts';
-import { portAdvice } from '../checks/port-advice.ts';
+import { listeningPortOf, portAdvice } from '../checks/port-advice.ts';
 import type { Advice } from './advice.ts';
 import { ofTask } from './tasks.ts';
 
@@ -52,8 +52,11 @@ export function evidenceOfDeployment(fault: Fault, view: View, deployment: Deplo
   const logSource = taskId === '' ? {} : { logSource: taskId };
   const service = fault.kind === 'step-failed' ? undefined : culpritOf(view, deployment);
   if (service === undefined) return { remedy: suggest('stack history', '--no-trunc', stack), ...logSource };
-  const port = fault.kind === 'route-down' ? portAdvice(view, service) : undefined;
-  if (port !== undefined) return byHand(port.remedy, port.finding);
+  const port = fault.kind === 'route-down' ? listeningPortOf(view, service) : undefined;
+  if (port !== undefined) {
+    const { remedy, finding } = portAdvice(service, port);
+    return byHand(remedy, finding);
+  }
   const { id, spec } = service;
   const named = view.get('TASK', taskId);
   const unready = view.tasksOfService(id).filter((task) => isActive(task) && task.status.error !== '');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { findingsToList, HostFindings } from '../../../agent/telemetry/host-findings.ts';
 import { asListed, kindsOfCheck } from '../../../cli/machine/checks/listed.ts';
-import { ProxyReports } from '../../../manager/health/checks/domains.ts';
+import { ProxyReports } from '../../../manager/health/checks/proxies.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
 import { HostProbes } from '../../../manager/health/host-probes.ts';
 import { setNode, startWithNodes } from '../../../manager/notifications/testing/nodes.ts';

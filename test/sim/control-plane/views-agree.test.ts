@@ -14,7 +14,7 @@ import { serviceGraph } from '../../../cli/dashboard/view/service-graph.ts';
 import type { Control } from '../../../cli/client/control.ts';
 import type { Context } from '../../../cli/context.ts';
 import type { Check, Description } from '../../../manager/health/check.ts';
-import { ProxyReports } from '../../../manager/health/checks/domains.ts';
+import { ProxyReports } from '../../../manager/health/checks/proxies.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../../../manager/health/disks.ts';
 import { HostProbes } from '../../../manager/health/host-probes.ts';

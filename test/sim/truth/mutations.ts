@@ -28,14 +28,14 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   {
     name: 'a task is blamed for the errors of its whole service',
     seed: 135,
-    file: `${checks}/domains.ts`,
+    file: `${checks}/domain-diagnosis.ts`,
     find: 'failingServiceIds.has(id)',
     replace: 'false',
   },
   {
     name: 'the advice for a hung task is its log',
     seed: 12,
-    file: `${checks}/domains.ts`,
+    file: `${checks}/domain-diagnosis.ts`,
     find: "fault.kind === 'ROUTE_FAULT_STALLED'",
     replace: 'false',
   },
