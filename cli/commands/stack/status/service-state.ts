@@ -11,12 +11,14 @@ import {
   type Service,
   type Task,
 } from '../../../../proto/model/index.ts';
+import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
 import { judge, restartWarning } from '../../../../proto/model/services/convergence.ts';
 import { successorOf } from '../../../../proto/model/services/rollback-hazard.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { ago } from '../../../output/units.ts';
 import { shortName } from '../select.ts';
 import { hasPausedUpdate, isRejected, type StackList } from './service-entry.ts';
+import { harmedRoute } from './service-routes.ts';
 
 export interface Condition {
   readonly health:
@@ -49,7 +51,7 @@ export interface StackView {
   readonly nowMs: number;
   readonly services?: readonly Service[];
   readonly list: StackList;
-  /** The cluster's routes, which say whether a domain has a certificate. Without them, a URL has the configured scheme, which scripts expect. */
+  /** The cluster's routes, which say whether a domain works and has a certificate. Without them, a URL has the configured scheme, which scripts expect. */
   readonly routes?: readonly RouteStatus[];
   /** Whether a range of ports is one address, as in the table. JSON and templates list single ports. */
   readonly keepsRanges?: boolean;
@@ -107,6 +109,13 @@ export function stateOf(service: Service, { tasks, desired, fault }: Slots, view
     return fine('starting');
   if (isRejected(service))
     return { health: 'degraded', cause: 'its deploy failed because visitors got errors', next: command('logs') };
+  const route = harmedRoute(service, view.routes ?? [], view.nodes);
+  if (route !== undefined)
+    return {
+      health: route.health === 'down' ? 'unhealthy' : 'degraded',
+      cause: `${formatRoute(route)} is ${route.health}: ${route.error}`,
+      next: commandOf(suggest('ingress inspect', formatRoute(route))),
+    };
   const test = spec.task.container.healthCheck?.test ?? [];
   const health = test.length > 0 && test[0] !== 'NONE' ? 'healthy' : 'running';
   const [last] = tasks

@@ -13,13 +13,13 @@ import { listLines, withListFlags, type ListFlags, type Listing } from '../../..
 import { listSome } from '../../../output/units.ts';
 import { findPortProblems } from '../../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
-import { domainRemarks, readRoutes } from './domain-remarks.ts';
 import { latestDeployment } from '../follow.ts';
 import { runsDeployments } from '../legacy/version.ts';
 import { describeExpiry, listPreviews } from '../deploy/preview.ts';
 import { listRevisions } from '../revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from '../select.ts';
 import { entriesBelow } from './service-entry.ts';
+import { readRoutes } from './service-routes.ts';
 import { missingServices, statusOf, type ServiceStatus } from './service-status.ts';
 
 const widthDefault = 80;
@@ -71,7 +71,7 @@ export function statusCommand(context: Context): Command {
         listRevisions(context, stack),
         readList(context, stack),
         listPreviews(context),
-        readRoutes(context, isForReading ? services : []),
+        readRoutes(context, isTable(flags) && !flags.quiet ? services : []),
       ]);
       const { problems, risks, notes, pending = [], acknowledged = [] } = known;
       const last = revisions?.at(-1);
@@ -94,7 +94,6 @@ export function statusCommand(context: Context): Command {
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
       const evidence = await readEvidence(context, isForReading ? problems : []);
-      const remarks = domainRemarks(routes, nodes);
       const shownIds = new Set<string>();
       const rows = services.map((service) => {
         const own = byService.get(service.id) ?? [];
@@ -104,7 +103,6 @@ export function statusCommand(context: Context): Command {
         const port = isPortListed ? undefined : ports.get(service.id);
         const line = entry && evidence.get(entry.id);
         const texts = [
-          (row.health === 'healthy' || row.health === 'running') && remarks.get(row.service),
           row.cause,
           isForReading && entry?.kind === 'tasks-failing' && readyText(row, own.filter(isServing).length),
           port && !isStatedIn(row.cause, port) && port.text,
