@@ -37,6 +37,8 @@ import type * as BackupStepResponse_ from './tallship/v1/BackupStepResponse.ts';
 import type * as BackupTarget_ from './tallship/v1/BackupTarget.ts';
 import type * as BackupVerification_ from './tallship/v1/BackupVerification.ts';
 import type * as BadAnswer_ from './tallship/v1/BadAnswer.ts';
+import type * as BindDisk_ from './tallship/v1/BindDisk.ts';
+import type * as BindDisks_ from './tallship/v1/BindDisks.ts';
 import type * as BindPaths_ from './tallship/v1/BindPaths.ts';
 import type * as BucketProtection_ from './tallship/v1/BucketProtection.ts';
 import type * as BypassGrant_ from './tallship/v1/BypassGrant.ts';
@@ -541,6 +543,8 @@ export interface MessageTypes {
   BackupTarget: { input: BackupTarget_.BackupTargetInput; output: BackupTarget_.BackupTarget };
   BackupVerification: { input: BackupVerification_.BackupVerificationInput; output: BackupVerification_.BackupVerification };
   BadAnswer: { input: BadAnswer_.BadAnswerInput; output: BadAnswer_.BadAnswer };
+  BindDisk: { input: BindDisk_.BindDiskInput; output: BindDisk_.BindDisk };
+  BindDisks: { input: BindDisks_.BindDisksInput; output: BindDisks_.BindDisks };
   BindPaths: { input: BindPaths_.BindPathsInput; output: BindPaths_.BindPaths };
   BucketProtection: { input: BucketProtection_.BucketProtectionInput; output: BucketProtection_.BucketProtection };
   BypassGrant: { input: BypassGrant_.BypassGrantInput; output: BypassGrant_.BypassGrant };

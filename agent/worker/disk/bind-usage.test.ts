@@ -5,7 +5,7 @@ import { bindUsage } from './bind-usage.ts';
 
 const space = (free: number) => ({ type: 1, blocks: 100, bsize: 10, bfree: free, bavail: free, files: 0, ffree: 0 });
 
-test("the fullest disk with a bind mount is reported, unless it is one of the node's own", () => {
+test("each disk with a bind mount is reported, unless it is one of the node's own", () => {
   const disks: Record<string, number> = { '/': 1, '/srv': 20, '/media': 60 };
   const read = (path: string) => space(disks[path] ?? assert.fail());
   const binds = [
@@ -13,7 +13,12 @@ test("the fullest disk with a bind mount is reported, unless it is one of the no
     { path: '/media/films', mountPoint: '/media' },
     { path: '/srv/pg', mountPoint: '/srv' },
   ];
-  assert.deepEqual(bindUsage(binds, [space(2)], read), { bindPath: '/srv/pg', bindBytes: 800, bindTotalBytes: 1000 });
+  const { bindDisks, ...fullest } = bindUsage(binds, [space(2)], read) ?? assert.fail();
+  assert.deepEqual(fullest, { bindPath: '/srv/pg', bindBytes: 800, bindTotalBytes: 1000 });
+  assert.deepEqual(bindDisks?.disks, [
+    { mountPoint: '/srv', paths: ['/srv/pg'], usedBytes: 800, totalBytes: 1000 },
+    { mountPoint: '/media', paths: ['/media/films'], usedBytes: 400, totalBytes: 1000 },
+  ]);
   assert.equal(bindUsage(binds.slice(0, 1), [space(2)], read), undefined);
 });
 
@@ -32,5 +37,5 @@ test('every written path on the fullest disk is reported once', () => {
 test('a disk without inodes is reported before one that has fewer free bytes', () => {
   const binds = ['/srv', '/media'].map((path) => ({ path, mountPoint: path }));
   const usage = bindUsage(binds, [], (path) => (path === '/srv' ? { ...space(90), files: 256 } : space(5)));
-  assert.deepEqual([usage?.bindPath, usage?.bindInodesFree], ['/srv', 0]);
+  assert.deepEqual([usage?.bindPath, usage?.bindDisks?.disks[0]?.freeInodes], ['/srv', 0]);
 });

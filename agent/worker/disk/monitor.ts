@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/data/clone-steps.ts';
 import type { CheckpointStore, DeletedVolumes, Pool, Volume } from '../../volume/index.ts';
+import type { BindStats } from '../../../proto/model/legacy/bind-disks.ts';
 import type { BoundPath } from '../storage/node-storage.ts';
-import { bindUsage, type BindStats } from './bind-usage.ts';
+import { bindUsage } from './bind-usage.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { fullestOf, isShortOfInodes, margins, shortageOf, type DiskStats } from './space.ts';
 
@@ -122,7 +123,7 @@ export class DiskMonitor {
     }
   }
 
-  /** Returns the usage of the fullest other file system that tasks write to, for the node's statistics. */
+  /** Returns the usage of the other file systems that tasks write to, for the node's statistics. */
   bindUsage(listBinds: () => readonly BoundPath[]): BindStats | undefined {
     try {
       return bindUsage(listBinds(), [...this.#spaces.values()]);

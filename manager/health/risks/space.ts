@@ -1,6 +1,7 @@
 import type { Node } from '../../../proto/model/index.ts';
 import { exhaustedResource, type Fullness } from '../../../proto/base/free-space.ts';
 import { quoteForShell } from '../../../proto/base/text/command-line.ts';
+import { bindDisksOf } from '../../../proto/model/legacy/bind-disks.ts';
 import { covered, flapMs, nameOf, suggest, suggestOn, unknown, type Check, type Description } from '../check.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import type { ProblemKind } from '../kinds.ts';
@@ -13,13 +14,18 @@ const fullShare = { start: 0.85, end: 0.83 } as const;
 const trend = { stepMs: minuteMs, spanMsMin: 30 * minuteMs, spanMsMax: 60 * minuteMs, parts: 3 } as const;
 const hourMs = 60 * minuteMs;
 
-interface Sample extends Fullness {
+interface Usage extends Fullness {
+  /** Tells the file systems of one check on one node apart. It is absent or empty if there is only one. */
+  readonly mountPoint?: string;
+  readonly prunableBytes?: number | undefined;
+  /** The bind-mounted path, if the file system is not one of the node's own. */
+  readonly path?: string | undefined;
+  readonly disk: Disk;
+}
+
+interface Sample extends Usage {
   /** The time by the node's clock, which is right even for a report that arrives late. */
   readonly atMs: number;
-  readonly prunableBytes: number | undefined;
-  /** The bind-mounted path, if the file system is not one of the node's own. */
-  readonly path: string | undefined;
-  readonly disk: Disk;
 }
 
 interface History {
@@ -99,39 +105,27 @@ function bindAdvice(hostname: string, cause: string, path: string): Pick<Descrip
 interface Space {
   readonly kind: ProblemKind;
   readonly what: string;
-  readonly usageOf: (
-    stats: StatsReport['stats'],
-  ) => readonly [
-    used: number | undefined,
-    total: number | undefined,
-    prunable?: number | undefined,
-    path?: string | undefined,
-    freeInodes?: number | undefined,
-  ];
-  readonly diskOf: (stats: StatsReport['stats']) => Disk;
+  readonly usagesOf: (stats: StatsReport['stats']) => readonly Usage[];
   /** Whether the space is so short that a problem is listed in place of the risk. */
   readonly isLow: (description: Node['description']) => boolean;
 }
 
-function fillingCheck({ kind, what, usageOf, diskOf, isLow }: Space): Check {
-  return nodeStatsCheck<History | undefined>({
+function fillingCheck({ kind, what, usagesOf, isLow }: Space): Check {
+  return nodeStatsCheck<ReadonlyMap<string, History>>({
     kind,
-    remember({ stats, endMs }, history) {
-      const [usedBytes = 0, totalBytes = 0, prunableBytes, path, freeInodes] = usageOf(stats);
-      return totalBytes === 0
-        ? undefined
-        : withSample(history, {
-            atMs: endMs,
-            usedBytes,
-            totalBytes,
-            freeInodes,
-            prunableBytes,
-            path,
-            disk: diskOf(stats),
-          });
-    },
-    judge(node, history, { isOpen }) {
+    remember: ({ stats, endMs }, histories) =>
+      new Map(
+        usagesOf(stats)
+          .filter(({ totalBytes }) => totalBytes > 0)
+          .map(({ mountPoint = '', ...usage }) => [
+            mountPoint,
+            withSample(histories?.get(mountPoint), { ...usage, atMs: endMs }),
+          ]),
+      ),
+    partsOf: (histories) => histories.keys().filter(Boolean),
+    judge(node, histories, { isOpen, part }) {
       if (isLow(node.description)) return covered;
+      const history = histories.get(part);
       if (history === undefined)
         return { state: 'removed', cause: `the node no longer measures the ${what}, which may still be full` };
       const { last } = history;
@@ -182,8 +176,9 @@ export function diskFilling(): Check {
   return fillingCheck({
     kind: 'disk-filling',
     what: 'disk',
-    usageOf: ({ diskBytes, diskTotalBytes, prunableBytes }) => [diskBytes, diskTotalBytes, prunableBytes],
-    diskOf: () => nodeDisk,
+    usagesOf: ({ diskBytes = 0, diskTotalBytes = 0, prunableBytes }) => [
+      { usedBytes: diskBytes, totalBytes: diskTotalBytes, prunableBytes, disk: nodeDisk },
+    ],
     isLow: ({ diskPressure }) => diskPressure !== undefined,
   });
 }
@@ -192,8 +187,9 @@ export function poolFilling(): Check {
   return fillingCheck({
     kind: 'pool-filling',
     what: 'volume pool',
-    usageOf: ({ poolBytes, poolTotalBytes }) => [poolBytes, poolTotalBytes],
-    diskOf: () => poolDisk,
+    usagesOf: ({ poolBytes = 0, poolTotalBytes = 0 }) => [
+      { usedBytes: poolBytes, totalBytes: poolTotalBytes, disk: poolDisk },
+    ],
     isLow: ({ poolPressure }) => poolPressure !== undefined,
   });
 }
@@ -202,8 +198,8 @@ export function bindFilling(): Check {
   return fillingCheck({
     kind: 'bind-filling',
     what: 'disk of a bind mount',
-    usageOf: (stats) => [stats.bindBytes, stats.bindTotalBytes, undefined, stats.bindPath, stats.bindInodesFree],
-    diskOf: ({ bindPath = '', otherBinds }) => bindDisk([bindPath, ...(otherBinds?.paths ?? [])]),
+    usagesOf: (stats) =>
+      bindDisksOf(stats).map(({ paths, ...usage }) => ({ ...usage, path: paths[0], disk: bindDisk(paths) })),
     isLow: () => false,
   });
 }

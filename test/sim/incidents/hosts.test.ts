@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { followRemedy } from '../../remedies/follow-remedy.ts';
+import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
 import { on } from './compose.ts';
 import { Installation } from './installation.ts';
 
@@ -82,6 +82,25 @@ test('the disk of a bind mount that fills up', async (t) => {
   cluster.server(2).mount('/mnt/media', { totalBytes: 1000 * mebibyte, usedBytes: 900 * mebibyte });
   await cluster.deploy({ services: { web: { image: 'web', volumes: ['/mnt/media:/media'], deploy: on('node2') } } });
   await followRemedy(cluster, 'bind-filling', 'machine ssh', { shows: /90% \/mnt\/media/ });
+});
+
+test('each full disk of a bind mount has an entry of its own', async (t) => {
+  const cluster = await Installation.start(t);
+  const fill = (path: string, used: number): void =>
+    cluster.server(2).mount(path, { totalBytes: 1000 * mebibyte, usedBytes: used * mebibyte });
+  const expectDisks = (...expected: string[]): Promise<void> =>
+    cluster.eventually(async () => {
+      const entries = (await listEntries(cluster)).filter(({ kind }) => kind === 'bind-filling');
+      assert.deepEqual(entries.map(({ command }) => command.replace(/.* /, '')).toSorted(), expected);
+    });
+  for (const path of ['/mnt/media', '/srv/data']) fill(path, 1000);
+  const writer = (path: string): object => ({ image: 'web', volumes: [`${path}:/data`], deploy: on('node2') });
+  await cluster.deploy({ services: { web: writer('/mnt/media'), db: writer('/srv/data') } });
+  await expectDisks('/mnt/media', '/srv/data');
+  fill('/mnt/media', 100);
+  await expectDisks('/srv/data');
+  await cluster.tsctl('service scale shop_db=0');
+  await expectDisks();
 });
 
 test('a program that needs more memory than its host has', async (t) => {

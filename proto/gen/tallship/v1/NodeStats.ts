@@ -2,6 +2,7 @@
 // Original file: telemetry.proto
 
 import type { BindPathsInput as _tallship_v1_BindPathsInput, BindPaths as _tallship_v1_BindPaths } from '../../tallship/v1/BindPaths.ts';
+import type { BindDisksInput as _tallship_v1_BindDisksInput, BindDisks as _tallship_v1_BindDisks } from '../../tallship/v1/BindDisks.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface NodeStatsInput {
@@ -53,9 +54,9 @@ export interface NodeStatsInput {
   'inodesPath'?: (string);
   'inodesFree'?: (number | string | Long);
   /**
-   * The free inodes of the file system of `bind_path`. It is absent unless that file system is short of them.
+   * All file systems of which `bind_path` names the fullest. It is absent if there are none.
    */
-  'bindInodesFree'?: (number | string | Long);
+  'bindDisks'?: (_tallship_v1_BindDisksInput);
 }
 
 export interface NodeStats {
@@ -107,7 +108,7 @@ export interface NodeStats {
   'inodesPath'?: (string);
   'inodesFree'?: (number);
   /**
-   * The free inodes of the file system of `bind_path`. It is absent unless that file system is short of them.
+   * All file systems of which `bind_path` names the fullest. It is absent if there are none.
    */
-  'bindInodesFree'?: (number);
+  'bindDisks'?: (_tallship_v1_BindDisks);
 }
