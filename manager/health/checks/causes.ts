@@ -7,6 +7,7 @@ import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
+import { hostsOf } from '../../../proto/model/routes/routes.ts';
 import { isUndone } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
@@ -129,9 +130,10 @@ function needsOfLinks(
       .filter(isServing)
       .map(({ nodeId }) => nodeId);
   const called = new Set(dependencies.flatMap((one) => nodesOf(one.service)));
+  const isAwaitedByProxies =
+    hostsOf(service).length > 0 && (description.isWaiting === true || description.isUnanswered === true);
   const isUsed = (peerId: string): boolean => {
-    const node =
-      description.isWaiting === true || description.isUnanswered === true ? view.get('NODE', peerId) : undefined;
+    const node = isAwaitedByProxies ? view.get('NODE', peerId) : undefined;
     return called.has(peerId) || (node !== undefined && runsProxy(node, ingressSettingsOf(view)));
   };
   const byNode = [...new Set(nodeIds.length > 0 ? nodeIds : nodesOf(service))].map((id) =>

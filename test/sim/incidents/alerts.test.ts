@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { followRemedy } from '../../remedies/follow-remedy.ts';
-import { site } from './compose.ts';
+import { on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 
 test('a receiver that is down', async (t) => {
@@ -45,4 +45,25 @@ test("the delay of an outage's alert counts from its first failed requests", asy
   assert.equal(received.length, 0);
   await cluster.wait(15_000);
   assert.deepEqual(received, ['shop.test is down']);
+});
+
+test('a job that hangs has an alert of its own, although its node has a lossy link to a proxy', async (t) => {
+  const cluster = await Installation.start(t, 2);
+  const kinds: string[] = [];
+  cluster.sites.set('chat.test', ({ body }) => {
+    const { event, kind, isRisk } = JSON.parse(body) as Record<string, string>;
+    if (event === 'started' && isRisk === undefined) kinds.push(`${kind}`);
+    return { status: 200 };
+  });
+  await cluster.tsctl('cluster notify set chat https://chat.test/hook');
+  const deploy = { mode: 'replicated-job', ...on('node1') };
+  const report = { image: 'report', deploy, labels: { 'tallship.schedule': '* * * * *' } };
+  cluster.programs.set('report', { step: (run) => run.exit(0) });
+  await cluster.deploy({ services: { web: site('web', {}, { deploy: on('node2') }), report } });
+  cluster.lossyHosts.add(cluster.host(1));
+  await cluster.wait(130_000);
+  assert.deepEqual(kinds.splice(0), ['link-degraded']);
+  cluster.programs.delete('report');
+  await cluster.wait(200_000);
+  assert.deepEqual(kinds, ['job-late']);
 });
