@@ -28,8 +28,6 @@ const schema = z.object({
    * since the boot.
    */
   unconfirmedClaim: z.object({ generation: z.number(), sequence: z.number(), bootId: z.string() }).optional(),
-  /** The ID of the host's current boot; see `HostClaim`. An older agent sends none. */
-  bootId: z.string().optional(),
   init: z
     .object({
       clusterId: z.string().min(1),

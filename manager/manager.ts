@@ -81,7 +81,6 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           store,
           monitor,
           detector: term.detector,
-          ownNodeId: config.nodeId,
           clock: systemClock,
           log: quorumLog,
         }),

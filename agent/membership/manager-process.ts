@@ -43,8 +43,6 @@ export interface ManagerConfig {
    * boot.
    */
   readonly unconfirmedClaim?: HostClaim | undefined;
-  /** The ID of the host's current boot; see `HostClaim`. */
-  readonly bootId?: string;
 }
 
 export interface ClusterSeed {

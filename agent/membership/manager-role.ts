@@ -29,7 +29,6 @@ export type StartRequest = Pick<ManagerConfig, 'mode' | 'join' | 'init'>;
 interface ManagerHooks {
   /** Called before each start of tsmanager. It throws while tsmanager must not run. */
   readonly beforeStart: () => Promise<ManagerConfig['unconfirmedClaim']>;
-  readonly bootId: () => string;
   readonly onLogLost: () => void;
 }
 
@@ -43,14 +42,12 @@ export class ManagerRole {
   readonly #node: LocalNode;
   readonly #options: ManagerRoleOptions;
   readonly #beforeStart: ManagerHooks['beforeStart'];
-  readonly #bootId: ManagerHooks['bootId'];
 
-  constructor(node: LocalNode, options: ManagerRoleOptions, { beforeStart, bootId, onLogLost }: ManagerHooks) {
+  constructor(node: LocalNode, options: ManagerRoleOptions, { beforeStart, onLogLost }: ManagerHooks) {
     const { stateDirectory, runDirectory, clock, log } = options;
     this.#node = node;
     this.#options = options;
     this.#beforeStart = beforeStart;
-    this.#bootId = bootId;
     this.paths = {
       socket: join(runDirectory, 'manager.sock'),
       stateDirectory: join(stateDirectory, 'manager'),
@@ -87,7 +84,6 @@ export class ManagerRole {
     await this.process.start({
       ...request,
       unconfirmedClaim,
-      bootId: this.#bootId(),
       nodeId: member.nodeId,
       hostname: hostname(),
       advertiseAddress: ownAddress(member),

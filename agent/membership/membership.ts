@@ -98,7 +98,6 @@ export class Membership {
     this.claim = new HostClaim(this.#node, options);
     this.#role = new ManagerRole(this.#node, options, {
       beforeStart: () => this.#verifyClaim(),
-      bootId: () => this.claim.current.bootId,
       onLogLost: () => this.noteRefused(this.member?.nodeId ?? '', new AppError('nodeTaken', logLostMessage)),
     });
     this.#rejoins = new Reconciler({

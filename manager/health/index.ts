@@ -4,6 +4,6 @@ export { Detector, recoveryMs, type DetectorOptions, type HealthList } from './d
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export type { Finding } from './finding.ts';
 export { recordFindings } from './record-findings.ts';
-export { maintenanceNotes, rebootNotes, stoppedNotes } from './notes.ts';
+export { maintenanceNotes, rebootNotes, rebootsSince, stoppedNotes } from './notes.ts';
 export type { Present, Probes } from './remedies/index.ts';
 export { describeWaysOf, describeWithWays, nextStepsOf } from './remedies/ways.ts';

@@ -13,9 +13,12 @@ const rebootShownMs = 3600_000;
 
 /** Names the hosts that have lately rebooted without notice. That explains an outage whose entries have ended. */
 export function rebootNotes(view: View, nowMs: number): string[] {
-  const nodes = view
-    .list('NODE')
-    .filter(({ unannouncedRebootAtMs = -Infinity }) => nowMs - unannouncedRebootAtMs < rebootShownMs);
+  return rebootsSince(view, nowMs - rebootShownMs);
+}
+
+/** A sentence about the hosts that have come back from an unannounced reboot since a time, if there are any. */
+export function rebootsSince(view: View, sinceMs: number): string[] {
+  const nodes = view.list('NODE').filter(({ unannouncedRebootAtMs = -Infinity }) => unannouncedRebootAtMs > sinceMs);
   if (nodes.length === 0) return [];
   const backMs = Math.max(...nodes.map(({ unannouncedRebootAtMs = 0 }) => unannouncedRebootAtMs));
   const names = namesText(nodes.map(nameOf).toSorted());

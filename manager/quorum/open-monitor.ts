@@ -1,4 +1,4 @@
-import { readFile, stat, utimes, writeFile } from 'node:fs/promises';
+import { stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../../proto/base/index.ts';
 import { connect, type Credentials } from '../../proto/rpc/index.ts';
@@ -7,7 +7,6 @@ import { probeTimeoutMs, QuorumMonitor, type LeaderStamp, type QuorumMonitorOpti
 export interface OpenMonitorOptions extends Pick<QuorumMonitorOptions, 'raft' | 'log'> {
   readonly stateDirectory: string;
   readonly mode: 'init' | 'join' | 'restart' | 'recover';
-  readonly bootId?: string | undefined;
   readonly credentials: () => Credentials;
 }
 
@@ -23,24 +22,14 @@ export async function openQuorumMonitor(options: OpenMonitorOptions): Promise<Qu
 }
 
 /**
- * Keeps the time at which the manager last had a leader as the modification time of a file, which costs no Raft write. The file holds the
- * ID of the boot at that time, or nothing if that is unknown. A new member ignores the file of an earlier membership.
+ * Keeps the time at which the manager last had a leader as the modification time of an empty file, which costs no Raft write. A new member
+ * ignores the file of an earlier membership.
  */
-export async function openLeaderStamp({
-  stateDirectory,
-  mode,
-  bootId = '',
-}: Pick<OpenMonitorOptions, 'stateDirectory' | 'mode' | 'bootId'>): Promise<LeaderStamp> {
+async function openLeaderStamp({ stateDirectory, mode }: OpenMonitorOptions): Promise<LeaderStamp> {
   const path = join(stateDirectory, 'leader-seen');
   const found = mode === 'init' || mode === 'join' ? undefined : await stat(path).catch(() => undefined);
-  let storedId = found && (await readFile(path, 'utf8').catch(() => ''));
   return {
     initialMs: found?.mtimeMs,
-    hasRebooted: Boolean(storedId) && bootId !== '' && storedId !== bootId,
-    async write(atMs) {
-      if (storedId !== bootId) await writeFile(path, bootId);
-      storedId = bootId;
-      await utimes(path, atMs / 1000, atMs / 1000).catch(() => writeFile(path, bootId));
-    },
+    write: (atMs) => utimes(path, atMs / 1000, atMs / 1000).catch(() => writeFile(path, '')),
   };
 }

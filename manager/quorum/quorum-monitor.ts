@@ -13,8 +13,6 @@ const stampPeriodMs = 3000;
 /** Keeps the time at which this manager last had a leader, across a restart of its process or host. */
 export interface LeaderStamp {
   readonly initialMs: number | undefined;
-  /** Whether the host has booted since `initialMs`. */
-  readonly hasRebooted: boolean;
   write(atMs: number): Promise<void>;
 }
 
@@ -35,8 +33,6 @@ export interface QuorumLoss {
   /** The node IDs of the voters that do not answer. They may be a minority, if the others fail to elect a leader. */
   readonly silentIds: readonly string[];
 }
-
-export type PeriodOfManager = LeaderlessPeriod & { readonly nodeId: string };
 
 interface Period {
   readonly sinceMs: number | undefined;
@@ -110,15 +106,12 @@ export class QuorumMonitor {
   period(): LeaderlessPeriod {
     const { sinceMs, hasRestarted, silentIds } = this.#period;
     const age = sinceMs !== undefined && { ageMs: Math.max(0, Math.round(this.#options.clock.now() - sinceMs)) };
-    const reboot = hasRestarted && this.#options.stamp.hasRebooted && { hasRebooted: true };
-    return { ...age, hasRestarted, ...reboot, silentNodeIds: [...silentIds] };
+    return { ...age, hasRestarted, silentNodeIds: [...silentIds] };
   }
 
   /** The latest leaderless periods of the other voters that answer. */
-  async periodsOfPeers(signal: AbortSignal): Promise<PeriodOfManager[]> {
-    const answers = await Promise.allSettled(
-      this.#peers().map(async (peer) => ({ ...(await this.#options.ask(peer, signal)), nodeId: peer.nodeId })),
-    );
+  async periodsOfPeers(signal: AbortSignal): Promise<LeaderlessPeriod[]> {
+    const answers = await Promise.allSettled(this.#peers().map((peer) => this.#options.ask(peer, signal)));
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
   }
 

@@ -42,7 +42,6 @@ class World {
     };
     const stamp = {
       initialMs: undefined,
-      hasRebooted: false,
       write: async (atMs: number) => void (this.stampMs = atMs),
     };
     this.monitor = new QuorumMonitor({ raft, ask, clock, log, stamp });
@@ -229,11 +228,6 @@ const outages: Record<string, [own: LeaderlessPeriod, peers: LeaderlessPeriod[],
     /for 1m 30s: .*from h1, h3;/,
   ],
   'all managers were down': [restarted(90_000), [restarted(91_000)], /for 1m 30s: .*on h1, h2, h3 were down/],
-  'all hosts lost power': [
-    { ...restarted(90_000), hasRebooted: true },
-    [{ ...restarted(91_000), hasRebooted: true }],
-    /; h1, h2 lost power or rebooted;/,
-  ],
   'an election': [survived(3000), [restarted(500_000)]],
   'a manager returns and takes over from a working leader': [restarted(500_000), [survived(0)]],
   'a new cluster': [restarted(), []],
@@ -248,8 +242,7 @@ for (const [name, [own, peers, told]] of Object.entries(outages)) {
       store,
       clock,
       log,
-      ownNodeId: 'h1',
-      monitor: { period: () => own, periodsOfPeers: async () => peers.map((one) => ({ ...one, nodeId: 'h2' })) },
+      monitor: { period: () => own, periodsOfPeers: async () => peers },
       detector: { recoverySince: () => 'recovered' },
     });
     await clock.advance(31_000);
@@ -270,7 +263,7 @@ test('an outage ends with its announcement while a leader of 0.4.0 could take ov
   await clock.advance(600_000);
   const monitor = { period: () => restarted(90_000), periodsOfPeers: async () => [] };
   const detector = { recoverySince: () => 'recovering' as const };
-  const report = startOutageReport({ store, clock, log, ownNodeId: 'h1', monitor, detector });
+  const report = startOutageReport({ store, clock, log, monitor, detector });
   await clock.advance(1000);
   await report.stop();
   const queue = store.view().get('NOTIFY_TARGET', 'chat')?.queue ?? [];
@@ -278,4 +271,20 @@ test('an outage ends with its announcement while a leader of 0.4.0 could take ov
     queue.map(({ event }) => event),
     ['started', 'ended'],
   );
+});
+
+test('the ending of an outage names the hosts that have rebooted without notice since it began', async () => {
+  const clock = new VirtualClock();
+  const store = await createStore(clock);
+  const rejoin = (id: string): Promise<unknown> =>
+    store.update((tx) => void tx.patch('NODE', id, { unannouncedRebootAtMs: tx.nowMs }));
+  await rejoin('h3');
+  await clock.advance(600_000);
+  const monitor = { period: () => restarted(90_000), periodsOfPeers: async () => [] };
+  const report = startOutageReport({ store, clock, log, monitor, detector: { recoverySince: () => 'recovered' } });
+  await clock.advance(5000);
+  for (const id of ['h1', 'h2']) await rejoin(id);
+  await clock.advance(31_000);
+  await report.stop();
+  assert.match(store.view().get('NOTIFY_TARGET', 'chat')?.queue[1]?.cause ?? '', /; h1, h2 rebooted without notice/);
 });

@@ -1,10 +1,12 @@
 import { Reconciler, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import type { LeaderlessPeriod } from '../../proto/gen/tallship/v1/LeaderlessPeriod.ts';
 import { quorumLostKind } from '../../proto/model/health/quorum.ts';
 import { suggest } from '../../proto/model/health/remedy.ts';
 import {
   durationText,
   flapMs,
   listeners,
+  rebootsSince,
   recordFindings,
   recoveryMs,
   timeText,
@@ -13,7 +15,7 @@ import {
 } from '../health/index.ts';
 import { clusterVersion, type Store, type View } from '../store/index.ts';
 import { hostnames } from './describe-loss.ts';
-import type { PeriodOfManager, QuorumMonitor } from './quorum-monitor.ts';
+import type { QuorumMonitor } from './quorum-monitor.ts';
 
 /** The shortest time without a leader that targets are told of. A restart of a cluster's only manager usually takes less. */
 const outageMsMin = 10_000;
@@ -36,7 +38,6 @@ export interface OutageReportOptions {
   readonly store: Store;
   readonly monitor: Pick<QuorumMonitor, 'period' | 'periodsOfPeers'>;
   readonly detector: Pick<Detector, 'recoverySince'>;
-  readonly ownNodeId: string;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -45,15 +46,15 @@ export interface OutageReportOptions {
  * Tells the notification targets of the outage that came before this term, if there was one, and of its end once the services have
  * recovered. Runs on the leader, for one term, and also ends an outage that an earlier leader has announced.
  */
-export function startOutageReport({ store, monitor, detector, ownNodeId, clock, log }: OutageReportOptions): Running {
+export function startOutageReport({ store, monitor, detector, clock, log }: OutageReportOptions): Running {
   const endMs = clock.now();
-  const own = { ...monitor.period(), nodeId: ownNodeId };
+  const own = monitor.period();
   // Read the managers at once, because after `cluster recover` this term demotes the lost ones.
   const managerIds = store
     .view()
     .managers()
     .map(({ id }) => id);
-  let periods: PeriodOfManager[] | undefined;
+  let periods: LeaderlessPeriod[] | undefined;
   let isToAnnounce = (own.ageMs ?? Infinity) >= outageMsMin && listeners(store.view()).length > 0;
   let recoveringAtMs = endMs;
 
@@ -71,7 +72,9 @@ export function startOutageReport({ store, monitor, detector, ownNodeId, clock, 
     const [recovery, nowMs] = [detector.recoverySince(stored.start.startedAtMs), clock.now()];
     if (recovery === 'recovering') recoveringAtMs = nowMs;
     if (nowMs < Math.min(recoveringAtMs + flapMs, endMs + recoveryMs)) return recoveryCheckMs;
-    const verdict = { state: 'ok', ...endings[recovery] } as const;
+    // A reboot is known only once the host has reconnected, which is after the announcement.
+    const cause = [endings[recovery].cause, ...rebootsSince(store.view(), stored.start.startedAtMs)].join('; ');
+    const verdict = { state: 'ok', ...endings[recovery], cause } as const;
     await store.update((tx) => recordFindings(tx, [{ ...entry, verdict, sinceMs: nowMs }]));
     return undefined;
   };
@@ -90,7 +93,7 @@ export function startOutageReport({ store, monitor, detector, ownNodeId, clock, 
 /** An outage begins when the last manager loses its leader. */
 function findOutage(
   view: View,
-  periods: readonly PeriodOfManager[],
+  periods: readonly LeaderlessPeriod[],
   { endMs, managerIds }: { readonly endMs: number; readonly managerIds: readonly string[] },
 ): Finding | undefined {
   const latestFirst = periods.toSorted((a, b) => (a.ageMs ?? Number.MAX_VALUE) - (b.ageMs ?? Number.MAX_VALUE));
@@ -109,15 +112,11 @@ function findOutage(
 }
 
 /** Says what kept the managers from a quorum, as far as those that answer know it. */
-function explain(view: View, latestFirst: readonly PeriodOfManager[], managerIds: readonly string[]): string {
+function explain(view: View, latestFirst: readonly LeaderlessPeriod[], managerIds: readonly string[]): string {
   const survivor = latestFirst.find(({ hasRestarted }) => !hasRestarted);
   const all = hostnames(view, managerIds);
-  const who =
-    survivor === undefined
-      ? `the managers on ${all} were down or could not reach each other`
-      : survivor.silentNodeIds.length > 0
-        ? `there was no answer from ${hostnames(view, survivor.silentNodeIds)}`
-        : `the managers on ${all} elected no leader`;
-  const rebootedIds = latestFirst.filter(({ hasRebooted }) => hasRebooted).map(({ nodeId }) => nodeId);
-  return rebootedIds.length === 0 ? who : `${who}; ${hostnames(view, rebootedIds)} lost power or rebooted`;
+  if (survivor === undefined) return `the managers on ${all} were down or could not reach each other`;
+  return survivor.silentNodeIds.length > 0
+    ? `there was no answer from ${hostnames(view, survivor.silentNodeIds)}`
+    : `the managers on ${all} elected no leader`;
 }

@@ -67,12 +67,12 @@ for (const [seed, exits, elects] of [
   });
 }
 
-/** Reports the time without a leader as the manager on node1 does after its host has booted. */
+/** Reports the time without a leader as a manager does after its host has booted. */
 function reportOutage(t: TestContext, { sim: { store, clock }, health }: Shop, ageMs: number): Running {
-  const period = { ageMs, hasRestarted: true, hasRebooted: true, silentNodeIds: [] };
+  const period = { ageMs, hasRestarted: true, silentNodeIds: [] };
   const monitor = { period: () => period, periodsOfPeers: async () => [] };
   const log = createLog({ component: 'quorum', level: 'error' });
-  const report = startOutageReport({ store, clock, log, monitor, detector: health, ownNodeId: 'node1' });
+  const report = startOutageReport({ store, clock, log, monitor, detector: health });
   t.after(() => report.stop());
   return report;
 }
@@ -97,7 +97,7 @@ test('a power cut of all hosts ends only once the site works again, also under a
   assert.deepEqual(new Set(shop.attempts.writer.slice(-20).map(({ result }) => result)), new Set(['ok']));
   await clock.advance(minuteMs);
   assert.deepEqual(sent(), ['started quorum-lost', 'ended quorum-lost']);
-  assert.match(JSON.stringify(shop.alerts), /node1 lost power or rebooted.*the services have recovered/);
+  assert.match(JSON.stringify(shop.alerts), /the services have recovered/);
 });
 
 test('a lost quorum is not called resolved while a service stays down', async (t) => {

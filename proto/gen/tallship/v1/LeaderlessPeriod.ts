@@ -16,10 +16,6 @@ export interface LeaderlessPeriodInput {
    * The managers that did not answer at some time during the period, while too few answered for a quorum.
    */
   'silentNodeIds'?: (string)[];
-  /**
-   * True if the manager's host has booted during the period.
-   */
-  'hasRebooted'?: (boolean);
 }
 
 export interface LeaderlessPeriod {
@@ -35,8 +31,4 @@ export interface LeaderlessPeriod {
    * The managers that did not answer at some time during the period, while too few answered for a quorum.
    */
   'silentNodeIds': (string)[];
-  /**
-   * True if the manager's host has booted during the period.
-   */
-  'hasRebooted'?: (boolean);
 }
