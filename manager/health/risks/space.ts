@@ -15,7 +15,7 @@ const trend = { stepMs: minuteMs, spanMsMin: 30 * minuteMs, spanMsMax: 60 * minu
 const hourMs = 60 * minuteMs;
 
 interface Usage extends Fullness {
-  /** Tells the file systems of one check on one node apart. It is absent or empty if there is only one. */
+  /** Tells the file systems of one check on one node apart. It is absent for the first. */
   readonly mountPoint?: string;
   readonly prunableBytes?: number | undefined;
   /** The bind-mounted path, if the file system is not one of the node's own. */
@@ -198,8 +198,16 @@ export function bindFilling(): Check {
   return fillingCheck({
     kind: 'bind-filling',
     what: 'disk of a bind mount',
+    // The first disk has the node's own entry, whose ID and acknowledgement are those of earlier releases.
     usagesOf: (stats) =>
-      bindDisksOf(stats).map(({ paths, ...usage }) => ({ ...usage, path: paths[0], disk: bindDisk(paths) })),
+      bindDisksOf(stats)
+        .toSorted((a, b) => (a.mountPoint < b.mountPoint ? -1 : 1))
+        .map(({ paths, mountPoint, ...usage }, index) => ({
+          ...usage,
+          ...(index > 0 && { mountPoint }),
+          path: paths[0],
+          disk: bindDisk(paths),
+        })),
     isLow: () => false,
   });
 }

@@ -97,6 +97,8 @@ test('each full disk of a bind mount has an entry of its own', async (t) => {
   const writer = (path: string): object => ({ image: 'web', volumes: [`${path}:/data`], deploy: on('node2') });
   await cluster.deploy({ services: { web: writer('/mnt/media'), db: writer('/srv/data') } });
   await expectDisks('/mnt/media', '/srv/data');
+  const ids = (await listEntries(cluster)).flatMap(({ kind, id }) => (kind === 'bind-filling' ? id : []));
+  assert.equal(ids.filter((id) => /^bind-filling\/[^/]+$/.test(id)).length, 1, 'one entry has the released ID');
   fill('/mnt/media', 100);
   await expectDisks('/srv/data');
   await cluster.tsctl('service scale shop_db=0');
