@@ -9,7 +9,8 @@ import { UnansweredRequests } from './unanswered.ts';
 interface Request {
   readonly atMs: number;
   readonly takesMs: number;
-  readonly end: 'answer' | 'error' | 'abort' | 'timeout';
+  /** With `retry`, the task closes the connection, and another task answers at once. */
+  readonly end: 'answer' | 'error' | 'abort' | 'timeout' | 'retry';
 }
 
 /** One request in each of the seconds from `first` until just before `until`. */
@@ -22,13 +23,15 @@ function report(all: readonly Request[], startMs = 0): RequestStats[] {
   const proxy = new UnansweredRequests();
   return Array.from({ length: 240 }, (_, at) => startMs + 5000 * at).flatMap((nowMs) => {
     const ended = all.filter(({ atMs, takesMs }) => atMs + takesMs <= nowMs && atMs + takesMs > nowMs - 5000);
-    const { answer = [], error = [], abort = [], timeout = [] } = Object.groupBy(ended, ({ end }) => end);
-    const buckets = [...answer, ...error].map(({ takesMs }) => latencyBoundsMs.filter((ms) => ms <= takesMs).length);
+    const { answer = [], error = [], abort = [], timeout = [], retry = [] } = Object.groupBy(ended, ({ end }) => end);
+    const buckets = [...answer, ...error, ...retry].map(
+      ({ takesMs }) => latencyBoundsMs.filter((ms) => ms <= takesMs).length,
+    );
     const latencies = [...latencyBoundsMs, 0].map((_, bucket) => buckets.filter((one) => one === bucket).length);
     const abandoned = abort.length;
     const errors = error.length + timeout.length;
-    const tasks = { a: { requests: answer.length + errors, errors, abandoned } };
-    const responses = [0, answer.length, 0, 0, errors];
+    const tasks = { a: { requests: answer.length + errors + retry.length, errors: errors + retry.length, abandoned } };
+    const responses = [0, answer.length + retry.length, 0, 0, errors];
     const failures = error.map(({ takesMs }) => ({
       serviceId: 'web',
       msMin: latencyBoundsMs.findLast((ms) => ms <= takesMs) ?? 0,
@@ -98,6 +101,17 @@ test('long polls fail only until the service has answered one, and not again whe
   const all = [...pages, ...eachSecond(0, 300, 55_000, 'answer'), ...eachSecond(100, 200, 15_000, 'abort')];
   assert.equal(sum(report(all).slice(12)).errors, 0);
   assert.equal(sum(report(all, 50_000)).errors, 0);
+});
+
+for (const end of ['retry', 'error'] as const)
+  test(`waits that have ended in a late ${end} do not delay the count of the next ones`, () => {
+    const reports = report([...pages, ...eachSecond(0, 30, 60_000, end), ...eachSecond(200, 230, 900_000, 'timeout')]);
+    assert.equal(countRequests(sumRequests(reports.slice(40, 50))[0] ?? assert.fail()).unanswered, 30);
+  });
+
+test('the server errors of other requests do not keep long polls from becoming usual', () => {
+  const all = [...pages, ...eachSecond(0, 300, 55_000, 'answer'), ...eachSecond(0, 400, 20, 'error')];
+  assert.equal(sum(report(all).slice(12)).unanswered, undefined);
 });
 
 test('the present and the past statistics have the unanswered requests as errors', () => {

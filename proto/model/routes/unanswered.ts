@@ -74,7 +74,10 @@ export class UnansweredRequests {
   ): RequestStats {
     const before = this.#services.get(stats.serviceId);
     const weight = Math.exp(-Math.abs(nowMs - (before?.atMs ?? nowMs)) / fadeMs);
-    const latencies = addLatencies(stats.latencies, before?.latencies.map((count) => count * weight) ?? []);
+    const ids = new Set(waiting.map(({ id }) => id));
+    const gone = [...(before?.waits.values() ?? [])].filter(({ id }) => !ids.has(id));
+    const past = before?.latencies.map((count) => count * weight) ?? [];
+    const latencies = addLatencies(withoutFailedWaits(stats, failures, gone), past);
     const [overdueMs, givenUpMs] = [limitOf(latencies, limits.overdue), limitOf(latencies, limits.givenUp)];
     const wasCounted = ({ id }: WaitingRequest): boolean => before?.waits.get(id)?.isCounted === true;
     const waits = new Map(
@@ -82,9 +85,7 @@ export class UnansweredRequests {
     );
     this.#services.set(stats.serviceId, { atMs: nowMs, latencies, waits });
     const overdue = [...waits.values()].filter((one) => one.isCounted && !wasCounted(one));
-    const ended = [...(before?.waits.values() ?? [])].filter(
-      ({ id, isCounted, waitedMs }) => !waits.has(id) && (isCounted || waitedMs >= givenUpMs),
-    );
+    const ended = gone.filter(({ isCounted, waitedMs }) => isCounted || waitedMs >= givenUpMs);
     if (overdue.length + ended.length === 0) return stats;
     const slowAnswers = countSlow(stats.latencies, Math.min(givenUpMs, Math.max(...latencyBoundsMs))).errors;
     const lateSuccesses = countLateSuccesses(stats, failures, ended);
@@ -116,6 +117,32 @@ function inherit(waiting: readonly WaitingRequest[], atMs: number): ServiceState
   };
 }
 
+/**
+ * The latencies that show how long a service takes to answer. They leave out the slow responses that follow a failure: a task's server
+ * error, or another task's answer after the proxy has repeated the request, as it does when a task that hangs is stopped.
+ */
+function withoutFailedWaits(
+  { latencies, tasks }: RequestStats,
+  failures: readonly TimedFailures[],
+  gone: readonly Wait[],
+): number[] {
+  const slowMs = limits.givenUp.msMin;
+  const failedAttempts = Object.values(tasks).reduce((sum, { errors }) => sum + errors, 0);
+  const brokenAttempts = Math.max(0, failedAttempts - countFailures(failures, 0));
+  const longWaits = gone.filter(({ waitedMs }) => waitedMs >= slowMs).length;
+  let rest = countFailures(failures, slowMs) + Math.min(brokenAttempts, longWaits);
+  const kept = [...latencies];
+  for (let at = kept.length - 1; (latencyBoundsMs[at - 1] ?? 0) >= slowMs; at--) {
+    const count = kept[at] ?? 0;
+    [kept[at], rest] = [Math.max(0, count - rest), Math.max(0, rest - count)];
+  }
+  return kept;
+}
+
+function countFailures(failures: readonly TimedFailures[], fromMs: number): number {
+  return failures.reduce((sum, { msMin, count }) => (msMin >= fromMs ? sum + count : sum), 0);
+}
+
 function limitOf(latencies: readonly number[], { share, msMin }: (typeof limits)[keyof typeof limits]): number {
   const usualMs = quantile(latencies, share) ?? 0;
   return Math.max(msMin, latencyBoundsMs.find((boundMs) => boundMs > usualMs) ?? limitMsMax);
@@ -128,7 +155,7 @@ function countLateSuccesses(
   ended: readonly Wait[],
 ): number {
   const lateMs = limits.overdue.msMin;
-  const failed = failures.reduce((sum, { msMin, count }) => (msMin >= lateMs ? sum + count : sum), 0);
+  const failed = countFailures(failures, lateMs);
   const uncounted = ended.filter(({ isCounted, waitedMs }) => !isCounted && waitedMs >= lateMs).length;
   return Math.max(0, countSlow(latencies, lateMs).errors - failed - uncounted);
 }
