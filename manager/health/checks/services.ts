@@ -22,7 +22,7 @@ import {
   outcomeOf,
   phaseOf,
 } from '../../../proto/model/stacks/deployment.ts';
-import { isVerifiedLate } from '../../deployments/index.ts';
+import { isVerifiedLate, lastRelease } from '../../deployments/index.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { exitedServerOf } from './exited-server.ts';
@@ -329,7 +329,10 @@ export const deployFailed = (probes: Probes): Check => ({
         return { state: 'ok', cause: 'its services work on the restored data' };
       return { state: 'ok', cause: 'a later update or rollback of its services completed' };
     }
-    if (blamed !== undefined && !isOpen) return unknown;
+    // A later change overwrites what has cleared the failure, and has its own entries.
+    const next = lastRelease(view, stack) ?? last;
+    const isFollowed = blamed !== undefined || (next.id !== last.id && !isAutomaticRollback(next));
+    if (isFollowed && !isOpen) return unknown;
     const isHarmless = isUndone(last);
     const description = { ...withRemedy(last, entryOf(last, causeOf(view, last)), { view, probes }), isHarmless };
     return { state: 'failing', description, ...(!isHarmless && { expiresAtMs: nowMs + stepRecheckMs }) };

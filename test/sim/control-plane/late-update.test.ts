@@ -23,7 +23,13 @@ for (const hasDependent of [false, true])
     assert.match(failure()?.cause ?? '', /no suitable node .*; the update continues when a node can take the task/);
     await setAvailability('ACTIVE');
     await cluster.clock.advance(120_000);
-    if (!hasDependent) return assert.equal(failure(), undefined);
+    if (!hasDependent) {
+      await notified.expect(0, ['started deploy-failed s', 'ended deploy-failed s']);
+      await setAvailability('PAUSE');
+      await stack.submit({ desired: release('v3') });
+      await notified.expect(5000, []);
+      return assert.equal(failure(), undefined);
+    }
     assert.match(failure()?.cause ?? '', /^the update of web has completed since, .*; deploy again to finish/);
     assert.equal(failure()?.command, 'tsctl stack history --no-trunc s');
   });
