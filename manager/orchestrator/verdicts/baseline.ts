@@ -7,9 +7,9 @@ import { addCounts, noRequests } from '../../../proto/model/health/request-healt
 import { countVisits, auxiliaryAlpha, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
-import { isEqual, type Service, type Task } from '../../../proto/model/index.ts';
+import { isEqual, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
-import { countOfRelease, type Bucket, type RequestHistory } from '../../routes/index.ts';
+import { countOfRelease, type Bucket, type Report, type RequestHistory } from '../../routes/index.ts';
 
 export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies'>;
 
@@ -22,7 +22,7 @@ const outage = { periodMs: 30_000, share: 0.5 };
 
 /** The requests to the last accepted release. That is the one in `previousSpec`, which a spec that has failed never becomes. */
 export function requestsOfPrevious(
-  { id, previousSpec, update }: Service,
+  { id, previousSpec }: Service,
   tasks: readonly Task[],
   history: RequestHistory,
   nowMs: number,
@@ -31,14 +31,27 @@ export function requestsOfPrevious(
   const versions = previousSpec && versionsOf(previousSpec.task, tasks);
   const requests = latestRequests(buckets, versions, nowMs);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
-  // Open requests are not counted by release, so those from before the last update are left out.
-  const alone = history.reports(id, Math.max(nowMs - presentMs, update.completedAtMs));
+  const others = tasks.filter(
+    ({ specVersion, status }) => status.goodSinceMs > 0 && versions?.has(specVersion) === false,
+  );
   return {
     requests,
     periodMs: perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0,
-    openRequests: Math.max(history.openRequests(id), ...alone.map(({ open }) => open)),
+    openRequests: mostOpen(history.reports(id, 0), others) ?? history.openRequests(id),
     latencies: buckets.reduce<number[]>((sum, { latencies }) => addLatencies(sum, latencies), []),
   };
+}
+
+/**
+ * The most requests that a release has lately had open. They are not counted by release, so only the reports from times at which no task of
+ * another release ran are used. Undefined if there are none.
+ */
+function mostOpen(reports: readonly Report[], others: readonly Task[]): number | undefined {
+  const ranAt = ({ status }: Task, atMs: number): boolean =>
+    atMs >= status.goodSinceMs && (!isFinal(status.state) || atMs <= status.atMs + reportPeriodMs);
+  const alone = reports.filter(({ atMs }) => !others.some((task) => ranAt(task, atMs)));
+  const last = alone.at(-1);
+  return last && Math.max(...alone.filter(({ atMs }) => atMs >= last.atMs - presentMs).map(({ open }) => open));
 }
 
 /** The requests to a release, as far back as they show no change. */

@@ -189,3 +189,12 @@ test('a second try cites the requests that the first one has reported', async (t
   const second = await stack.deploy(site('e100'));
   assert.equal(countsOf(second.error?.message), countsOf(first.error?.message));
 });
+
+test('the requests that a rejected release left open do not excuse the next one', async (t) => {
+  const at = await start(t, site('v1', {}, oneByOne), 30);
+  for (const image of ['h300', 'h100', 'h50']) {
+    const { error, rollback } = await at.stack.deploy(site(image, {}, oneByOne), { rollbackOnFailure: true });
+    assert.match(error?.message ?? `${image} was accepted`, /got no complete response/);
+    assert.ok(rollback);
+  }
+});
