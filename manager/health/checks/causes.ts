@@ -8,11 +8,11 @@ import { hasFailed, isServing } from '../../../proto/model/services/task-status.
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
-import { isUndone } from '../../../proto/model/stacks/deployment.ts';
+import { isRollback, isUndone } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
-import { endWithAdvice, need, type Check, type Description, type Need } from '../check.ts';
+import { endWithAdvice, flapMs, need, type Check, type Description, type Need } from '../check.ts';
 import type { DnsServerCheck } from '../network/dns-servers.ts';
 import type { Traffic } from '../network/traffic.ts';
 import { withRecentRelease } from '../remedies/recent-release.ts';
@@ -77,7 +77,8 @@ export function withCauses(
         isOfApplication || own.isUnanswered === true ? dependenciesOf(view, service, own, nowMs) : [];
       // Other services and full disks can explain only a failure of the application itself.
       const description = isOfApplication ? withDependencies(view, service, stated, dependencies, nowMs) : stated;
-      const releases = failedReleases(view, service);
+      const sinceMs = failing.get(id) ?? nowMs;
+      const releases = failedReleases(view, service, sinceMs);
       const ofLinks = needsOfLinks(view, links, { service, description: own, nodeIds, dependencies });
       const needs = [
         ...(description.needs ?? []),
@@ -90,8 +91,7 @@ export function withCauses(
         [...needsOfNodes(view, nodeIds), ...ofDns.neededBy(id), ...releases, ...ofLinks].length > 0 ||
         nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
         dependencies.some((one) => explain(view, one, nowMs) !== undefined);
-      const times = { sinceMs: failing.get(id) ?? nowMs, nowMs };
-      const advised = isExplained ? description : withRecentRelease(view, service, description, times);
+      const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
       return { ...verdict, description: { ...advised, needs } };
     },
   };
@@ -242,11 +242,19 @@ function withDoubtedUpdate(view: View, service: Service, description: Descriptio
   return withStep({ ...description, cause }, { kind: 'requests-failed', params: { detail } }, { view, service });
 }
 
-/** The update, deploy or rollback which gave the service its current spec, if it has failed. */
-function failedReleases(view: View, { id, spec, specVersion, update }: Service): Need[] {
+/**
+ * The update, deploy or rollback which gave the service its current spec, if it has failed. A deploy does not explain a fault that has begun
+ * since the service returned to its previous spec.
+ */
+function failedReleases(view: View, { id, spec, specVersion, update }: Service, sinceMs: number): Need[] {
   const stack = stackOf(spec) ?? '';
   const last = lastRelease(view, stack);
-  const isWritten = last !== undefined && specVersion > last.startVersion && specVersion <= last.version;
+  const wasBack = update.state === 'ROLLBACK_COMPLETED' && sinceMs > update.completedAtMs + flapMs;
+  const isWritten =
+    last !== undefined &&
+    specVersion > last.startVersion &&
+    specVersion <= last.version &&
+    (!wasBack || isRollback(last));
   return [
     ...(isWritten && last.status.state === 'DEPLOYMENT_FAILED' ? [need('release', stack)] : []),
     ...(update.state === 'UPDATE_PAUSED' ? [need('update', id)] : []),

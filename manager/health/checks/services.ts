@@ -221,12 +221,14 @@ const servicesOf = (view: View, stack: string): Service[] =>
  * for which the deploy stopped waiting, or works again after a restore. Their updates then say whether the stack works.
  */
 function changedBlamedServices(view: View, last: Deployment): Service[] | undefined {
-  const { status, blamedServices, version, updatedAtMs } = last;
+  const { status, blamedServices, startVersion, version, updatedAtMs } = last;
   const names = new Set([...blamedServices, outcomeOf(last)?.service ?? '']);
   const blamed = servicesOf(view, status.stack).filter(({ spec }) => names.has(spec.name));
-  const isChanged = ({ specVersion, update: { failure, startedAtMs, completedAtMs } }: Service): boolean =>
+  // A user's rollback of a service ends a deploy that waits for it, so its spec can be older than the deploy's end.
+  const isChanged = ({ specVersion, update: { state, failure, startedAtMs, completedAtMs } }: Service): boolean =>
+    specVersion > (state.startsWith('ROLL') && !isRollback(last) ? startVersion : version) &&
     // An automatic rollback, which has a `failure`, may begin during the deploy and complete after it.
-    specVersion > version && Math.max(startedAtMs, failure === undefined ? completedAtMs : 0) > updatedAtMs;
+    Math.max(startedAtMs, failure === undefined ? completedAtMs : 0) > updatedAtMs;
   // A service that only waited for a restored one completes its update by itself.
   const isRestored = blamed.some((service) => hasRecovered(service, updatedAtMs));
   const hasMovedOn = (service: Service): boolean =>

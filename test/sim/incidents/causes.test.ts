@@ -116,3 +116,25 @@ for (const [state, usage, shows] of [
     );
     await followRemedy(cluster, 'bind-filling', 'machine ssh', { shows });
   });
+
+test("a user's rollback of a service during its deploy ends that deploy's entry", async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', { respond: () => answer(cluster.isVisiting ? 500 : 200) });
+  const deploying = cluster.deploy(shop('v2'), { code: 1 });
+  await cluster.wait(30_000);
+  await cluster.tsctl('service rollback shop_web');
+  await deploying;
+  await cluster.eventually(async () => void (await cluster.tsctl('status')));
+});
+
+test('a fault that begins after a release has rolled itself back does not stand under that deploy', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', { step: (run) => run.exit(1) });
+  const web = { ...site('v2'), deploy: { replicas: 3, update_config: { failure_action: 'rollback' } } };
+  await cluster.deploy({ services: { web, db: { image: 'db' } } }, { code: 1 });
+  await cluster.wait(130_000);
+  breakPages(cluster, () => answer(500));
+  await expectEntry(cluster, 'domain-failing', /is down/);
+  const roots = (await listEntries(cluster)).filter(({ severity, causedBy }) => severity !== 'risk' && !causedBy);
+  assert.deepEqual(roots.map(({ kind }) => kind).toSorted(), ['deploy-failed', 'domain-failing']);
+});
