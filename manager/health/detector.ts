@@ -3,7 +3,7 @@ import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import { isEqual, type Node } from '../../proto/model/index.ts';
 import { runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
-import type { NodeReport } from '../../proto/model/health/telemetry.ts';
+import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { RequestHistory } from '../routes/index.ts';
@@ -13,6 +13,7 @@ import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
 import { unlessRehearsed } from './checks/backups.ts';
 import { ProxyReports } from './checks/proxies.ts';
 import { createChecks, probesOf } from './checks/index.ts';
+import { reviewEnding } from './endings.ts';
 import { nextEpisode } from './episodes.ts';
 import { HostProbes } from './host-probes.ts';
 import type { Finding, Tree } from './finding.ts';
@@ -330,6 +331,12 @@ export class Detector {
     this.#pending.set(id, { state: awaited, sinceMs });
     const delayMs = isOutlasted(transition) ? recoveryMs : delayMsOf(view, check, verdict);
     const dueMs = verdict.state === 'failing' && verdict.hasStopped === true ? Infinity : sinceMs + delayMs;
+    if (nowMs >= dueMs && transition.type === 'over') {
+      const ending = reviewEnding(id, verdict, { view, list: this.#list, requests: this.#options.requests, nowMs });
+      if (!ending.isUndecided || nowMs >= dueMs + recoveryMs) return [{ ...finding, verdict: ending.verdict }];
+      this.#timers.set(id, Math.min(nowMs + reportPeriodMs, expiresAtMs));
+      return [];
+    }
     // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
     if (nowMs >= dueMs || (transition.type === 'join' && this.#list.has(id, nowMs))) return [{ ...finding, sinceMs }];
     this.#timers.set(id, Math.min(dueMs, expiresAtMs, this.#list.dueAtMs(id, nowMs)));

@@ -87,7 +87,7 @@ test('an incident that has left the list ends as over, although a worse fault fo
   await setTask('db', 'a', false);
   await store.update((tx) => tx.remove('TASK', 'db2'));
   await notified.expect(2 * minuteMs, ['ended tasks-failing db', 'started tasks-failing db']);
-  assert.equal(notified.payloads().at(-2)?.cause, 'it is over');
+  assert.equal(notified.payloads().at(-2)?.cause, 'it is over, but a new fault has begun');
   const severities = notified.payloads().map(({ severity }) => severity);
   assert.deepEqual(severities, ['warning', 'warning', 'critical']);
 });

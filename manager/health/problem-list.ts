@@ -190,6 +190,15 @@ export class ProblemList {
       .filter((id) => affectedServiceOf(id) !== undefined);
   }
 
+  /** The problems of a service that show at present, by ID, whether or not they are listed yet. */
+  faultsOf(serviceId: string): Map<string, Description> {
+    const faults = this.#entries
+      .entries()
+      .filter(([id, { verdict }]) => affectedServiceOf(id) === serviceId && verdict.hasStopped !== true)
+      .map(([id, { verdict }]) => [id, verdict.description] as const);
+    return new Map(faults.filter(([, { isRisk }]) => isRisk !== true));
+  }
+
   endPass(): void {
     this.#isFirstPass = false;
   }

@@ -20,8 +20,8 @@ export type Listing = Pick<Problem, 'id' | 'hasLeft' | 'returnedAtMs' | 'episode
 type Ending = Pick<Notification, 'cause' | 'hasWorsened' | 'hasNewCause'>;
 
 /** What the message says that ends a problem although its fault continues. */
-const endings = {
-  ceased: { cause: 'it is over' },
+export const endings = {
+  ceased: { cause: 'it is over, but a new fault has begun', hasNewCause: true },
   repeated: { cause: 'it has happened again' },
   eased: { cause: 'only a risk remains' },
   worse: { cause: 'it has become worse', hasWorsened: true },

@@ -41,6 +41,7 @@ async function start(t: TestContext): Promise<Site> {
 }
 
 const down = 'shop.test is down';
+const ceased = 'it is over, but a new fault has begun';
 
 for (const [name, first, alerts] of [
   ['another cause is a new incident', undefined, 2],
@@ -67,7 +68,7 @@ test('a second outage is announced although a broken replica has kept the first 
   await cluster.wait(60_000);
   assert.deepEqual(sent, [down]);
   await serve(65_000, () => answer(500));
-  assert.deepEqual(sent, [down, `${down}: it is over`, down]);
+  assert.deepEqual(sent, [down, `${down}: ${ceased}`, down]);
 });
 
 test('the incident of a deploy that was rolled back has not become worse when another fault follows', async (t) => {
@@ -79,7 +80,7 @@ test('the incident of a deploy that was rolled back has not become worse when an
   await cluster.wait(35_000);
   await serve(70_000, () => answer(500));
   const [first] = sent;
-  assert.deepEqual(sent, [first, `${first}: it is over`, down]);
+  assert.deepEqual(sent, [first, `${first}: ${ceased}`, down]);
 });
 
 test('an outage that is over before its alert is due sends none', async (t) => {
