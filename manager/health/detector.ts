@@ -9,7 +9,7 @@ import type { RaftNode } from '../raft/index.ts';
 import type { RequestHistory } from '../routes/index.ts';
 import { servedRoutes } from '../routes/index.ts';
 import { clusterVersion, type Batch, type Store, type Transaction, type View } from '../store/index.ts';
-import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
+import { delayMsOf, listDelayMs, nameOf, type Check, type Verdict } from './check.ts';
 import { unlessRehearsed } from './checks/backups.ts';
 import { ProxyReports } from './checks/proxies.ts';
 import { createChecks, probesOf } from './checks/index.ts';
@@ -336,6 +336,14 @@ export class Detector {
       if (!ending.isUndecided || nowMs >= dueMs + recoveryMs) return [{ ...finding, verdict: ending.verdict }];
       this.#timers.set(id, Math.min(nowMs + reportPeriodMs, expiresAtMs));
       return [];
+    }
+    if (nowMs >= dueMs && verdict.state === 'failing' && transition.type !== 'join') {
+      // A message is named after its root cause, so it waits for a cause that has been found and is about to be listed.
+      const causeDueMs = this.#list.causeDueAtMs((finding.tree?.root ?? { verdict }).verdict, nowMs);
+      if (causeDueMs <= dueMs + listDelayMs) {
+        this.#timers.set(id, Math.min(causeDueMs, expiresAtMs));
+        return [];
+      }
     }
     // Joining an incident sends nothing, and must keep the incident from ending, so it waits only until the entry is listed.
     if (nowMs >= dueMs || (transition.type === 'join' && this.#list.has(id, nowMs))) return [{ ...finding, sinceMs }];

@@ -83,6 +83,12 @@ export class ProblemList {
     return this.has(id, nowMs) ? Infinity : (this.#entries.get(id)?.listedAtMs ?? Infinity);
   }
 
+  /** When the first entry about an object that a verdict needs is going to be listed, or else `Infinity`. */
+  causeDueAtMs({ description: { needs = [] } }: FailingFinding['verdict'], nowMs: number): number {
+    const causes = [...this.#entries.keys()].filter((id) => needs.some((object) => object === brokenBy(id)));
+    return Math.min(...causes.map((id) => this.dueAtMs(id, nowMs)));
+  }
+
   /** Whether a stored problem is off the list because this leader or an earlier one saw its fault end. */
   hasLeft({ id, hasLeft }: Problem, nowMs: number): boolean {
     return !this.has(id, nowMs) && (hasLeft === true || this.#left.get(id) === 'ended');

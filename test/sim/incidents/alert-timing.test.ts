@@ -68,3 +68,15 @@ test('an alert that ends because the visitors have left does not say that their 
   assert.deepEqual(events(), ['started requests-failing', 'ended requests-failing']);
   assert.doesNotMatch(sent[1]?.cause ?? '', /no longer fail/);
 });
+
+test('an alert is named after a broken link that is found just before the alert is due', async (t) => {
+  const { cluster, events } = await start(t);
+  const repair = cluster.breakLink(1, 2);
+  for (const id of ['node1', 'node2']) cluster.offBus.add(id);
+  await cluster.wait(32_000);
+  cluster.offBus.clear();
+  await cluster.wait(22_000);
+  repair();
+  await cluster.wait(120_000);
+  assert.deepEqual(events(), ['started link-down', 'ended link-down']);
+});

@@ -13,6 +13,7 @@ import { resendSubject } from '../../../proto/model/health/telemetry.ts';
 import { decode, type Implementation, type Implementations } from '../../../proto/rpc/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../../proto/rpc/tls/certificates.ts';
 import type { OnCall, Typed } from '../../remedies/follow-remedy.ts';
+import type { Fault } from '../../truth/plan.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { Terminal } from '../control-plane/terminal.ts';
 import { Bucket } from '../machine/bucket.ts';
@@ -118,6 +119,13 @@ export class Installation implements OnCall {
   /** The hosts that lose packets. Their probes show that, and a program says what it means for its requests. */
   get lossyHosts(): Set<SimulatedHost> {
     return this.#programs.lossyHosts;
+  }
+
+  /** Drops the packets between two hosts, which both still reach the manager. Returns the repair. */
+  breakLink(host: number, peer: number): () => void {
+    const { faults } = this.#programs;
+    faults.set('link-broken', { kind: 'link-broken', host: `h${host}`, peer: `h${peer}` } as Fault);
+    return () => void faults.delete('link-broken');
   }
 
   server(number: number): Server {
