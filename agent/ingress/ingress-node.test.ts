@@ -8,7 +8,9 @@ import type { IngressServer } from '../../proto/gen/tallship/v1/IngressServer.ts
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { pollUntil } from '../host/index.ts';
 import { IngressNode, type IngressNodeOptions } from './ingress-node.ts';
+import { proxyFiles } from './proxy/index.ts';
 import { healthPath } from './proxy/render.ts';
+import { listWorkers } from './proxy/runtime-api.ts';
 import { configOf, serviceOf } from './proxy/testing/configs.ts';
 import { send, skip, TestNode } from './proxy/testing/test-node.ts';
 
@@ -79,7 +81,7 @@ async function startSite(t: TestContext) {
   serve('a', 'b', 'c');
   await pollUntil(systemClock, pollOptions, () => ingress.status().serving);
   await expectAnswers('a 200, b 200, c 200');
-  return { ingress, failing, apps, serve, expectAnswers, advance: (durationMs: number) => (nowMs += durationMs) };
+  return { ingress, node, failing, apps, serve, expectAnswers, advance: (durationMs: number) => (nowMs += durationMs) };
 }
 
 if (inOwnMounts(import.meta.filename)) {
@@ -103,6 +105,23 @@ if (inOwnMounts(import.meta.filename)) {
           async () => (await send(`http://any.test${healthPath}`)).status === expected,
         ),
       );
+    }
+  });
+
+  test('a proxy that hangs is reported soon after its counters cannot be read', options, async (t) => {
+    const { ingress, node, advance } = await startSite(t);
+    const files = proxyFiles(join(node.directory, 'ingress'));
+    const { current: pid = assert.fail() } = await listWorkers(files);
+    process.kill(pid, 'SIGSTOP');
+    try {
+      await ingress.requests.counter.read();
+      const isReported = await pollUntil(systemClock, pollOptions, () => {
+        advance(2 * pollOptions.periodMs);
+        return ingress.status().error !== '';
+      });
+      assert.ok(isReported);
+    } finally {
+      process.kill(pid, 'SIGCONT');
     }
   });
 

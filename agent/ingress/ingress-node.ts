@@ -22,7 +22,7 @@ export interface IngressNodeOptions extends SavedConfigOptions {
   readonly onChange: () => void;
 }
 
-/** How often the configuration is applied again, which also finds a proxy that hangs. */
+/** How often the configuration is applied again without a change. */
 const repairPeriodMs = 30_000;
 const retryMs = 5000;
 
@@ -60,6 +60,11 @@ export class IngressNode {
       files: proxyFiles(runDirectory),
       namespacePath: this.#namespace.path,
       onSelection: () => this.#applying.markDirty(),
+      onSilence: () => {
+        // Applying the configuration finds a proxy that hangs. A proxy that is known to fail is left to the reconciler's backoff.
+        const { serving, error } = this.#proxy.status();
+        if (serving && error === '' && !this.#isApplying) this.#applying.markDirty();
+      },
     });
     this.#proxy = new Proxy({
       clock,

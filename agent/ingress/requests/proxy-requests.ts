@@ -5,7 +5,7 @@ import { AccessLogs, type LogShipping } from './access-log.ts';
 import { RequestCounter, type RequestCounterOptions } from './request-counter.ts';
 import { TaskMonitor, type TaskMonitorOptions } from './task-monitor.ts';
 
-export interface ProxyRequestsOptions extends TaskMonitorOptions {
+export interface ProxyRequestsOptions extends TaskMonitorOptions, Pick<RequestCounterOptions, 'onSilence'> {
   readonly files: RequestCounterOptions['files'] & { readonly root: string };
   readonly stateDirectory: string;
   /** Ships the access logs to the managers. It is absent when the node only removes a leftover proxy. */

@@ -26,6 +26,8 @@ export interface RequestCounterOptions {
   readonly services: () => readonly CountedService[];
   /** Receives successive readings of the current worker. */
   readonly onReading?: (before: Reading | undefined, after: Reading) => void;
+  /** Called when no current worker has answered. */
+  readonly onSilence?: (() => void) | undefined;
   readonly clock: Clock;
   readonly log: Pick<Log, 'debug'>;
 }
@@ -91,8 +93,10 @@ export class RequestCounter {
 
   async #readWorkers(): Promise<void> {
     await Promise.all([...this.#workers.keys()].map((connection) => this.#readWorker(connection)));
-    if (this.#isClosed || this.#workers.values().some(({ isStopping }) => !isStopping)) return;
+    const hasCurrent = (): boolean => this.#workers.values().some(({ isStopping }) => !isStopping);
+    if (this.#isClosed || hasCurrent()) return;
     await this.#readWorker(new WorkerConnection(this.#options.files.workerSocket, this.#options.clock));
+    if (!hasCurrent()) this.#options.onSilence?.();
   }
 
   /** Returns undefined if it is unknown which requests wait. Workers without open requests are not asked. */
