@@ -124,7 +124,7 @@ test("a user's rollback of a service during its deploy ends that deploy's entry"
   await cluster.wait(30_000);
   await cluster.tsctl('service rollback shop_web');
   await deploying;
-  await cluster.eventually(async () => void (await cluster.tsctl('status')));
+  await cluster.eventually(async () => assert.match(await cluster.tsctl('status'), /No problems found/));
 });
 
 test('a fault that begins after a release has rolled itself back does not stand under that deploy', async (t) => {
