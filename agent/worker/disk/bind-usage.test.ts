@@ -16,8 +16,8 @@ test("each disk with a bind mount is reported, unless it is one of the node's ow
   const { bindDisks, ...fullest } = bindUsage(binds, [space(2)], read) ?? assert.fail();
   assert.deepEqual(fullest, { bindPath: '/srv/pg', bindBytes: 800, bindTotalBytes: 1000 });
   assert.deepEqual(bindDisks?.disks, [
-    { mountPoint: '/srv', paths: ['/srv/pg'], usedBytes: 800, totalBytes: 1000 },
-    { mountPoint: '/media', paths: ['/media/films'], usedBytes: 400, totalBytes: 1000 },
+    { paths: ['/srv/pg'], usedBytes: 800, totalBytes: 1000 },
+    { paths: ['/media/films'], usedBytes: 400, totalBytes: 1000 },
   ]);
   assert.equal(bindUsage(binds.slice(0, 1), [space(2)], read), undefined);
 });

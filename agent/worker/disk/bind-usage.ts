@@ -30,7 +30,7 @@ export function bindUsage(
     if (usage === undefined) return [];
     const { diskBytes: usedBytes, diskTotalBytes: totalBytes } = usage;
     const freeInodes = isShortOfInodes(space, undefined, margins.pressure) ? space.ffree : undefined;
-    const disk = { mountPoint, paths, usedBytes, totalBytes, ...(freeInodes !== undefined && { freeInodes }) };
+    const disk = { paths, usedBytes, totalBytes, ...(freeInodes !== undefined && { freeInodes }) };
     const share = Math.max(usedBytes / totalBytes, freeInodes === undefined ? 0 : 1 - freeInodes / space.files);
     // A large disk may have the higher share and still take writes.
     return [{ disk, rank: exhaustedResource(disk) === undefined ? share : 1 + share }];

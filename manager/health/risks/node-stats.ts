@@ -14,28 +14,15 @@ export interface NodeStatsOptions<Memo> {
   readonly kind: ProblemKind;
   /** Returns what the check has to remember of a node, given a new report and what it remembered before. */
   readonly remember: (report: StatsReport, previous: Memo | undefined) => Memo;
-  /** Set if a node has parts with entries of their own. A part's name begins with a slash, and its subject is the node's ID and that name. */
-  readonly partsOf?: (memo: Memo) => Iterable<string>;
-  /** `part` is empty for the node itself. */
-  readonly judge: (node: Node, memo: Memo, context: { nowMs: number; isOpen: boolean; part: string }) => Verdict;
+  readonly judge: (node: Node, memo: Memo, context: { nowMs: number; isOpen: boolean }) => Verdict;
 }
 
 /** Creates a check that judges each ready node by its statistics reports, which the leader keeps only in memory. */
-export function nodeStatsCheck<Memo>({ kind, remember, partsOf, judge }: NodeStatsOptions<Memo>): Check {
+export function nodeStatsCheck<Memo>({ kind, remember, judge }: NodeStatsOptions<Memo>): Check {
   const latest = new Map<string, { readonly memo: Memo; readonly atMs: number }>();
   /** When each ready node last reported, or else when it was first found to be ready. */
   const heardAtMs = new Map<string, number>();
-  const subjectsOf = (view: View, nodeId: string): string[] => {
-    if (partsOf === undefined) return [nodeId];
-    const known = latest.get(nodeId);
-    const reported = known === undefined ? [] : [...partsOf(known.memo)].map((part) => nodeId + part);
-    // An earlier leader may have stored the problem of a part that the node no longer reports.
-    const stored = view.list('PROBLEM').filter(({ id }) => id.startsWith(`${kind}/${nodeId}/`));
-    return [nodeId, ...reported, ...stored.map(({ id }) => id.slice(kind.length + 1))];
-  };
-  const judgeNode = (view: View, subject: string, context: { nowMs: number; isOpen: boolean }): Verdict => {
-    const [nodeId = ''] = subject.split('/');
-    const part = subject.slice(nodeId.length);
+  const judgeNode = (view: View, nodeId: string, context: { nowMs: number; isOpen: boolean }): Verdict => {
     const node = view.get('NODE', nodeId);
     if (!isMember(node)) latest.delete(nodeId);
     if (!isMember(node) || node.status.state !== 'READY') {
@@ -48,7 +35,7 @@ export function nodeStatsCheck<Memo>({ kind, remember, partsOf, judge }: NodeSta
     const silentAtMs = sinceMs + reportMsMax;
     const known = latest.get(nodeId);
     if (known !== undefined && nowMs < known.atMs + reportMsMax)
-      return { ...judge(node, known.memo, { ...context, part }), expiresAtMs: known.atMs + reportMsMax };
+      return { ...judge(node, known.memo, context), expiresAtMs: known.atMs + reportMsMax };
     if (nowMs < silentAtMs) return { state: 'unknown', expiresAtMs: silentAtMs };
     // Name no node while none has reported, because the fault is then the leader's event bus and not the node's.
     if (latest.size === 0) return unknown;
@@ -61,15 +48,14 @@ export function nodeStatsCheck<Memo>({ kind, remember, partsOf, judge }: NodeSta
     kind,
     ...riskDelays,
     hasHysteresis: true,
-    subjects: (view) => view.list('NODE').flatMap(({ id }) => subjectsOf(view, id)),
-    affected: ({ kind: changed, object }, view) => (changed === 'NODE' ? subjectsOf(view, object.id) : []),
-    observeStats(view, report, nowMs) {
+    subjects: (view) => view.list('NODE').map(({ id }) => id),
+    affected: ({ kind: changed, object }) => (changed === 'NODE' ? [object.id] : []),
+    observeStats(_, report, nowMs) {
       const { nodeId, stats } = report;
       if (stats === undefined) return [];
-      const before = subjectsOf(view, nodeId);
       latest.set(nodeId, { memo: remember({ ...report, stats }, latest.get(nodeId)?.memo), atMs: nowMs });
       heardAtMs.set(nodeId, nowMs);
-      return [...new Set([...before, ...subjectsOf(view, nodeId)])];
+      return [nodeId];
     },
     judge: judgeNode,
   };

@@ -15,11 +15,11 @@ const trend = { stepMs: minuteMs, spanMsMin: 30 * minuteMs, spanMsMax: 60 * minu
 const hourMs = 60 * minuteMs;
 
 interface Usage extends Fullness {
-  /** Tells the file systems of one check on one node apart. It is absent for the first. */
-  readonly mountPoint?: string;
   readonly prunableBytes?: number | undefined;
   /** The bind-mounted path, if the file system is not one of the node's own. */
   readonly path?: string | undefined;
+  /** A bind-mounted path on each further file system that is full. `disk` includes those file systems. */
+  readonly otherFullPaths?: readonly string[];
   readonly disk: Disk;
 }
 
@@ -105,27 +105,20 @@ function bindAdvice(hostname: string, cause: string, path: string): Pick<Descrip
 interface Space {
   readonly kind: ProblemKind;
   readonly what: string;
-  readonly usagesOf: (stats: StatsReport['stats']) => readonly Usage[];
+  readonly usageOf: (stats: StatsReport['stats']) => Usage | undefined;
   /** Whether the space is so short that a problem is listed in place of the risk. */
   readonly isLow: (description: Node['description']) => boolean;
 }
 
-function fillingCheck({ kind, what, usagesOf, isLow }: Space): Check {
-  return nodeStatsCheck<ReadonlyMap<string, History>>({
+function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
+  return nodeStatsCheck<History | undefined>({
     kind,
-    remember: ({ stats, endMs }, histories) =>
-      new Map(
-        usagesOf(stats)
-          .filter(({ totalBytes }) => totalBytes > 0)
-          .map(({ mountPoint = '', ...usage }) => [
-            mountPoint,
-            withSample(histories?.get(mountPoint), { ...usage, atMs: endMs }),
-          ]),
-      ),
-    partsOf: (histories) => histories.keys().filter(Boolean),
-    judge(node, histories, { isOpen, part }) {
+    remember({ stats, endMs }, history) {
+      const usage = usageOf(stats);
+      return usage === undefined || usage.totalBytes === 0 ? undefined : withSample(history, { ...usage, atMs: endMs });
+    },
+    judge(node, history, { isOpen }) {
       if (isLow(node.description)) return covered;
-      const history = histories.get(part);
       if (history === undefined)
         return { state: 'removed', cause: `the node no longer measures the ${what}, which may still be full` };
       const { last } = history;
@@ -147,7 +140,7 @@ function fillingCheck({ kind, what, usagesOf, isLow }: Space): Check {
       // A prune does not stop steady growth, so it repairs only a disk that is merely full.
       const isPruneEnough = !isSoon && last.usedBytes - (last.prunableBytes ?? 0) < fullShare.end * last.totalBytes;
       const cause = `${bytesText(freeOf(last))} of ${bytesText(last.totalBytes)} are free${forecast}`;
-      const { path } = last;
+      const { path, otherFullPaths = [] } = last;
       const subject = path === undefined ? `the ${what} of node ${object}` : `the disk of ${path} on node ${object}`;
       // The node reports no pressure for the disk of a bind mount, so no other check turns this risk into a problem.
       const isFull = path !== undefined && exhaustedResource(last) !== undefined;
@@ -161,11 +154,13 @@ function fillingCheck({ kind, what, usagesOf, isLow }: Space): Check {
       };
       const description = {
         object,
-        title: `${subject} is ${state}`,
+        title: `${subject} is ${state}${otherFullPaths.map((one) => `, and that of ${one} is full`).join('')}`,
         ...advice,
         nodeIds: [node.id],
         disk: { ...last.disk, isFull },
-        grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon, inodes].filter(Boolean).length,
+        grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon, inodes, ...otherFullPaths].filter(
+          Boolean,
+        ).length,
       };
       return isFull ? { state: 'failing', description, delayMs: flapMs } : risk(description);
     },
@@ -176,9 +171,12 @@ export function diskFilling(): Check {
   return fillingCheck({
     kind: 'disk-filling',
     what: 'disk',
-    usagesOf: ({ diskBytes = 0, diskTotalBytes = 0, prunableBytes }) => [
-      { usedBytes: diskBytes, totalBytes: diskTotalBytes, prunableBytes, disk: nodeDisk },
-    ],
+    usageOf: ({ diskBytes = 0, diskTotalBytes = 0, prunableBytes }) => ({
+      usedBytes: diskBytes,
+      totalBytes: diskTotalBytes,
+      prunableBytes,
+      disk: nodeDisk,
+    }),
     isLow: ({ diskPressure }) => diskPressure !== undefined,
   });
 }
@@ -187,9 +185,11 @@ export function poolFilling(): Check {
   return fillingCheck({
     kind: 'pool-filling',
     what: 'volume pool',
-    usagesOf: ({ poolBytes = 0, poolTotalBytes = 0 }) => [
-      { usedBytes: poolBytes, totalBytes: poolTotalBytes, disk: poolDisk },
-    ],
+    usageOf: ({ poolBytes = 0, poolTotalBytes = 0 }) => ({
+      usedBytes: poolBytes,
+      totalBytes: poolTotalBytes,
+      disk: poolDisk,
+    }),
     isLow: ({ poolPressure }) => poolPressure !== undefined,
   });
 }
@@ -198,16 +198,17 @@ export function bindFilling(): Check {
   return fillingCheck({
     kind: 'bind-filling',
     what: 'disk of a bind mount',
-    // The first disk has the node's own entry, whose ID and acknowledgement are those of earlier releases.
-    usagesOf: (stats) =>
-      bindDisksOf(stats)
-        .toSorted((a, b) => (a.mountPoint < b.mountPoint ? -1 : 1))
-        .map(({ paths, mountPoint, ...usage }, index) => ({
-          ...usage,
-          ...(index > 0 && { mountPoint }),
-          path: paths[0],
-          disk: bindDisk(paths),
-        })),
+    usageOf(stats) {
+      const [fullest, ...others] = bindDisksOf(stats);
+      if (fullest === undefined) return undefined;
+      const full = others.filter((one) => exhaustedResource(one) !== undefined);
+      return {
+        ...fullest,
+        path: fullest.paths[0],
+        otherFullPaths: full.flatMap(({ paths }) => paths[0] ?? []),
+        disk: bindDisk([fullest, ...full].flatMap(({ paths }) => paths)),
+      };
+    },
     isLow: () => false,
   });
 }

@@ -19,7 +19,6 @@ export function bindStatsOf(disks: BindDisk[]): BindStats | undefined {
   };
 }
 
-/** The disk that an older agent reports has an empty mount point. */
 export function bindDisksOf({
   bindDisks,
   bindPath,
@@ -29,5 +28,5 @@ export function bindDisksOf({
 }: BindStats): BindDisk[] {
   if (bindDisks !== undefined || bindPath === undefined) return bindDisks?.disks ?? [];
   const paths = [bindPath, ...(otherBinds?.paths ?? [])];
-  return [{ mountPoint: '', paths, usedBytes: bindBytes, totalBytes: bindTotalBytes }];
+  return [{ paths, usedBytes: bindBytes, totalBytes: bindTotalBytes }];
 }

@@ -84,21 +84,19 @@ test('the disk of a bind mount that fills up', async (t) => {
   await followRemedy(cluster, 'bind-filling', 'machine ssh', { shows: /90% \/mnt\/media/ });
 });
 
-test('each full disk of a bind mount has an entry of its own', async (t) => {
+test("a node's entry for bind mounts names each full disk", async (t) => {
   const cluster = await Installation.start(t);
   const fill = (path: string, used: number): void =>
     cluster.server(2).mount(path, { totalBytes: 1000 * mebibyte, usedBytes: used * mebibyte });
   const expectDisks = (...expected: string[]): Promise<void> =>
     cluster.eventually(async () => {
       const entries = (await listEntries(cluster)).filter(({ kind }) => kind === 'bind-filling');
-      assert.deepEqual(entries.map(({ command }) => command.replace(/.* /, '')).toSorted(), expected);
+      assert.deepEqual(entries.flatMap(({ title }) => title.match(/\/\S+/g) ?? []).toSorted(), expected);
     });
   for (const path of ['/mnt/media', '/srv/data']) fill(path, 1000);
   const writer = (path: string): object => ({ image: 'web', volumes: [`${path}:/data`], deploy: on('node2') });
   await cluster.deploy({ services: { web: writer('/mnt/media'), db: writer('/srv/data') } });
   await expectDisks('/mnt/media', '/srv/data');
-  const ids = (await listEntries(cluster)).flatMap(({ kind, id }) => (kind === 'bind-filling' ? id : []));
-  assert.equal(ids.filter((id) => /^bind-filling\/[^/]+$/.test(id)).length, 1, 'one entry has the released ID');
   fill('/mnt/media', 100);
   await expectDisks('/srv/data');
   await cluster.tsctl('service scale shop_db=0');

@@ -7,7 +7,6 @@ import type { Long } from '@grpc/proto-loader';
  * A local file system that tasks write to through bind mounts.
  */
 export interface BindDiskInput {
-  'mountPoint'?: (string);
   /**
    * The bind-mounted paths on it, in alphabetical order.
    */
@@ -24,7 +23,6 @@ export interface BindDiskInput {
  * A local file system that tasks write to through bind mounts.
  */
 export interface BindDisk {
-  'mountPoint': (string);
   /**
    * The bind-mounted paths on it, in alphabetical order.
    */
