@@ -110,7 +110,7 @@ for (const end of ['retry', 'error'] as const)
   });
 
 test('the server errors of other requests do not keep long polls from becoming usual', () => {
-  const all = [...pages, ...eachSecond(0, 300, 55_000, 'answer'), ...eachSecond(0, 400, 20, 'error')];
+  const all = [...pages, ...eachSecond(0, 300, 55_000, 'answer'), ...eachSecond(0, 400, 3000, 'error')];
   assert.equal(sum(report(all).slice(12)).unanswered, undefined);
 });
 

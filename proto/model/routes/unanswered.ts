@@ -130,8 +130,13 @@ function withoutFailedWaits(
   const failedAttempts = Object.values(tasks).reduce((sum, { errors }) => sum + errors, 0);
   const brokenAttempts = Math.max(0, failedAttempts - countFailures(failures, 0));
   const longWaits = gone.filter(({ waitedMs }) => waitedMs >= slowMs).length;
-  let rest = countFailures(failures, slowMs) + Math.min(brokenAttempts, longWaits);
   const kept = [...latencies];
+  for (const { msMin, count } of failures.filter((one) => one.msMin >= slowMs)) {
+    const at = latencyBoundsMs.indexOf(msMin) + 1;
+    kept[at] = Math.max(0, (kept[at] ?? 0) - count);
+  }
+  // The proxy does not say which responses were to repeated requests, so the slowest are taken for them.
+  let rest = Math.min(brokenAttempts, longWaits);
   for (let at = kept.length - 1; (latencyBoundsMs[at - 1] ?? 0) >= slowMs; at--) {
     const count = kept[at] ?? 0;
     [kept[at], rest] = [Math.max(0, count - rest), Math.max(0, rest - count)];
