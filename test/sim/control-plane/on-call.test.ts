@@ -514,7 +514,6 @@ test('stack status says that a domain is degraded while an ingress node is down'
   view = cluster.store.view();
   const { out } = await type('stack status s', 0, { Ingress });
   assert.match(out, /^web +1\/1 +degraded .*\n +shop.test is degraded: node\d: the node is down$/m);
-  assert.match((await type('stack status s -o wide', 0, { Ingress })).out, /^web +1\/1 +degraded /m);
   assert.match((await type('stack status s -o json', 0, { Ingress })).out, /"health": ?"running"/);
 });
 

@@ -71,7 +71,7 @@ export function statusCommand(context: Context): Command {
         listRevisions(context, stack),
         readList(context, stack),
         listPreviews(context),
-        readRoutes(context, isTable(flags) && !flags.quiet ? services : []),
+        readRoutes(context, isForReading ? services : []),
       ]);
       const { problems, risks, notes, pending = [], acknowledged = [] } = known;
       const last = revisions?.at(-1);
