@@ -331,9 +331,8 @@ export const deployFailed = (probes: Probes): Check => ({
         return { state: 'ok', cause: 'its services work on the restored data' };
       return { state: 'ok', cause: 'a later update or rollback of its services completed' };
     }
-    // A later change overwrites what has cleared the failure, and has its own entries.
-    const next = lastRelease(view, stack) ?? last;
-    const isFollowed = blamed !== undefined || (next.id !== last.id && !isAutomaticRollback(next));
+    // A later deploy overwrites the update that has cleared the failure, and has its own entries.
+    const isFollowed = blamed !== undefined || lastRelease(view, stack)?.id !== last.id;
     if (isFollowed && !isOpen) return unknown;
     const isHarmless = isUndone(last);
     const description = { ...withRemedy(last, entryOf(last, causeOf(view, last)), { view, probes }), isHarmless };

@@ -15,7 +15,7 @@ export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequ
 
 /** The ages at which a release's past is cut into periods, for `poolSinceChange`. */
 const agesMs = [0, 15_000, 30_000, 60_000, 120_000, 300_000, 900_000, 3600_000, Infinity];
-/** The present request rate and number of open requests are those of this last period. */
+/** The length of the latest period, from which the request rate and the number of open requests are taken. */
 const presentMs = 120_000;
 /** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
 const outage = { periodMs: 30_000, share: 0.5 };
