@@ -43,11 +43,11 @@ async function lostQuorum(t: TestContext, place: string, ask: () => Promise<lab.
   return problems[0] ?? assert.fail();
 }
 
-async function expectTold(pattern: RegExp): Promise<{ command: string }> {
+async function expectTold(pattern: RegExp, event = 'started'): Promise<{ command: string }> {
   let told: string | undefined;
   await eventually(`the webhook is told ${pattern.source}`, async () => {
     const lines = (await onHost(cluster, 'h4', ['sh', '-c', 'cat /run/webhook || true'])).split('\n');
-    told = lines.find((line) => line.includes('"event":"started","kind":"quorum-lost"') && pattern.test(line));
+    told = lines.find((line) => line.includes(`"event":"${event}","kind":"quorum-lost"`) && pattern.test(line));
     return told !== undefined;
   });
   return JSON.parse(told ?? '');
@@ -129,6 +129,7 @@ it('the survivor, a worker and a laptop name the lost hosts and the services, an
   const alert = await expectTold(/from \S+Z to \S+Z, there was no answer from h2, h3;/);
   await allReady(cluster);
   await onCall.eventually(() => followAlert(onCall, alert, 'status', { shows: /No problems found/ }));
+  await expectTold(/h2, h3 rebooted without notice/, 'ended');
 });
 
 it('a worker reports that all managers are down, and targets hear of it afterwards', async (t) => {
