@@ -4,14 +4,20 @@ import { suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
 import { mayHaveChangedData } from '../../deployments/index.ts';
+import { recordOf } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice } from './advice.ts';
 
-/** Returns a service to `working`, its previous spec. `inspect` is suggested instead if that spec may meet changed data. */
+/** Returns a service to `working`, its previous spec. `inspect` is suggested instead if that spec was rejected, or may meet changed data. */
 export function toPreviousSpec(view: View, service: Service, working: ServiceSpec, inspect: Remedy): Advice {
   const { name } = service.spec;
   const undo = undoRotation(view, working);
   if (undo !== undefined) return { remedy: undo };
+  if (recordOf({ ...service, spec: working }) !== undefined)
+    return {
+      remedy: inspect,
+      hint: 'requests have rejected its previous release too, so update it to one that worked',
+    };
   return mayHaveChangedData(view, service, working.task.container)
     ? { remedy: inspect, hint: describeRollbackHazard(name) }
     : { remedy: suggest('service rollback', name) };

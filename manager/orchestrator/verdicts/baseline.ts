@@ -9,9 +9,11 @@ import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
 import { isEqual, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
-import { countOfRelease, type Bucket, type Report, type RequestHistory } from '../../routes/index.ts';
+import { countOfRelease, pastMs, type Bucket, type Report, type RequestHistory } from '../../routes/index.ts';
+import { newReleaseOf, recordOf } from './failed-releases.ts';
 
-export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies'>;
+export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies' | 'specVersion'>;
+type Standard = NonNullable<Service['lastBaseline']>['releases'][number];
 
 /** The ages at which a release's past is cut into periods, for `poolSinceChange`. */
 const agesMs = [0, 15_000, 30_000, 60_000, 120_000, 300_000, 900_000, 3600_000, Infinity];
@@ -20,16 +22,21 @@ const presentMs = 120_000;
 /** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
 const outage = { periodMs: 30_000, share: 0.5 };
 
-/** The requests to the last accepted release. That is the one in `previousSpec`, which a spec that has failed never becomes. */
+/**
+ * The requests to the last accepted release. That is the one in `previousSpec`, which a spec whose update has failed never becomes. If that
+ * release was found worse after its update, they are the requests that it was compared with.
+ */
 export function requestsOfPrevious(
-  { id, previousSpec }: Service,
+  service: Service,
   tasks: readonly Task[],
   history: RequestHistory,
   nowMs: number,
 ): Requests {
+  const { id, previousSpec, specVersion } = service;
   const buckets = history.buckets(id);
   const versions = previousSpec && versionsOf(previousSpec.task, tasks);
-  const requests = latestRequests(buckets, versions, nowMs);
+  const standard = previousSpec && newReleaseOf(service) ? failedStandardOf(service, previousSpec, nowMs) : undefined;
+  const requests = standard?.requests ?? latestRequests(buckets, versions, nowMs);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
   const others = tasks.filter(
     ({ specVersion, status }) => status.goodSinceMs > 0 && versions?.has(specVersion) === false,
@@ -37,9 +44,19 @@ export function requestsOfPrevious(
   return {
     requests,
     periodMs: perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0,
-    openRequests: mostOpen(history.reports(id, 0), others) ?? history.openRequests(id),
+    openRequests: standard
+      ? (standard.openRequests ?? 0)
+      : (mostOpen(history.reports(id, 0), others) ?? history.openRequests(id)),
+    // The tasks of a rejected release are no reference while they still serve.
+    specVersion: Math.min(specVersion, ...((standard && versions) ?? [])),
     latencies: buckets.reduce<number[]>((sum, { latencies }) => addLatencies(sum, latencies), []),
   };
+}
+
+/** What the release in `spec` was compared with, if it has been rejected within the reach of the service's past. */
+function failedStandardOf(service: Service, spec: Service['spec'], nowMs: number): Standard | undefined {
+  const failed = recordOf({ ...service, spec });
+  return failed && Math.abs(nowMs - failed.atMs) <= pastMs ? service.lastBaseline?.releases[0] : undefined;
 }
 
 /**
@@ -108,12 +125,15 @@ export function outageRequests(serviceId: string, history: RequestHistory, nowMs
 
 /**
  * Returns the service with a new update status. A completed update or rollback removes the baseline. After an update, its requests become
- * `lastBaseline`, with which the health checks go on comparing.
+ * `lastBaseline`, with which the health checks go on comparing. A rejected release that is restarted or restored keeps the one that it had.
  */
 export function withProgress(service: Service, update: UpdateStatus, nowMs: number): Service {
   const { baseline, lastBaseline: _, ...rest } = service;
   const isOver = update.state === 'UPDATE_COMPLETED' || update.state === 'ROLLBACK_COMPLETED';
   if (baseline === undefined || !isOver) return { ...service, update };
+  const isNew = update.state === 'UPDATE_COMPLETED' && newReleaseOf(service) !== undefined;
+  const standard = isNew ? undefined : failedStandardOf(service, service.spec, nowMs);
+  if (standard !== undefined) return { ...rest, update, lastBaseline: { releases: [standard], switchedAtMs: nowMs } };
   if (update.state === 'ROLLBACK_COMPLETED' || baseline.outage !== undefined) return { ...rest, update };
   const { requests, periodMs = 0, openRequests = 0 } = baseline;
   const releases = [{ requests, periodMs, openRequests, latencies: [], taskId: '' }];

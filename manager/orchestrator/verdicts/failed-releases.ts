@@ -75,7 +75,7 @@ export function withFailedRelease(
 }
 
 /** Undefined if the update keeps the release that is in service, as a restart does. */
-function newReleaseOf({ spec, previousSpec }: Service): string | undefined {
+export function newReleaseOf({ spec, previousSpec }: Service): string | undefined {
   const release = releaseOf(spec);
   return previousSpec !== undefined && releaseOf(previousSpec) === release ? undefined : release;
 }

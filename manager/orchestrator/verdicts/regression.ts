@@ -87,7 +87,6 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
     ...requestsOfPrevious(service, all, requests, nowMs),
     ...(outage && { outage }),
-    specVersion: service.specVersion,
   };
   plan.add({ type: 'progress', update, baseline });
   return true;

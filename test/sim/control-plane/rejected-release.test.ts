@@ -198,3 +198,33 @@ test('the requests that a rejected release left open do not excuse the next one'
     assert.ok(rollback);
   }
 });
+
+for (const [name, meanwhile] of Object.entries<(at: Site) => Promise<unknown>>({
+  'at once': async () => undefined,
+  'after a restart': async ({ stack, web }) => {
+    await stack.cluster.update(web().id, (spec) => ({ ...spec, task: { ...spec.task, forceUpdate: 1 } }));
+    await stack.until(
+      () => web().update.specVersion === web().specVersion && web().update.state === 'UPDATE_COMPLETED',
+    );
+  },
+}))
+  for (const [worse, fix] of [
+    ['e50', 'e40'],
+    ['h100', 'h80'],
+  ] as const)
+    test(`the release ${worse}, found worse after its update, excuses no fix ${name}`, async (t) => {
+      const at = await start(t, site('v1', {}, oneByOne), 30);
+      const { stack, clock, traffic, web } = at;
+      const notified = await Notified.start(t, stack.cluster.store, clock, stack.cluster);
+      stack.cluster.stats.subscribe((report) => notified.stats.notify(report));
+      await clock.advance(60_000);
+      traffic.visitors = 0;
+      await stack.mustDeploy(site(worse, {}, oneByOne));
+      traffic.visitors = 30;
+      await clock.advance(180_000);
+      assert.equal(web().failedReleases?.releases.length, 1);
+      await meanwhile(at);
+      const { error } = await stack.deploy(site(fix, {}, oneByOne));
+      assert.match(error?.message ?? 'it was accepted', /the new version, and 0 of \d+/);
+      await stack.mustDeploy(site('v2', {}, oneByOne));
+    });

@@ -21,7 +21,7 @@ export interface ReleaseBaselineInput {
    */
   'requests'?: (_tallship_v1_RequestCountsInput);
   /**
-   * The Service.spec_version of the first update that was compared with this. The tasks of the release before it have a lower one.
+   * The first Service.spec_version after the last accepted release. That release's tasks have a lower one.
    */
   'specVersion'?: (number | string | Long);
   /**
@@ -59,7 +59,7 @@ export interface ReleaseBaseline {
    */
   'requests': (_tallship_v1_RequestCounts);
   /**
-   * The Service.spec_version of the first update that was compared with this. The tasks of the release before it have a lower one.
+   * The first Service.spec_version after the last accepted release. That release's tasks have a lower one.
    */
   'specVersion': (number);
   /**
