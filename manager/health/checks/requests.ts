@@ -17,7 +17,7 @@ import { countRequests, type RequestStats } from '../../../proto/model/routes/re
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { recordOf } from '../../orchestrator/index.ts';
-import type { Bucket, RequestHistory } from '../../routes/index.ts';
+import { countOfTasks, type Bucket, type RequestHistory } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { PostOutageRequests, postOutageWindowMs } from '../post-outage-requests.ts';
 import { covered, durationText, flapMs, need, suggest, unknown, type Check, type Description } from '../check.ts';
@@ -205,7 +205,10 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, failing
           if (kind.symptom === errors) failingServiceIds.add(id);
           const releasedMs = releasedAtMs(view, service, incident.startMs);
           const fromMs = Math.max(incident.startMs, nowMs - shownMs, releasedMs);
-          const isPast = releasedMs > 0 && countSince(buckets, incident.measure, releasedMs).errors === 0;
+          const isPast =
+            releasedMs > 0 &&
+            countSince(buckets, incident.measure, releasedMs).errors === 0 &&
+            (kind.symptom !== errors || !haveNewTasksFailed(view, history, id, incident.startMs));
           const earlierMs = isPast ? incident.startMs : Math.max(incident.startMs, releasedMs);
           const recent = countSince(buckets, incident.measure, fromMs);
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, earlierMs);
@@ -268,6 +271,12 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, failing
 
 function isInMaintenance(view: View, service: Service): boolean {
   return (domainOf(service)?.routes ?? []).some((route) => maintenanceOf(view, route) !== undefined);
+}
+
+/** Whether a serving task that has started since a time has failed a request, which may have been while older tasks still served. */
+function haveNewTasksFailed(view: View, history: RequestHistory, serviceId: string, sinceMs: number): boolean {
+  const tasks = view.tasksOfService(serviceId).filter((task) => isServing(task) && task.status.goodSinceMs > sinceMs);
+  return countOfTasks(history.reports(serviceId, sinceMs), (id) => tasks.some((task) => task.id === id)).errors > 0;
 }
 
 /** The time from which the reports hold only requests to the service's present tasks. */

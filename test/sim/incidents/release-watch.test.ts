@@ -226,3 +226,25 @@ test('a deploy that waits for the proxies ends at their reports, and not at a ti
     assert.ok(durationMs < 8000, `${durationMs} ms`);
   }
 });
+
+test('a fix that is as bad as a worse release fails, and is rolled back to the release before both', async (t) => {
+  const cluster = await start(t);
+  await deployWorse(cluster);
+  cluster.programs.set('v3', flaky(0));
+  await cluster.deploy(shop('v3'), { flags: '--rollback-on-failure', code: 6 });
+  assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+});
+
+test('failures are not put down to an earlier release while the present one has failed too', async (t) => {
+  const cluster = await start(t);
+  await cluster.configure({ releaseWatchMs: 0 });
+  for (const image of ['v2', 'v3']) cluster.programs.set(image, flaky(0));
+  await cluster.deploy(shop('v2'));
+  await cluster.wait(120_000);
+  await cluster.deploy(shop('v3'));
+  for (let seconds = 0; seconds < 15; seconds += 1) {
+    const entries = await listEntries(cluster);
+    assert.doesNotMatch(entries.map(({ wait }) => wait).join(), /earlier release/);
+    await cluster.wait(1000);
+  }
+});
