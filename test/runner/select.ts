@@ -37,7 +37,7 @@ const slowSimulations = [
   /^test\/sim\/control-plane\/(admission|slot-claims|unallocated|pre-start|route-verdicts|outages|risks|canary)\./,
   /^test\/sim\/control-plane\/((running|restored|rollback)-jobs|deployments|cancelled-deploy|held-images|old-version)\./,
   /^test\/sim\/control-plane\/(leftovers|checkpoints|anonymous-data|database-faults|replicated-moves|restore-plans)\./,
-  /^test\/sim\/control-plane\/(stacks|previews|stored-env-files|replay|network-policy)\./,
+  /^test\/sim\/control-plane\/(stacks|previews|stored-env-files|replay|network-policy|status|scenarios)\./,
   /^test\/sim\/control-plane\/(data-rollbacks|release-trial|recovery-advice|stack-ownership|stuck-deploy|agent-stops)\./,
   /^test\/sim\/control-plane\/(stack-variables|backup-rehearsals|anonymous-failover|jobs-and-maintenance)\./,
   /^test\/sim\/control-plane\/(replication-commands|frequent-copies|planned-moves|repairing-deploy|upgrade-choice)\./,
