@@ -34,6 +34,8 @@ const latestMs = 60_000;
 /** The requests to a release since its update, beside those to its predecessor. */
 interface Requests {
   readonly switchedAtMs: number;
+  /** The end of the release's first requests. They may come long after its update. */
+  readonly firstUntilMs: number;
   readonly count: (fromMs: number, untilMs?: number) => RequestCounts;
   readonly of: (measure: Measure, next: RequestCounts) => Comparison;
 }
@@ -99,12 +101,16 @@ function requestsOf(
     );
   const rate = visitsPerMs(buckets, Math.max(switchedAtMs, nowMs - comparedMs), nowMs);
   const basis = { baseline, visitsPerMs: rate, open: history.openRequests(id) };
-  return { switchedAtMs, count, of: (measure, next) => compare(measure, { next }, basis) };
+  const visited = buckets.filter((one) => countOfRelease([one], versions).requests > 0);
+  const firstMs = Math.min(nowMs, ...visited.map(({ atMs }) => atMs));
+  // The first report may cover only a moment, so the next one counts too.
+  const firstUntilMs = Math.max(switchedAtMs, firstMs + reportPeriodMs) + reportPeriodMs;
+  return { switchedAtMs, firstUntilMs, count, of: (measure, next) => compare(measure, { next }, basis) };
 }
 
 function findWorse(
   { spec }: Service,
-  { switchedAtMs, count, of }: Requests,
+  { switchedAtMs, firstUntilMs, count, of }: Requests,
   { nowMs, isOpen }: { readonly nowMs: number; readonly isOpen: boolean },
 ): { readonly cause: string; readonly evidence: RequestEvidence } | undefined {
   const warmUpEndMs = switchedAtMs + recoveryMs;
@@ -112,7 +118,7 @@ function findWorse(
   const [secondHalf, latest] = [count((switchedAtMs + nowMs) / 2), count(nowMs - latestMs)];
   // Until there are enough requests from after its start, a release is judged by its first ones.
   const isDoubtfulAtFirst = (measure: Measure): boolean =>
-    nowMs < warmUpEndMs + latestMs && of(measure, count(0, switchedAtMs + reportPeriodMs)).isDoubtful;
+    nowMs < warmUpEndMs + latestMs && of(measure, count(0, firstUntilMs)).isDoubtful;
   // A release that served well at first is an unlikely cause of later errors. `requests-failing` reports those.
   const failsAfterWarmUp = (measure: Measure): boolean =>
     of(measure, afterWarmUp).verdict === 'fail' &&

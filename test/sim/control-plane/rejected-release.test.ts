@@ -228,3 +228,16 @@ for (const [name, meanwhile] of Object.entries<(at: Site) => Promise<unknown>>({
       assert.match(error?.message ?? 'it was accepted', /the new version, and 0 of \d+/);
       await stack.mustDeploy(site('v2', {}, oneByOne));
     });
+
+test('a release is judged by its first requests, even if they come a while after its update', async (t) => {
+  const { stack, clock, traffic } = await start(t, site('v1'), 30);
+  const notified = await Notified.start(t, stack.cluster.store, clock, stack.cluster);
+  stack.cluster.stats.subscribe((report) => notified.stats.notify(report));
+  await clock.advance(60_000);
+  traffic.visitors = 0;
+  await stack.mustDeploy(site('e50'));
+  await clock.advance(20_000);
+  traffic.visitors = 15;
+  await clock.advance(20_000);
+  assert.ok(notified.problems().some(({ kind }) => kind === 'release-worse'));
+});
