@@ -205,11 +205,10 @@ export function requestChecks(ofDomains: Check, history: RequestHistory, failing
           if (kind.symptom === errors) failingServiceIds.add(id);
           const releasedMs = releasedAtMs(view, service, incident.startMs);
           const fromMs = Math.max(incident.startMs, nowMs - shownMs, releasedMs);
+          const isCleanSince = releasedMs > 0 && countSince(buckets, incident.measure, releasedMs).errors === 0;
           const isPast =
-            releasedMs > 0 &&
-            countSince(buckets, incident.measure, releasedMs).errors === 0 &&
-            (kind.symptom !== errors || !haveNewTasksFailed(view, history, id, incident.startMs));
-          const earlierMs = isPast ? incident.startMs : Math.max(incident.startMs, releasedMs);
+            isCleanSince && (kind.symptom !== errors || !haveNewTasksFailed(view, history, id, incident.startMs));
+          const earlierMs = isCleanSince ? incident.startMs : Math.max(incident.startMs, releasedMs);
           const recent = countSince(buckets, incident.measure, fromMs);
           const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, earlierMs);
           const durationMs = nowMs - (recent.errors > 0 ? fromMs : earlierMs);

@@ -245,6 +245,7 @@ test('failures are not put down to an earlier release while the present one has 
   for (let seconds = 0; seconds < 15; seconds += 1) {
     const entries = await listEntries(cluster);
     assert.doesNotMatch(entries.map(({ wait }) => wait).join(), /earlier release/);
+    assert.doesNotMatch(entries.map(({ cause }) => cause).join(), /\b0 of 0\b/);
     await cluster.wait(1000);
   }
 });
