@@ -1,12 +1,13 @@
 import { isJob, isUpToDate, isWanted, type Service, type Task } from '../../../proto/model/index.ts';
 import { stableRunMs } from '../../../proto/model/services/crash-loop.ts';
+import { crashesSinceRelease } from '../../../proto/model/services/release-crashes.ts';
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import { covered, durationText, flapMs, timeText, type Check } from '../check.ts';
 import { taskStep } from '../remedies/ways.ts';
 import { isCrashing, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
 
-/** A replica restarts too often if this many of its tasks end within `windowMs`. */
-const restartsMin = 3;
+/** A replica restarts too often if this many of its tasks end within `windowMs`. Any repetition counts in a release that has never worked. */
+const restartsMin = { working: 3, crashing: 2 };
 const windowMs = 2 * 3_600_000;
 /** The problem ends after twice the longest time between those restarts has passed without another, but no sooner than this. */
 const quietMsMin = 120_000;
@@ -35,14 +36,15 @@ export const restarting: Check = {
       return { state: 'removed', cause: 'the service was stopped' };
     if (isCrashing(view, service)) return covered;
     const tasks = view.tasksOfService(id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+    const count = crashesSinceRelease(service, tasks, nowMs) ? restartsMin.crashing : restartsMin.working;
     const [series] = [...Map.groupBy(tasks, slotOf).values()]
-      .flatMap((own) => seriesOf(service, own, isOpen) ?? [])
+      .flatMap((own) => seriesOf(service, own, isOpen, count) ?? [])
       .toSorted((a, b) => b.quietAtMs - a.quietAtMs);
     if (series === undefined || nowMs >= series.quietAtMs) return { state: 'ok', cause: 'its tasks keep running' };
     const { last, spanMs, quietAtMs } = series;
     const { name } = service.spec;
     const reason = last.status.error || `it exited with code ${last.status.exitCode ?? 0}`;
-    const cause = `a replica ended ${restartsMin} times in ${durationText(spanMs)}, last at ${timeText(last.status.atMs)}: ${reason}`;
+    const cause = `a replica ended ${count} times in ${durationText(spanMs)}, last at ${timeText(last.status.atMs)}: ${reason}`;
     const description = {
       object: name,
       title: `service ${name} keeps restarting`,
@@ -55,8 +57,8 @@ export const restarting: Check = {
 
 const lifetimeOf = ({ status }: Task): number => (status.goodSinceMs === 0 ? 0 : status.atMs - status.goodSinceMs);
 
-/** A slot's last restarts under the current spec, if they were close together. `tasks` are the slot's tasks, oldest first. */
-function seriesOf(service: Service, tasks: readonly Task[], isOpen: boolean): Series | undefined {
+/** A slot's last `count` restarts under the current spec, if they were close together. `tasks` are the slot's tasks, oldest first. */
+function seriesOf(service: Service, tasks: readonly Task[], isOpen: boolean, count: number): Series | undefined {
   const newest = tasks.at(-1);
   // Skip a slot that was scaled away, or whose task is not going to be restarted.
   if (newest === undefined || !isWanted(newest)) return undefined;
@@ -79,10 +81,10 @@ function seriesOf(service: Service, tasks: readonly Task[], isOpen: boolean): Se
       const longMs = Math.max(stableRunMs, shorteningMin * lifetimeMs);
       return isComplete && (isKnown || exited.slice(0, at).some((earlier) => lifetimeOf(earlier) >= longMs));
     })
-    .slice(-restartsMin);
+    .slice(-count);
   const times = restarts.map(({ status }) => status.atMs);
   const [last, spanMs] = [restarts.at(-1), Math.max(...times) - Math.min(...times)];
-  if (last === undefined || restarts.length < restartsMin || spanMs > windowMs) return undefined;
+  if (last === undefined || restarts.length < count || spanMs > windowMs) return undefined;
   const gapMs = Math.max(...times.map((atMs, at) => atMs - (times[at - 1] ?? atMs)));
   return { last, spanMs, quietAtMs: last.status.atMs + Math.max(quietMsMin, 2 * gapMs) };
 }

@@ -62,6 +62,15 @@ test('tasks that crash 50 seconds after their start name the way back', async (t
   await followWayBack(cluster, 'restarting', 'stack rollback shop 1');
 });
 
+test('a release that keeps crashing is listed at its second crash', async (t) => {
+  const cluster = await start(t);
+  cluster.programs.set('v2', crashing(40_000));
+  await cluster.deploy(shop('v2'));
+  await cluster.wait(100_000);
+  const entry = (await listEntries(cluster)).find(({ kind }) => kind === 'restarting');
+  assert.match(entry?.cause ?? '', /ended 2 times.*stack rollback shop 1/);
+});
+
 test('crashes after an update name its way back, even if they become a problem only much later', async (t) => {
   const cluster = await start(t);
   cluster.programs.set('v2', crashing(150_000));
