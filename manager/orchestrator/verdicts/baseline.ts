@@ -7,10 +7,11 @@ import { addCounts, noRequests } from '../../../proto/model/health/request-healt
 import { countVisits, auxiliaryAlpha, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
-import { isEqual, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
+import { isEqual, type Service, type Task } from '../../../proto/model/index.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
 import { countOfRelease, pastMs, type Bucket, type Report, type RequestHistory } from '../../routes/index.ts';
 import { newReleaseOf, recordOf } from './failed-releases.ts';
+import { reportsWithout } from './periods.ts';
 
 export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies' | 'specVersion'>;
 type Standard = NonNullable<Service['lastBaseline']>['releases'][number];
@@ -38,9 +39,7 @@ export function requestsOfPrevious(
   const standard = previousSpec && newReleaseOf(service) ? failedStandardOf(service, previousSpec, nowMs) : undefined;
   const requests = standard?.requests ?? latestRequests(buckets, versions, nowMs);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
-  const others = tasks.filter(
-    ({ specVersion, status }) => status.goodSinceMs > 0 && versions?.has(specVersion) === false,
-  );
+  const others = tasks.filter(({ specVersion }) => versions?.has(specVersion) === false);
   return {
     requests,
     periodMs: perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0,
@@ -64,9 +63,7 @@ function failedStandardOf(service: Service, spec: Service['spec'], nowMs: number
  * another release ran are used. Undefined if there are none.
  */
 function mostOpen(reports: readonly Report[], others: readonly Task[]): number | undefined {
-  const ranAt = ({ status }: Task, atMs: number): boolean =>
-    atMs >= status.goodSinceMs && (!isFinal(status.state) || atMs <= status.atMs + reportPeriodMs);
-  const alone = reports.filter(({ atMs }) => !others.some((task) => ranAt(task, atMs)));
+  const alone = reportsWithout(others, reports);
   const last = alone.at(-1);
   return last && Math.max(...alone.filter(({ atMs }) => atMs >= last.atMs - presentMs).map(({ open }) => open));
 }

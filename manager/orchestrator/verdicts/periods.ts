@@ -2,7 +2,7 @@
 import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import type { Task } from '../../../proto/model/index.ts';
+import { isFinal, type Task } from '../../../proto/model/index.ts';
 import { countOfTasks, type Report } from '../../routes/index.ts';
 import type { IsDirty } from '../dirty.ts';
 import type { Period } from './comparison.ts';
@@ -36,7 +36,7 @@ export interface Periods {
 }
 
 export function periodsOf(reports: readonly Report[], middleMs: number, releases: Releases): Periods {
-  const { baseline, update, tasks, isDirty, startEndOf } = releases;
+  const { update, tasks, isDirty, startEndOf } = releases;
   // A report covers the period before it. The first one about a task that is older than the update has requests from before that.
   const firstMsOf = ({ status }: Task): number =>
     update.startedAtMs + (status.goodSinceMs < update.startedAtMs ? reportPeriodMs : 0);
@@ -45,8 +45,7 @@ export function periodsOf(reports: readonly Report[], middleMs: number, releases
     return countOfTasks(reports, (id, atMs) => atMs >= (sinceMs.get(id) ?? Infinity));
   };
   const next = tasks.filter((task) => !isDirty(task) && task.status.goodSinceMs > 0);
-  // The tasks of a release that has failed since the baseline was taken belong to neither side.
-  const old = tasks.filter((task) => isDirty(task) && task.specVersion < baseline.specVersion);
+  const old = tasks.filter((task) => isDirty(task) && !isOfFailedRelease(task, releases));
   // Once the old tasks are gone, their last requests stand for what they would do now.
   const lastOldMs = reports.findLast((report) => old.some(({ id }) => report.tasks[id]?.requests))?.atMs ?? Infinity;
   const since = (sinceMsOf: (task: Task) => number): Period => {
@@ -58,4 +57,18 @@ export function periodsOf(reports: readonly Report[], middleMs: number, releases
     afterWarmUp: since((task) => startEndOf(task) + reportPeriodMs),
     secondHalf: since(() => middleMs),
   };
+}
+
+/** Whether a task is of a release that has failed since the baseline was taken. It belongs to neither side of the comparison. */
+export function isOfFailedRelease(task: Task, { baseline, isDirty }: Releases): boolean {
+  return isDirty(task) && task.specVersion >= baseline.specVersion;
+}
+
+/** The reports about times at which none of the tasks served. They stand in for the measures that are not counted for single tasks. */
+export function reportsWithout(tasks: readonly Task[], reports: readonly Report[]): Report[] {
+  const ranAt = ({ status }: Task, atMs: number): boolean =>
+    status.goodSinceMs > 0 &&
+    atMs >= status.goodSinceMs &&
+    (!isFinal(status.state) || atMs <= status.atMs + reportPeriodMs);
+  return reports.filter(({ atMs }) => !tasks.some((task) => ranAt(task, atMs)));
 }

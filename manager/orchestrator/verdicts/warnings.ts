@@ -1,5 +1,4 @@
 /** What the user should check in a release that is accepted. Nothing here fails or holds an update. */
-import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { countSlow, isFailing, slowMsOf } from '../../../proto/model/health/request-health.ts';
 import { comparing, measures } from '../../../proto/model/health/request-measures.ts';
@@ -10,11 +9,10 @@ import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import type { Report } from '../../routes/index.ts';
 import type { Period } from './comparison.ts';
+import { isOfFailedRelease, reportsWithout, type Releases } from './periods.ts';
 
-interface Accepted {
+interface Accepted extends Releases {
   readonly service: Service;
-  readonly baseline: ReleaseBaseline;
-  readonly update: { readonly startedAtMs: number };
   readonly reports: readonly Report[];
   readonly whole: Period;
   readonly secondHalf: Period;
@@ -52,10 +50,13 @@ function findRejections({ service, baseline, whole }: Accepted): string | undefi
   return isNotable ? describe(candidate, reference) : undefined;
 }
 
-/** Latencies are not counted for single tasks, so the old tasks' responses during the update are among the candidate's. */
-function findSlowness({ service, baseline, reports }: Accepted): string | undefined {
+/** Latencies are not counted for single tasks, so the previous release's responses during the update are among the candidate's. */
+function findSlowness(accepted: Accepted): string | undefined {
+  const { service, baseline, tasks } = accepted;
   const slowMs = slowMsOf(baseline.latencies);
   if (slowMs === undefined || measures.unanswered.isExpected(service.spec.labels)) return undefined;
+  const failed = tasks.filter((task) => isOfFailedRelease(task, accepted));
+  const reports = reportsWithout(failed, accepted.reports);
   const latencies = reports.reduce<number[]>((sum, report) => addLatencies(sum, report.latencies), []);
   const [candidate, reference] = [countSlow(latencies, slowMs), countSlow(baseline.latencies, slowMs)];
   const describe = comparing(`took longer than ${slowMs / 1000}s with`);

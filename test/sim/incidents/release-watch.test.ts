@@ -249,3 +249,16 @@ test('failures are not put down to an earlier release while the present one has 
     await cluster.wait(1000);
   }
 });
+
+test('a good release is not called slow for the late responses of a rejected one', async (t) => {
+  const cluster = await start(t, 3);
+  const deploy = { replicas: 3, update_config: { parallelism: 0 } };
+  cluster.programs.set('v2', { respond: () => ({ status: cluster.isVisiting ? 500 : 200, durationMs: 5 }) });
+  await cluster.deploy({ services: { web: { ...site('v2'), deploy } } }, { code: 1 });
+  cluster.programs.set('v2', { respond: () => ({ status: 200, durationMs: 3000 }) });
+  const stdin = JSON.stringify(shop('v3', 3));
+  const { warnings = [] } = JSON.parse(
+    await cluster.tsctl('stack deploy --no-resolve-image -o json -c - shop', { stdin }),
+  );
+  assert.doesNotMatch(warnings.join(), /took longer/);
+});
