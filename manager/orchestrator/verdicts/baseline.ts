@@ -7,13 +7,12 @@ import { addCounts, noRequests } from '../../../proto/model/health/request-healt
 import { countVisits, auxiliaryAlpha, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
-import { isEqual, type Service, type Task } from '../../../proto/model/index.ts';
+import { isEqual, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
 import { countOfRelease, pastMs, type Bucket, type Report, type RequestHistory } from '../../routes/index.ts';
 import { newReleaseOf, recordOf } from './failed-releases.ts';
-import { reportsWithout } from './periods.ts';
 
-export type Requests = Pick<ReleaseBaseline, 'requests' | 'periodMs' | 'openRequests' | 'latencies' | 'specVersion'>;
+export type Requests = Omit<ReleaseBaseline, 'workingRoutes' | 'answeredRoutes'>;
 type Standard = NonNullable<Service['lastBaseline']>['releases'][number];
 
 /** The ages at which a release's past is cut into periods, for `poolSinceChange`. */
@@ -21,17 +20,17 @@ const agesMs = [0, 15_000, 30_000, 60_000, 120_000, 300_000, 900_000, 3600_000, 
 /** The length of the latest period, from which the request rate and the number of open requests are taken. */
 const presentMs = 120_000;
 /** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
-const outage = { periodMs: 30_000, share: 0.5 };
+const down = { periodMs: 30_000, share: 0.5 };
 
 /**
  * The requests to the last accepted release. That is the one in `previousSpec`, which a spec whose update has failed never becomes. If that
- * release was found worse after its update, they are the requests that it was compared with.
+ * release was found worse after its update, they are the requests that it was compared with, and its outage excuses nothing.
  */
 export function requestsOfPrevious(
   service: Service,
   tasks: readonly Task[],
   history: RequestHistory,
-  nowMs: number,
+  { hasWorkingRoute, nowMs }: { readonly hasWorkingRoute: boolean; readonly nowMs: number },
 ): Requests {
   const { id, previousSpec, specVersion } = service;
   const buckets = history.buckets(id);
@@ -40,8 +39,10 @@ export function requestsOfPrevious(
   const requests = standard?.requests ?? latestRequests(buckets, versions, nowMs);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
   const others = tasks.filter(({ specVersion }) => versions?.has(specVersion) === false);
+  const outage = hasWorkingRoute || standard ? undefined : outageRequests(id, history, nowMs);
   return {
     requests,
+    ...(outage && { outage }),
     periodMs: perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0,
     openRequests: standard
       ? (standard.openRequests ?? 0)
@@ -66,6 +67,15 @@ function mostOpen(reports: readonly Report[], others: readonly Task[]): number |
   const alone = reportsWithout(others, reports);
   const last = alone.at(-1);
   return last && Math.max(...alone.filter(({ atMs }) => atMs >= last.atMs - presentMs).map(({ open }) => open));
+}
+
+/** The reports about times at which none of the tasks served. They stand in for the measures that are not counted for single tasks. */
+export function reportsWithout(tasks: readonly Task[], reports: readonly Report[]): Report[] {
+  const ranAt = ({ status }: Task, atMs: number): boolean =>
+    status.goodSinceMs > 0 &&
+    atMs >= status.goodSinceMs &&
+    (!isFinal(status.state) || atMs <= status.atMs + reportPeriodMs);
+  return reports.filter(({ atMs }) => !tasks.some((task) => ranAt(task, atMs)));
 }
 
 /** The requests to a release, as far back as they show no change. */
@@ -115,9 +125,9 @@ export function poolSinceChange(periods: readonly RequestCounts[], by: readonly 
  * Returns what visitors get from a release that has no working route, if that release is down. The errors of its repair are compared with these,
  * because a rollback would bring back the outage, and not the release's better past.
  */
-export function outageRequests(serviceId: string, history: RequestHistory, nowMs: number): RequestCounts | undefined {
-  const requests = addCounts(...history.reports(serviceId, nowMs - outage.periodMs).map(({ counts }) => counts));
-  return errorShare(requests) >= outage.share ? requests : undefined;
+function outageRequests(serviceId: string, history: RequestHistory, nowMs: number): RequestCounts | undefined {
+  const requests = addCounts(...history.reports(serviceId, nowMs - down.periodMs).map(({ counts }) => counts));
+  return errorShare(requests) >= down.share ? requests : undefined;
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import { isFinal, type Task } from '../../../proto/model/index.ts';
+import type { Task } from '../../../proto/model/index.ts';
 import { countOfTasks, type Report } from '../../routes/index.ts';
 import type { IsDirty } from '../dirty.ts';
 import type { Period } from './comparison.ts';
@@ -62,13 +62,4 @@ export function periodsOf(reports: readonly Report[], middleMs: number, releases
 /** Whether a task is of a release that has failed since the baseline was taken. It belongs to neither side of the comparison. */
 export function isOfFailedRelease(task: Task, { baseline, isDirty }: Releases): boolean {
   return isDirty(task) && task.specVersion >= baseline.specVersion;
-}
-
-/** The reports about times at which none of the tasks served. They stand in for the measures that are not counted for single tasks. */
-export function reportsWithout(tasks: readonly Task[], reports: readonly Report[]): Report[] {
-  const ranAt = ({ status }: Task, atMs: number): boolean =>
-    status.goodSinceMs > 0 &&
-    atMs >= status.goodSinceMs &&
-    (!isFinal(status.state) || atMs <= status.atMs + reportPeriodMs);
-  return reports.filter(({ atMs }) => !tasks.some((task) => ranAt(task, atMs)));
 }

@@ -19,7 +19,7 @@ import {
   type RequestHistory,
 } from '../../routes/index.ts';
 import type { Plan } from '../action.ts';
-import { outageRequests, requestsOfPrevious } from './baseline.ts';
+import { requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../dirty.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
@@ -81,12 +81,10 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const workingRoutes = routes.filter(
     (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
   );
-  const outage = workingRoutes.length === 0 ? outageRequests(service.id, requests, nowMs) : undefined;
   const baseline: ReleaseBaseline = {
     workingRoutes,
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    ...requestsOfPrevious(service, all, requests, nowMs),
-    ...(outage && { outage }),
+    ...requestsOfPrevious(service, all, requests, { hasWorkingRoute: workingRoutes.length > 0, nowMs }),
   };
   plan.add({ type: 'progress', update, baseline });
   return true;

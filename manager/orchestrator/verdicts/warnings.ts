@@ -8,8 +8,9 @@ import { label } from '../../../proto/model/labels/table.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import type { Report } from '../../routes/index.ts';
+import { reportsWithout } from './baseline.ts';
 import type { Period } from './comparison.ts';
-import { isOfFailedRelease, reportsWithout, type Releases } from './periods.ts';
+import { isOfFailedRelease, type Releases } from './periods.ts';
 
 interface Accepted extends Releases {
   readonly service: Service;

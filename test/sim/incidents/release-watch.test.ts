@@ -235,6 +235,20 @@ test('a fix that is as bad as a worse release fails, and is rolled back to the r
   assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
 });
 
+test('a worse release that has taken its domain down excuses no fix', async (t) => {
+  const cluster = await start(t, 2);
+  let [count, isDown] = [0, false];
+  const fails = (): boolean => isDown && (count += 1) % 4 !== 0;
+  cluster.programs.set('v2', { respond: () => ({ status: fails() ? 500 : 200, durationMs: 5 }) });
+  await cluster.deploy(shop('v2', 2));
+  isDown = true;
+  await cluster.eventually(async () => assert.match(await cluster.tsctl('status', { code: 1 }), /is worse/));
+  await cluster.wait(40_000);
+  cluster.programs.set('v3', { respond: () => ({ status: cluster.isVisiting && fails() ? 500 : 200, durationMs: 5 }) });
+  await cluster.deploy(shop('v3', 2), { flags: '--rollback-on-failure', code: 6 });
+  assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+});
+
 test('failures are not put down to an earlier release while the present one has failed too', async (t) => {
   const cluster = await start(t);
   await cluster.configure({ releaseWatchMs: 0 });
