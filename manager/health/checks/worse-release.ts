@@ -136,7 +136,7 @@ function findWorse(
   return { cause, evidence: { measure: worse.name, candidate, reference } };
 }
 
-/** Compares with the record's own counts, because after a restart the baseline is the failed release's past. */
+/** Compares with the record's own counts, because the record can be older than the baseline. */
 function hasRecovered(
   { evidence, atMs }: FailedRelease,
   { switchedAtMs, count, of }: Requests,

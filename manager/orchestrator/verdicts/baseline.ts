@@ -10,9 +10,9 @@ import { errorShare, judge } from '../../../proto/model/health/verdict.ts';
 import { isEqual, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
 import { addLatencies } from '../../../proto/model/routes/request-stats.ts';
 import { countOfRelease, pastMs, type Bucket, type Report, type RequestHistory } from '../../routes/index.ts';
-import { newReleaseOf, recordOf } from './failed-releases.ts';
+import { newReleaseOf, releaseOf } from './failed-releases.ts';
 
-export type Requests = Omit<ReleaseBaseline, 'workingRoutes' | 'answeredRoutes'>;
+export type Requests = Omit<ReleaseBaseline, 'workingRoutes' | 'answeredRoutes' | 'outage'>;
 type Standard = NonNullable<Service['lastBaseline']>['releases'][number];
 
 /** The ages at which a release's past is cut into periods, for `poolSinceChange`. */
@@ -22,41 +22,58 @@ const presentMs = 120_000;
 /** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
 const down = { periodMs: 30_000, share: 0.5 };
 
-/**
- * The requests to the last accepted release. That is the one in `previousSpec`, which a spec whose update has failed never becomes. If that
- * release was found worse after its update, they are the requests that it was compared with, and its outage excuses nothing.
- */
+/** The requests to the last accepted release. That is the one in `previousSpec`, which a spec whose update has failed never becomes. */
 export function requestsOfPrevious(
-  service: Service,
+  { id, previousSpec, specVersion }: Service,
   tasks: readonly Task[],
   history: RequestHistory,
-  { hasWorkingRoute, nowMs }: { readonly hasWorkingRoute: boolean; readonly nowMs: number },
+  nowMs: number,
 ): Requests {
-  const { id, previousSpec, specVersion } = service;
   const buckets = history.buckets(id);
   const versions = previousSpec && versionsOf(previousSpec.task, tasks);
-  const standard = previousSpec && newReleaseOf(service) ? failedStandardOf(service, previousSpec, nowMs) : undefined;
-  const requests = standard?.requests ?? latestRequests(buckets, versions, nowMs);
+  const requests = latestRequests(buckets, versions, nowMs);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
   const others = tasks.filter(({ specVersion }) => versions?.has(specVersion) === false);
-  const outage = hasWorkingRoute || standard ? undefined : outageRequests(id, history, nowMs);
   return {
     requests,
-    ...(outage && { outage }),
-    periodMs: perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0,
-    openRequests: standard
-      ? (standard.openRequests ?? 0)
-      : (mostOpen(history.reports(id, 0), others) ?? history.openRequests(id)),
-    // The tasks of a rejected release are no reference while they still serve.
-    specVersion: Math.min(specVersion, ...((standard && versions) ?? [])),
+    periodMs: periodMsOf(requests, perMs),
+    openRequests: mostOpen(history.reports(id, 0), others) ?? history.openRequests(id),
+    specVersion,
     latencies: buckets.reduce<number[]>((sum, { latencies }) => addLatencies(sum, latencies), []),
   };
 }
 
-/** What the release in `spec` was compared with, if it has been rejected within the reach of the service's past. */
-function failedStandardOf(service: Service, spec: Service['spec'], nowMs: number): Standard | undefined {
-  const failed = recordOf({ ...service, spec });
-  return failed && Math.abs(nowMs - failed.atMs) <= pastMs ? service.lastBaseline?.releases[0] : undefined;
+const periodMsOf = (requests: RequestCounts, perMs: number): number =>
+  perMs > 0 ? Math.round(countVisits(requests) / perMs) : 0;
+
+/**
+ * What the service's update is compared with. A release that was found worse after its update sets no standard for a new one: neither its
+ * requests, nor its outage, nor its tasks that still serve. The standard remains what that release was compared with.
+ */
+export function baselineOf(service: Service, nowMs: number): ReleaseBaseline | undefined {
+  const { baseline, lastBaseline } = service;
+  const standard = baseline && standardBefore(service, lastBaseline?.release, nowMs);
+  if (baseline === undefined || standard === undefined || newReleaseOf(service) === undefined) return baseline;
+  const { outage: _, ...rest } = baseline;
+  const { requests, openRequests = 0 } = standard;
+  const periodMs = periodMsOf(requests, usualVisitsPerMs(baseline));
+  return { ...rest, requests, periodMs, openRequests, specVersion: 0 };
+}
+
+export function usualVisitsPerMs({ requests, periodMs = 0 }: Pick<ReleaseBaseline, 'requests' | 'periodMs'>): number {
+  return periodMs > 0 ? countVisits(requests) / periodMs : 0;
+}
+
+/** The requests in `lastBaseline`, if `release` has been rejected and they are within the reach of the service's past. */
+function standardBefore(
+  { failedReleases, lastBaseline }: Service,
+  release: string | undefined,
+  nowMs: number,
+): Standard | undefined {
+  const failed = failedReleases?.releases.find((one) => one.release === release);
+  if (failed === undefined || lastBaseline === undefined) return undefined;
+  const ageMs = Math.abs(nowMs - Math.max(failed.atMs, lastBaseline.switchedAtMs));
+  return ageMs <= pastMs ? lastBaseline.releases[0] : undefined;
 }
 
 /**
@@ -125,7 +142,7 @@ export function poolSinceChange(periods: readonly RequestCounts[], by: readonly 
  * Returns what visitors get from a release that has no working route, if that release is down. The errors of its repair are compared with these,
  * because a rollback would bring back the outage, and not the release's better past.
  */
-function outageRequests(serviceId: string, history: RequestHistory, nowMs: number): RequestCounts | undefined {
+export function outageRequests(serviceId: string, history: RequestHistory, nowMs: number): RequestCounts | undefined {
   const requests = addCounts(...history.reports(serviceId, nowMs - down.periodMs).map(({ counts }) => counts));
   return errorShare(requests) >= down.share ? requests : undefined;
 }
@@ -133,16 +150,23 @@ function outageRequests(serviceId: string, history: RequestHistory, nowMs: numbe
 /**
  * Returns the service with a new update status. A completed update or rollback removes the baseline. After an update, its requests become
  * `lastBaseline`, with which the health checks go on comparing. A rejected release that is restarted or restored keeps the one that it had.
+ * `isStored` says whether the cluster's format version can store `LastBaseline.release`.
  */
-export function withProgress(service: Service, update: UpdateStatus, nowMs: number): Service {
-  const { baseline, lastBaseline: _, ...rest } = service;
+export function withProgress(service: Service, update: UpdateStatus, nowMs: number, isStored: boolean): Service {
+  const { baseline: _, lastBaseline: __, ...rest } = service;
   const isOver = update.state === 'UPDATE_COMPLETED' || update.state === 'ROLLBACK_COMPLETED';
-  if (baseline === undefined || !isOver) return { ...service, update };
+  const baseline = isOver ? baselineOf(service, nowMs) : undefined;
+  if (baseline === undefined) return { ...service, update };
+  const release = releaseOf(service.spec);
+  const comparedWith = (standard: Standard): Service => ({
+    ...rest,
+    update,
+    lastBaseline: { releases: [standard], switchedAtMs: nowMs, ...(isStored && { release }) },
+  });
   const isNew = update.state === 'UPDATE_COMPLETED' && newReleaseOf(service) !== undefined;
-  const standard = isNew ? undefined : failedStandardOf(service, service.spec, nowMs);
-  if (standard !== undefined) return { ...rest, update, lastBaseline: { releases: [standard], switchedAtMs: nowMs } };
+  const kept = isNew ? undefined : standardBefore(service, release, nowMs);
+  if (kept !== undefined) return comparedWith(kept);
   if (update.state === 'ROLLBACK_COMPLETED' || baseline.outage !== undefined) return { ...rest, update };
   const { requests, periodMs = 0, openRequests = 0 } = baseline;
-  const releases = [{ requests, periodMs, openRequests, latencies: [], taskId: '' }];
-  return { ...rest, update, lastBaseline: { releases, switchedAtMs: nowMs } };
+  return comparedWith({ requests, periodMs, openRequests, latencies: [], taskId: '' });
 }

@@ -2,9 +2,9 @@
 import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import { noRequests, withPrior } from '../../../proto/model/health/request-health.ts';
-import { countVisits, measures, type Measure } from '../../../proto/model/health/request-measures.ts';
+import { measures, type Measure } from '../../../proto/model/health/request-measures.ts';
 import { judge, raisesDoubt, type Sample, type Verdict } from '../../../proto/model/health/verdict.ts';
-import { poolSinceChange } from './baseline.ts';
+import { poolSinceChange, usualVisitsPerMs } from './baseline.ts';
 
 /** What is known of the previous release, and of the service's present traffic. */
 export interface ComparisonBasis {
@@ -56,8 +56,4 @@ export function compare(
     candidate,
     reference: seen,
   };
-}
-
-export function usualVisitsPerMs({ requests, periodMs = 0 }: ComparisonBasis['baseline']): number {
-  return periodMs > 0 ? countVisits(requests) / periodMs : 0;
 }

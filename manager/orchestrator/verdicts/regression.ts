@@ -19,7 +19,7 @@ import {
   type RequestHistory,
 } from '../../routes/index.ts';
 import type { Plan } from '../action.ts';
-import { requestsOfPrevious } from './baseline.ts';
+import { baselineOf, outageRequests, requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../dirty.ts';
 import { currentUpdate, type RegressionCheck } from '../rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
@@ -81,10 +81,12 @@ export function planBaseline(slots: readonly Slot[], context: RegressionContext)
   const workingRoutes = routes.filter(
     (route) => known.includes(route) && old.some((task) => serves(service, task, route, proxies)),
   );
+  const outage = workingRoutes.length === 0 ? outageRequests(service.id, requests, nowMs) : undefined;
   const baseline: ReleaseBaseline = {
     workingRoutes,
     answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
-    ...requestsOfPrevious(service, all, requests, { hasWorkingRoute: workingRoutes.length > 0, nowMs }),
+    ...requestsOfPrevious(service, all, requests, nowMs),
+    ...(outage && { outage }),
   };
   plan.add({ type: 'progress', update, baseline });
   return true;
@@ -97,13 +99,14 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const { state, startedAtMs } = update;
   if (state !== 'UPDATING') return () => undefined;
   const old = slots.flatMap(({ runners }) => runners.filter(isDirty));
+  const standard = baselineOf(service, nowMs);
   // Once no old task is left to protect, a deployment judges the probes itself, for all services of its stack together.
-  const baseline = old.length > 0 || !isDeploying ? service.baseline : undefined;
+  const baseline = old.length > 0 || !isDeploying ? standard : undefined;
   // While old tasks serve the visitors, a short start period does not shorten the time to start.
   const startMsMin = (task: Task): number => (old.length > 0 && !isOverdue(task, proxies()) ? recoveryMs : 0);
   // A task that the previous release already ran needs no time to start.
   const startEndOf = (task: Task): number =>
-    task.specVersion < (service.baseline?.specVersion ?? 0)
+    task.specVersion < (standard?.specVersion ?? 0)
       ? 0
       : task.status.goodSinceMs +
         Math.max(startMsOf(task, proxies()), startMsMin(task), monitorOf(service.spec.update));
@@ -112,9 +115,9 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const proxyIds = proxies().map(({ nodeId }) => nodeId);
   const watched = { service, update, tasks, isDirty, startEndOf, proxyIds, watchMs, isDeploying, nowMs };
   const judged =
-    service.baseline === undefined || requests === undefined || watchMs === 0
+    standard === undefined || requests === undefined || watchMs === 0
       ? undefined
-      : watchRequests({ ...watched, baseline: service.baseline, requests });
+      : watchRequests({ ...watched, baseline: standard, requests });
   const watch: Watch = judged ?? { state: 'accepted', warnings: [] };
   // The evidence of a final failure is stored as it is reported, because a later try cites it.
   const isFinal =

@@ -85,9 +85,9 @@ for (const [name, release, remedy] of [
   });
 
 /** Deploys `v2`, which passes the brief watch, and waits until the status lists it. */
-async function deployWorse(cluster: Installation): Promise<void> {
-  cluster.programs.set('v2', flaky(10_000));
-  await cluster.deploy(shop('v2'));
+async function deployWorse(cluster: Installation, replicas = 1): Promise<void> {
+  cluster.programs.set('v2', flaky(10_000 * replicas));
+  await cluster.deploy(shop('v2', replicas));
   await cluster.eventually(async () => assert.match(await cluster.tsctl('status', { code: 1 }), /is worse/));
 }
 
@@ -234,6 +234,29 @@ test('a fix that is as bad as a worse release fails, and is rolled back to the r
   await cluster.deploy(shop('v3'), { flags: '--rollback-on-failure', code: 6 });
   assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
 });
+
+const beforeFix: Record<string, (cluster: Installation) => Promise<unknown>> = {
+  'crashes too': async (cluster) => {
+    cluster.programs.set('v2', { ...flaky(0), step: (run) => run.ageMs >= 40_000 && run.exit(1) });
+    await cluster.wait(115_000);
+  },
+  'is being restarted': async (cluster) => {
+    cluster.programs.set('v2', flaky(0));
+    await cluster.wait(60_000);
+    await cluster.tsctl('service update --force --detach shop_web');
+    await cluster.wait(2000);
+  },
+};
+
+for (const [name, prepare] of Object.entries(beforeFix))
+  test(`a worse release that ${name} excuses no fix`, async (t) => {
+    const cluster = await start(t, 2);
+    await deployWorse(cluster, 2);
+    await prepare(cluster);
+    cluster.programs.set('v3', flaky(0));
+    await cluster.deploy(shop('v3', 2), { code: 1 });
+    assert.match(await cluster.tsctl('status', { code: 1 }), /failed\s+on\s+the\s+new\s+version,\s+and\s+0\s+of/);
+  });
 
 test('a worse release that has taken its domain down excuses no fix', async (t) => {
   const cluster = await start(t, 2);

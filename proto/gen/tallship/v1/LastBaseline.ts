@@ -16,6 +16,10 @@ export interface LastBaselineInput {
    * Only the first is read. Release 0.4.0 stores earlier releases after it.
    */
   'releases'?: (_tallship_v1_ReleaseRequestsInput)[];
+  /**
+   * The release that the update brought; see `FailedRelease.release`.
+   */
+  'release'?: (string);
 }
 
 /**
@@ -30,4 +34,8 @@ export interface LastBaseline {
    * Only the first is read. Release 0.4.0 stores earlier releases after it.
    */
   'releases': (_tallship_v1_ReleaseRequests)[];
+  /**
+   * The release that the update brought; see `FailedRelease.release`.
+   */
+  'release'?: (string);
 }
