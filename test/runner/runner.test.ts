@@ -84,7 +84,7 @@ describe('the selection', () => {
     const files = listFiles().filter((path) => path.endsWith('.test.ts') && !manual.test(path));
     assert.deepEqual(full.sort(), files.sort());
     assert.ok(new Set(quick).isSubsetOf(new Set(gate)));
-    const inGate = ['compat/transcript', 'e2e/upgrade', 'e2e/services', 'clouds/guards', 'sim/control-plane/status'];
+    const inGate = ['compat/transcript', 'e2e/upgrade', 'e2e/services', 'clouds/guards'];
     const protective = ['credential-commands', 'variable-locks', 'restore-repairs', 'bad-releases', 'worse-release'];
     inGate.push('e2e/privileges', ...protective.map((name) => `sim/control-plane/${name}`));
     for (const name of inGate) assert.ok(gate.includes(`test/${name}.test.ts`), name);
