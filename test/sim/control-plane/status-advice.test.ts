@@ -109,7 +109,8 @@ test('restarts that escape the crash loop are one problem, and the advice raises
   const { cluster, notified, serviceOf, tasksOf, type, entry, exit } = await start(t);
   const task = { container: { image: 'v1' }, limits: { memoryBytes: 64 * 2 ** 20 } };
   await cluster.create({ name: 'web', replicas: 1, task });
-  for (let exits = 0; exits < 2; exits += 1) await exit('web', 40_000, 137);
+  // The release works at first, because one that crashes from the start is listed sooner.
+  for (const lifetimeMs of [400_000, 40_000]) await exit('web', lifetimeMs, 137);
   await notified.expect(10_000, []);
   for (let exits = 0; exits < 4; exits += 1) {
     await exit('web', 40_000, 137);
