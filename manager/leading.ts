@@ -28,7 +28,13 @@ import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/i
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startIssuer } from './certificates/index.ts';
-import { startCheckpointer, startCloner, startDeployer, startVolumeDeleter } from './deployments/index.ts';
+import {
+  restoreVolumes,
+  startCheckpointer,
+  startCloner,
+  startDeployer,
+  startVolumeDeleter,
+} from './deployments/index.ts';
 import { isHostAlive, startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
@@ -52,7 +58,7 @@ import {
   type LatestReports,
   volumeLeaseMsOf,
 } from './volumes/index.ts';
-import { restoreMountLabels, startSettingsFollower } from './volumes/settings/index.ts';
+import { startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {
   readonly store: Store;
@@ -168,7 +174,7 @@ export function startLeading({
     startOrchestrator({
       ...common('orchestrator'),
       proxies: dispatcher.ingress,
-      restoreLabels: restoreMountLabels,
+      restoreVolumes,
       requests,
     }),
     startAutoscaler({ ...common('autoscaler'), scale: serviceScaler(raft), ...(stats && { stats }) }),

@@ -4,31 +4,28 @@ export { startCloner } from './cloner.ts';
 export { graphOf } from './data/affected.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
 export {
-  explainAbsence,
   revisionBeforeFailures,
   revisionsUntilCheckpoint,
+  updateCheckpoints,
   wasCarriedOver,
 } from './data/checkpoints.ts';
 export {
   dataOfRevision,
   earlierFailureWarnings,
-  isLeftUnused,
-  mounts as mountsData,
   revisionThatLeft,
-  slotThatMounts,
   summaryOf as checkpointSummaryOf,
 } from './data/revision-data.ts';
 export {
   dataChangeOf,
   needsOwnRevision,
   predatesRestore,
-  restoreIdOf,
   rollbackWithData,
   versionConflictOf,
 } from './data/replaced.ts';
 export { writersAmong } from './data/restored-files.ts';
 export { copyConflictOf } from './data/rollback-checks.ts';
 export { returnedSources } from './data/plan.ts';
+export { recordMounts, restoreVolumes } from './data/unmounted.ts';
 export { unreadableDatabases } from './data/upgrade.ts';
 export { stopped } from './handover.ts';
 export { awaitedJob } from './job-wait.ts';

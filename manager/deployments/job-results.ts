@@ -6,8 +6,9 @@ import { isWithin } from '../../proto/model/images/content.ts';
 import { isHostPath, mountsOf, normalizeSource, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { hasCompleted, replacesTasks } from '../orchestrator/index.ts';
 import type { View } from '../store/index.ts';
+import { mounts } from '../volumes/inventory/spec-mounts.ts';
 import { graphOf, reachedBy, runsOnce, type StackGraph } from './data/affected.ts';
-import { dataOfRevision, mounts } from './data/revision-data.ts';
+import { dataOfRevision } from './data/revision-data.ts';
 
 /** Whether a service is a job without a schedule. That includes an undeclared one, which serves nothing and has exited with code 0. */
 export function isOneTimeJob(service: Service, tasks: readonly Task[], graph: StackGraph): boolean {
@@ -52,12 +53,12 @@ export function completedOnCheckpoint(view: View, target: Revision, added: Stack
   const data = dataOfRevision(view, target);
   if (!('saved' in data)) return [];
   const graph = graphOf(view, target.stack, added);
-  const isRestored = (source: string): boolean => data.saved.some(({ item }) => isWithin(source, item.data.source));
+  const isRestored = (source: string): boolean => data.saved.some((one) => isWithin(source, one.data.source));
   return target.services.flatMap((job) => {
     if (!disposableSources(job).every(isRestored)) return [];
     const holders = holdersOfResult(job, graph) ?? target.services;
     // The earliest record decides, because `saved` is in that order, and later ones have only data that no job had touched until then.
-    const { record } = { ...data.saved.find(({ item }) => holders.some((spec) => mounts(view, spec, item.data))) };
+    const { record } = { ...data.saved.find((one) => holders.some((spec) => mounts(view, spec, one.data))) };
     if (!record?.completedJobs.includes(job.name)) return [];
     const ran = view
       .get('REVISION', `${target.stack}/${record.revision}`)

@@ -30,8 +30,9 @@ import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deplo
 import { withUnallocated } from '../allocator/index.ts';
 import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
+import { operationIdOf } from '../volumes/kept/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
-import { dataChangeOf, restoreIdOf } from './data/replaced.ts';
+import { dataChangeOf } from './data/replaced.ts';
 import { holdsOldPort } from './handover.ts';
 import { awaitedJob, explainJobHold, progressOfJob } from './job-wait.ts';
 import { isPaused } from './lifecycle.ts';
@@ -109,7 +110,7 @@ function describeDataWork(view: View, deployment: Deployment): string | undefine
   const change = dataChangeOf(deployment);
   if (change === undefined)
     return deployment.steps[0]?.action === 'STEP_CHECKPOINT' ? 'keeping a checkpoint' : undefined;
-  if (view.get('RESTORE', restoreIdOf(deployment))?.status.phase === 'RESTORE_STOPPED') return 'replacing the data';
+  if (view.get('RESTORE', operationIdOf(deployment))?.status.phase === 'RESTORE_STOPPED') return 'replacing the data';
   if (change.upgrades.length > 0)
     return `dumping and loading ${change.upgrades.map(({ to }) => to.spec.name).join(', ')}`;
   return isRollback(deployment) ? 'reading the checkpoint' : 'copying the data';

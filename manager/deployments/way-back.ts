@@ -12,9 +12,9 @@ import {
 } from '../../proto/model/services/rollback-hazard.ts';
 import { isVerified, lastWorking } from '../../proto/model/stacks/revisions.ts';
 import type { View } from '../store/index.ts';
-import { checkpointsOf } from './data/checkpoints.ts';
+import { checkpointsOf, operationIdOf } from '../volumes/kept/index.ts';
 import { localCopiesOf } from './data/local-copies.ts';
-import { restoreIdOf, rollbackWithData } from './data/replaced.ts';
+import { rollbackWithData } from './data/replaced.ts';
 import { hasCheckpoint } from './data/revision-data.ts';
 
 const imageIn = ({ services }: Revision, name: string): Image | undefined =>
@@ -73,7 +73,7 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
 export function revisionAfterRollback(view: View, deployment: Deployment): Revision | undefined {
   const { stack, rollback } = deployment.status;
   if (!deployment.hasReplacedData) return view.get('REVISION', `${stack}/${rollback?.revision}`);
-  const record = checkpointsOf(view, stack).find(({ id }) => id === restoreIdOf(deployment));
+  const record = checkpointsOf(view, stack).find(({ id }) => id === operationIdOf(deployment));
   const left = view.get('REVISION', `${stack}/${record?.revision}`);
   return left !== undefined && isVerified(left.summary) ? left : undefined;
 }

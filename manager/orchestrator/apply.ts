@@ -33,8 +33,8 @@ import { OutageFacts } from './outage-facts.ts';
 import { pendingHooksLabel } from './shared-hooks.ts';
 import { isAssigned } from './slot.ts';
 
-/** Gives volumes the labels that a service declares after its rollback, and returns one line for each effect on a volume. */
-export type RestoreLabels = (tx: Transaction, restored: Service) => string[];
+/** Updates the labels and records of a service's volumes after its rollback, and returns one line for each effect on a volume. */
+export type RestoreVolumes = (tx: Transaction, restored: Service) => string[];
 
 /**
  * Applies one action to the latest state. The plan was made on an older state, so each action checks its precondition again. If the check
@@ -45,7 +45,7 @@ export function applyAction(
   planned: Service,
   action: Action,
   nowMs: number,
-  restoreLabels: RestoreLabels = () => [],
+  restoreVolumes: RestoreVolumes = () => [],
 ): void {
   switch (action.type) {
     case 'start':
@@ -104,15 +104,15 @@ export function applyAction(
       const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
       const measured = { ...service, ...(baseline && { baseline }) };
       tx.update('SERVICE', withProgress(measured, action.update, nowMs, clusterVersion(tx.view) >= 6));
-      if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreLabels);
+      if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreVolumes);
       return;
     }
     case 'setFailedRelease':
       tx.update('SERVICE', withFailedRelease(expectSameSpec(tx, planned), action.release, action.failed));
       return;
     case 'rollBack':
-      rollBack(tx, planned, action.update, nowMs, restoreLabels);
-      return failGroup(tx, planned, action.update, nowMs, restoreLabels);
+      rollBack(tx, planned, action.update, nowMs, restoreVolumes);
+      return failGroup(tx, planned, action.update, nowMs, restoreVolumes);
     case 'withdraw': {
       const { retained } = expectSameSpec(tx, planned);
       tx.patch('SERVICE', planned.id, { retained: retained.filter(({ awaitsDeploy }) => awaitsDeploy) });
@@ -229,7 +229,7 @@ function failGroup(
   failed: Service,
   cause: Service['update'],
   nowMs: number,
-  restoreLabels: RestoreLabels,
+  restoreVolumes: RestoreVolumes,
 ): void {
   const failure = `${failed.spec.name}, a member of the same group, failed (${cause.failure ?? cause.message})`;
   const fault = releaseFault(failure, updateFaultOf(cause));
@@ -239,7 +239,7 @@ function failGroup(
     if (update.state !== 'UPDATING' || !isWaiting) continue;
     if (spec.update.failureAction === 'FAILURE_ROLLBACK' && service.previousSpec !== undefined) {
       const message = `update failed, rolling back: ${failure}`;
-      rollBack(tx, service, { ...update, state: 'ROLLING_BACK', message, failure, fault }, nowMs, restoreLabels);
+      rollBack(tx, service, { ...update, state: 'ROLLING_BACK', message, failure, fault }, nowMs, restoreVolumes);
     } else
       tx.patch('SERVICE', id, {
         update: { ...update, state: 'UPDATE_PAUSED', message: `update paused: ${failure}`, fault },
@@ -253,7 +253,7 @@ export function rollBack(
   planned: Service,
   update: Service['update'],
   nowMs: number,
-  restoreLabels: RestoreLabels,
+  restoreVolumes: RestoreVolumes,
 ): string[] {
   const { previousSpec, ...service } = expectSameSpec(tx, planned);
   if (previousSpec === undefined) return [];
@@ -269,7 +269,7 @@ export function rollBack(
   }
   const losses = [
     ...protectionLostBy(tx.view, service, previousSpec),
-    ...restored.flatMap((one) => restoreLabels(tx, one)),
+    ...restored.flatMap((one) => restoreVolumes(tx, one)),
   ];
   // Give the restored spec a new version, so that the tasks of the failed spec do not appear newer than their service.
   const begun = { ...withLosses(update, losses), startedAtMs: nowMs, specVersion: 0 };

@@ -19,7 +19,7 @@ import {
   type View,
 } from '../store/index.ts';
 import type { Action } from './action.ts';
-import { applyAction, type RestoreLabels } from './apply.ts';
+import { applyAction, type RestoreVolumes } from './apply.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
@@ -50,7 +50,7 @@ export interface OrchestratorOptions {
   /** The visitors' requests, by which canaries and updates are judged. */
   readonly requests: RequestHistory;
   readonly proxies?: Proxies;
-  readonly restoreLabels?: RestoreLabels;
+  readonly restoreVolumes?: RestoreVolumes;
 }
 
 /** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
@@ -60,7 +60,7 @@ export function startOrchestrator({
   log,
   requests,
   proxies,
-  restoreLabels,
+  restoreVolumes,
 }: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
@@ -77,7 +77,7 @@ export function startOrchestrator({
         const due = withGroups(services.takeDue(nowMs), view);
         try {
           await store.updateMany(planAll(due, view, clock, services, requests, proxies), (tx, { service, action }) =>
-            applyAction(tx, service, action, clock.now(), restoreLabels),
+            applyAction(tx, service, action, clock.now(), restoreVolumes),
           );
         } catch (error) {
           for (const id of due) services.add(id);

@@ -78,6 +78,11 @@ const lookupKeys: KeysOfKind = {
     ...(preview === undefined ? [] : [joinKey('preview')]),
     ...(unfinishedClones.length > 0 ? [joinKey('unfinished-clones')] : []),
   ],
+  KEPT_COPY: ({ location, of, form }) => [
+    joinKey('location', location),
+    joinKey('of', of.source),
+    ...(form === 'KEPT_UNMOUNTED' ? [joinKey('unmounted')] : []),
+  ],
   UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),

@@ -1,3 +1,4 @@
+import type { KeptOperation } from '../../proto/gen/tallship/v1/KeptOperation.ts';
 import {
   isEqual,
   type Copy,
@@ -10,6 +11,7 @@ import {
 import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from './inventory/node-inventory.ts';
+import { recordStale } from './kept/stale.ts';
 import { noteRemoved } from './replication/state.ts';
 
 /** The volume records of one view of the store, overlaid with changes that are not stored yet. */
@@ -105,13 +107,17 @@ export class Volumes {
     return [...this.#changed.values()];
   }
 
-  /** Writes a volume's record, or removes it if it is empty. Throws `conflict` if the volume has changed since this view. */
-  write(tx: Transaction, volume: Volume): void {
+  /**
+   * Writes a volume's record, or removes it if it is empty. `operation` is why copies become stale. Throws `conflict` if the volume has
+   * changed since this view.
+   */
+  write(tx: Transaction, volume: Volume, operation?: KeptOperation): void {
     const { id, copies, claims, wasReset } = volume;
     if (tx.get('VOLUME', id) !== this.view.get('VOLUME', id)) {
       throw new AppError('conflict', `the location of ${id} changed concurrently`);
     }
     if (volume.ownerNodeId === '' && tx.get('VOLUME', id)?.ownerNodeId) noteRemoved(tx, id);
+    recordStale(tx, volume, operation);
     if (copies.length === 0 && claims.length === 0 && !wasReset) tx.remove('VOLUME', id);
     else tx.put('VOLUME', this.#withGeneration(volume));
   }

@@ -193,6 +193,8 @@ import type * as Issuance_ from './tallship/v1/Issuance.ts';
 import type * as IssueRequest_ from './tallship/v1/IssueRequest.ts';
 import type * as IssuedCertificate_ from './tallship/v1/IssuedCertificate.ts';
 import type * as JobSchedule_ from './tallship/v1/JobSchedule.ts';
+import type * as KeptCopy_ from './tallship/v1/KeptCopy.ts';
+import type * as KeptOperation_ from './tallship/v1/KeptOperation.ts';
 import type * as KeptVolume_ from './tallship/v1/KeptVolume.ts';
 import type * as KeyAndCertificate_ from './tallship/v1/KeyAndCertificate.ts';
 import type * as KeySettings_ from './tallship/v1/KeySettings.ts';
@@ -699,6 +701,8 @@ export interface MessageTypes {
   IssueRequest: { input: IssueRequest_.IssueRequestInput; output: IssueRequest_.IssueRequest };
   IssuedCertificate: { input: IssuedCertificate_.IssuedCertificateInput; output: IssuedCertificate_.IssuedCertificate };
   JobSchedule: { input: JobSchedule_.JobScheduleInput; output: JobSchedule_.JobSchedule };
+  KeptCopy: { input: KeptCopy_.KeptCopyInput; output: KeptCopy_.KeptCopy };
+  KeptOperation: { input: KeptOperation_.KeptOperationInput; output: KeptOperation_.KeptOperation };
   KeptVolume: { input: KeptVolume_.KeptVolumeInput; output: KeptVolume_.KeptVolume };
   KeyAndCertificate: { input: KeyAndCertificate_.KeyAndCertificateInput; output: KeyAndCertificate_.KeyAndCertificate };
   KeySettings: { input: KeySettings_.KeySettingsInput; output: KeySettings_.KeySettings };

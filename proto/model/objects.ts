@@ -54,6 +54,7 @@ export const fieldOfStoredKind = {
   ISSUANCE: 'issuance',
   ACME_ACCOUNT: 'acmeAccount',
   AUDIT_ENTRY: 'auditEntry',
+  KEPT_COPY: 'keptCopy',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

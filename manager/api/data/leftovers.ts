@@ -8,7 +8,7 @@ import { parseSetAside } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
 import { undosThatNeed } from '../../backups/restore/index.ts';
-import { dataOfRevision, isLeftUnused } from '../../deployments/index.ts';
+import { dataOfRevision } from '../../deployments/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { needsAnonymous } from '../../volumes/inventory/anonymous.ts';
@@ -16,6 +16,7 @@ import { listCopies } from '../../volumes/inventory/copies.ts';
 import { dataOf, isScaledAway } from '../../volumes/inventory/data-inventory.ts';
 import { Mounters, type Mounter } from '../../volumes/inventory/mounters.ts';
 import { claimsFormerId, currentNodes, entryOn } from '../../volumes/inventory/node-inventory.ts';
+import { copyOfItem } from '../../volumes/kept/index.ts';
 import { involves } from '../../volumes/move/state.ts';
 import { hasCleanupOn } from '../../volumes/replication/state.ts';
 import { withProtection } from '../../volumes/settings/index.ts';
@@ -211,12 +212,18 @@ function waysBack(view: View, source: string, node: Node, mounters: readonly Mou
   const withData = view.list('STACK').flatMap(({ id, checkpoints }) => {
     // Data that was mounted again after its record no longer belongs to that record's revision.
     const record = checkpoints.findLast((one) =>
-      one.items.some((item) => isOwn(item) && (item.kept !== '' || isLeftUnused(view, id, one, item))),
+      one.items.some((item) => isOwn(item) && copyOfItem(view, id, one, item) !== undefined),
     );
     if (record === undefined) return [];
     const target = view.lookup('REVISION', 'stack', id).findLast((revision) => {
       const data = dataOfRevision(view, revision);
-      return 'saved' in data && data.saved.some(({ item }) => isOwn(item));
+      return (
+        'saved' in data &&
+        data.saved.some(
+          ({ nodeId, copy }) =>
+            nodeId === node.id && copy.form !== 'KEPT_CHECKPOINT' && isWithin(copy.location, source),
+        )
+      );
     });
     return target === undefined
       ? `it has data of revision ${record.revision} of stack ${id}, to which no rollback leads at present; ${onlyCopyWarning}`

@@ -1,5 +1,6 @@
 import type { KnownKind, ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { recordMounts } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { admitTransaction } from '../admission/transaction-rules.ts';
@@ -37,6 +38,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const isRollback = requests.every(({ action, isRestored }) => action === 'ROLLBACK' || isRestored);
   admitTransaction(tx, services, isRollback);
+  recordMounts(tx, services);
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }

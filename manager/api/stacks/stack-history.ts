@@ -19,7 +19,7 @@ import {
   namesIn,
   revisionBeforeFailures,
   revisionsUntilCheckpoint,
-  updateStack,
+  updateCheckpoints,
   type RecordOptions,
 } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
@@ -292,7 +292,7 @@ export function dropHistoryOfEmptyStacks(tx: Transaction, changed: readonly Serv
     if (stack === undefined || own.some(({ removing }) => !removing)) continue;
     if (servicesOfStack(tx.view, stack).some(({ id }) => tx.get('SERVICE', id)?.removing === false)) continue;
     for (const record of revisionsOf(tx.view, stack)) tx.remove('REVISION', record.id);
-    updateStack(tx, stack, () => ({ checkpoints: [] }));
+    updateCheckpoints(tx, stack, () => []);
   }
 }
 

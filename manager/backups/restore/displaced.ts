@@ -9,15 +9,10 @@ import {
   writableMountsOf,
   type Service,
 } from '../../../proto/model/index.ts';
-import {
-  mountsData,
-  revisionThatLeft,
-  rollbackWithData,
-  slotThatMounts,
-  wasCarriedOver,
-} from '../../deployments/index.ts';
+import { revisionThatLeft, rollbackWithData, wasCarriedOver } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import type { View } from '../../store/index.ts';
+import { mounts, slotThatMounts } from '../../volumes/inventory/spec-mounts.ts';
 import { stackOf } from './objects.ts';
 
 export interface Displaced {
@@ -30,7 +25,7 @@ export interface Displaced {
 export function displacementsOf(view: View, saved: readonly Service[], data: BackupSource): Displaced[] {
   return saved.flatMap(({ spec: before }) => {
     const now = view.byName('SERVICE', before.name);
-    if (now === undefined || !mountsData(view, before, data) || mountsData(view, now.spec, data)) return [];
+    if (now === undefined || !mounts(view, before, data) || mounts(view, now.spec, data)) return [];
     const earlier = { id: now.id, spec: before };
     const slot = data.anonymous?.slot ?? slotThatMounts(earlier, data.source) ?? 1;
     const old = mountsOf(earlier, slot);

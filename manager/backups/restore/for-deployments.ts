@@ -4,16 +4,10 @@ import { describeSource, isWanted, occupiesNode, type Deployment } from '../../.
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
 import { isRollback } from '../../../proto/model/stacks/deployment.ts';
 import { AppError, decode, encode, toAppError } from '../../../proto/rpc/index.ts';
-import {
-  dataChangeOf,
-  DeploymentUpdate,
-  predatesRestore,
-  restoreIdOf,
-  type StackWriter,
-  errorOf,
-} from '../../deployments/index.ts';
+import { dataChangeOf, DeploymentUpdate, predatesRestore, type StackWriter, errorOf } from '../../deployments/index.ts';
 import type { Store, Transaction, View } from '../../store/index.ts';
 import type { Job } from '../../store/jobs.ts';
+import { operationIdOf } from '../../volumes/kept/index.ts';
 import { isStaleOn } from '../../volumes/volumes.ts';
 import { recordRestore } from './record.ts';
 import { isUp } from './state.ts';
@@ -31,7 +25,7 @@ const busyMsMax = 60_000;
 /** The deployment that waits for this restore, unless it has ended. */
 function deploymentOf(source: Pick<View, 'get'>, { id, deploymentId = '' }: Restore): Deployment | undefined {
   const deployment = source.get('DEPLOYMENT', deploymentId);
-  return deployment && dataChangeOf(deployment) && restoreIdOf(deployment) === id ? deployment : undefined;
+  return deployment && dataChangeOf(deployment) && operationIdOf(deployment) === id ? deployment : undefined;
 }
 
 /** The jobs that begin a step's restore, report its failure to the deployment, and end it if the deployment has ended. */
@@ -46,7 +40,7 @@ export function deploymentJobsOf(view: View, options: Ports): [string, Job][] {
     .filter((one) => deploymentOf(view, one) === undefined);
   return [
     ...waiting.flatMap((deployment): [string, Job][] => {
-      const id = restoreIdOf(deployment);
+      const id = operationIdOf(deployment);
       const restore = view.get('RESTORE', id);
       if (restore === undefined) return [[`${id} begin`, () => begin(options, deployment)]];
       return isUnderway(restore) ? [] : [[`${id} report`, () => fail(options, deployment, restore.status.error)]];
@@ -61,7 +55,7 @@ export function deploymentJobsOf(view: View, options: Ports): [string, Job][] {
 async function begin(options: Ports, deployment: Deployment): Promise<void> {
   const { store, clock } = options;
   const { subject = '', items = [], upgrades = [] } = { ...dataChangeOf(deployment) };
-  const id = restoreIdOf(deployment);
+  const id = operationIdOf(deployment);
   const readyNodeIds = [...new Set(items.map(({ nodeId }) => nodeId))];
   const content = { id, deploymentId: deployment.id, readyNodeIds, status: { id, subject, items }, work: { upgrades } };
   const restore = decode('Restore', encode('Restore', content));

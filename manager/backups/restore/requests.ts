@@ -8,8 +8,9 @@ import { promotableStandbys } from '../../../proto/model/data/recovery-advice.ts
 import type { Restore, RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
-import { explainAbsence, writersAmong } from '../../deployments/index.ts';
+import { writersAmong } from '../../deployments/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
+import { explainAbsence } from '../../volumes/kept/index.ts';
 import { requireNoOtherWriter, type LatestReports } from '../../volumes/recovery/other-writer.ts';
 import { currentCopies, Volumes } from '../../volumes/volumes.ts';
 import { checkUnread, contentItemsOf, findBackup, ownRepository, readerOf, type CatalogOptions } from './catalog.ts';

@@ -1,14 +1,18 @@
 /** The phase transitions of a restore. Each transition is one transaction. */
+import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
+import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { ancestorsOf, type Copy, type Node, type Volume } from '../../../proto/model/index.ts';
 import { cancelledError } from '../../../proto/model/data/operations.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
 import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/backups/restore.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { beginRecovery } from '../../orchestrator/index.ts';
 import { sinceVersion5, type Transaction, type View } from '../../store/index.ts';
 import { recordOf } from '../../volumes/inventory/discovery.ts';
 import { requireNoHold, stopUsers } from '../../volumes/hold.ts';
+import { forget, keep } from '../../volumes/kept/index.ts';
 import { noteReplaced } from '../../volumes/replication/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
@@ -64,15 +68,38 @@ export function beginSwap(tx: Transaction, id: string): void {
 
 /** Makes all restored copies current in one transaction, which lets the stopped tasks start again. */
 export function switchCopies(tx: Transaction, id: string, items: readonly RestoreItem[]): void {
-  setStatus(tx, id, { phase: 'RESTORE_CREATING', isSwitched: true, items: makeCurrent(tx, items) });
+  const restore = underway(tx, id);
+  const [stack, other] = new Set(restore.status.stoppedServices.map((name) => stackOfService(tx.view, name)));
+  const operation = {
+    id,
+    cause: 'CAUSE_RESTORE',
+    ...(stack !== undefined && other === undefined && { stack }),
+  } as const;
+  setStatus(tx, id, { phase: 'RESTORE_CREATING', isSwitched: true, items: makeCurrent(tx, items, operation) });
+  for (const { data, nodeId, hostname, origin, from, kept } of items) {
+    if (origin === 'ORIGIN_KEPT' && !parseEmptyKept(from)) forget(tx, nodeId, from);
+    // A deployment records what it has replaced together with the revision.
+    if (kept === '' || parseEmptyKept(kept) || restore.deploymentId !== undefined) continue;
+    const place = { nodeId, hostname, form: 'KEPT_SET_ASIDE', location: kept } as const;
+    keep(tx, { ...place, of: data, operation, keptAtMs: tx.nowMs, writesPassedOn: false });
+  }
   for (const name of underway(tx, id).status.retriedServices) {
     const service = tx.view.byName('SERVICE', name);
     if (service !== undefined) beginRecovery(tx, service);
   }
 }
 
+function stackOfService(view: View, name: string): string | undefined {
+  const service = view.byName('SERVICE', name);
+  return service && stackOf(service.spec);
+}
+
 /** Marks the restored copies as current in the volume records. Returns the items, updated with the copies that they actually replaced. */
-export function makeCurrent(tx: Transaction, planned: readonly RestoreItem[]): RestoreItem[] {
+export function makeCurrent(
+  tx: Transaction,
+  planned: readonly RestoreItem[],
+  operation?: KeptOperation,
+): RestoreItem[] {
   const { view } = tx;
   const volumes = new Volumes(view);
   const items = planned.map((item) => {
@@ -97,7 +124,7 @@ export function makeCurrent(tx: Transaction, planned: readonly RestoreItem[]): R
     return { ...item, previousNodeId, previousHostname, previousSinceMs };
   });
   for (const volume of volumes.changes()) {
-    volumes.write(tx, volume);
+    volumes.write(tx, volume, operation);
     if (!items.some(({ data }) => isWithin(volume.id, data.source))) continue;
     // Advance the volume's generation, which counts the changes of its owner, even if the owner stays the same, because the restored data
     // starts a new history.

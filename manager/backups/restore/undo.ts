@@ -5,9 +5,9 @@ import type { Restore, RestoreItem } from '../../../proto/model/backups/restore.
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { RestoreScope } from '../../../proto/gen/tallship/v1/RestoreScope.ts';
 import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
-import { explainAbsence } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { describeAll, stateOn, successorOf } from '../../volumes/inventory/node-inventory.ts';
+import { explainAbsence } from '../../volumes/kept/index.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';

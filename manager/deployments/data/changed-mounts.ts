@@ -14,8 +14,8 @@ import {
 } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { describeCopy } from '../../volumes/kept/index.ts';
 import {
-  describeCopy,
   describeOccupied,
   hasDataAnywhere,
   itemInstead,

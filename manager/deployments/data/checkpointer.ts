@@ -1,7 +1,6 @@
-/** Carries out STEP_CHECKPOINT, lets checkpoints expire, and has the nodes delete the copies that no checkpoint lists. */
+/** Carries out STEP_CHECKPOINT, and runs the jobs that delete checkpoints. */
 import { hash } from 'node:crypto';
-import { sleep, type Running } from '../../../proto/base/index.ts';
-import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
+import type { Running } from '../../../proto/base/index.ts';
 import type { DeploymentStep } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
 import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labels.ts';
 import { cheapCheckpoint, requireCheckpointAdvice } from '../../../proto/model/data/checkpoint-steps.ts';
@@ -22,14 +21,15 @@ import {
 } from '../../store/jobs.ts';
 import { explainBlocked } from '../../volumes/hold.ts';
 import { localSource } from '../../volumes/inventory/node-inventory.ts';
+import { describeCopy, listsCheckpoint } from '../../volumes/kept/index.ts';
 import { DeploymentUpdate } from '../apply.ts';
 import { awaitedJob } from '../job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
 import { completedJobsOf } from '../job-results.ts';
 import { errorOf } from '../plan.ts';
-import { updateStack } from '../stack.ts';
-import { addCheckpoint, checkpointLifeMs, hasCopies, withoutCopies } from './checkpoints.ts';
-import { contains, describeCopy, localCopiesOf, type LocalCopy } from './local-copies.ts';
+import { cleanupJobsOf } from './checkpoint-cleanup.ts';
+import { addCheckpoint } from './checkpoints.ts';
+import { contains, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { predatesRestore } from './replaced.ts';
 
 export interface CheckpointerOptions extends Omit<DeployerOptions, 'requests'> {
@@ -53,34 +53,11 @@ export function startCheckpointer(options: CheckpointerOptions): Running {
     onError: (error) => options.log.warn({ err: error }, 'cannot keep or delete a checkpoint; retrying'),
     jobsOf: (view) => {
       const taking = view.lookup('DEPLOYMENT', 'running').filter(({ steps }) => steps[0]?.action === 'STEP_CHECKPOINT');
-      const stacks = view.lookup('STACK', 'checkpoints');
-      const listed = new Set(
-        stacks.flatMap(({ checkpoints }) => checkpoints.flatMap(({ items }) => items.map(({ name }) => name))),
-      );
-      const isWanted = (name: string): boolean => listed.has(name) || taking.some((one) => name.startsWith(idOf(one)));
       return [
         ...taking
           .filter((deployment) => awaitedJob(view, deployment) === undefined && !predatesRestore(view, deployment))
           .map((deployment): [string, Job] => [idOf(deployment), (signal) => keep(options, deployment, signal)]),
-        ...stacks.flatMap(({ id: stack, checkpoints }) =>
-          checkpoints
-            .filter(hasCopies)
-            .map((record): [string, Job] => [
-              `expire ${record.id}`,
-              (signal) => expire(options, stack, record, signal),
-            ]),
-        ),
-        ...view.lookup('NODE', 'checkpoints').flatMap(({ id: nodeId, status, description }): [string, Job][] => {
-          const names = description.storage?.checkpoints.filter((name) => !isWanted(name)) ?? [];
-          if (status.state !== 'READY' || names.length === 0) return [];
-          const step = { type: 'discard', names } as const;
-          return [
-            [
-              `discard ${nodeId} ${names.join()}`,
-              (signal) => runStep(options, [{ nodeId, step }], stepLimitsMs.other, signal),
-            ],
-          ];
-        }),
+        ...cleanupJobsOf(view, options, taking.map(idOf)),
       ];
     },
   });
@@ -217,7 +194,7 @@ async function keep(options: CheckpointerOptions, deployment: Deployment, signal
   const kept = outcomes.filter(({ obstacle }) => obstacle === '');
   // Wait until the nodes list the copies, or the checkpoint would count as deleted.
   const isListed = (view: View): boolean =>
-    kept.every(({ nodeId, name }) => view.get('NODE', nodeId)?.description.storage?.checkpoints.includes(name));
+    kept.every(({ nodeId, name }) => listsCheckpoint(view.get('NODE', nodeId), name));
   await untilStored(isListed, { store, clock, signal, timeoutMs: inventoryTimeoutMs });
   await store.update((tx) => {
     signal.throwIfAborted();
@@ -229,12 +206,11 @@ async function keep(options: CheckpointerOptions, deployment: Deployment, signal
       const items = outcomes.map(({ data, nodeId, name, obstacle }) => ({
         data,
         nodeId,
-        name: obstacle === '' ? name : '',
-        kept: '',
         obstacle,
+        ...(obstacle === '' && { copy: { form: 'KEPT_CHECKPOINT', location: name } as const }),
       }));
       const takenAtMs = Math.floor(Math.min(tx.nowMs, ...kept.flatMap((one) => one.capturedAtMs ?? [])));
-      addCheckpoint(tx, status.stack, {
+      addCheckpoint(tx, current, {
         id,
         takenAtMs,
         items,
@@ -250,19 +226,4 @@ async function keep(options: CheckpointerOptions, deployment: Deployment, signal
     const error = failure && errorOf(failure.code, failure.message);
     new DeploymentUpdate(tx, writer, current).apply({ type: 'report', results, warnings, error });
   }, status.actor);
-}
-
-async function expire(
-  { store, clock }: Ports,
-  stack: string,
-  { id, takenAtMs }: Checkpoint,
-  signal: AbortSignal,
-): Promise<void> {
-  const leftMs = takenAtMs + checkpointLifeMs - clock.now();
-  if (leftMs > 0) return sleep(clock, Math.min(leftMs, checkpointLifeMs), signal);
-  await store.update((tx) =>
-    updateStack(tx, stack, ({ checkpoints }) => ({
-      checkpoints: checkpoints.map((one) => (one.id === id ? withoutCopies(one, 'it has expired') : one)),
-    })),
-  );
 }

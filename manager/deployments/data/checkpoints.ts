@@ -1,37 +1,33 @@
 /** Reads and writes the checkpoint records of a stack. */
-import { command } from '../../../proto/base/text/command-line.ts';
+import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
-import { isBindSource, type Node } from '../../../proto/model/index.ts';
+import type { Deployment } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
-import type { Transaction, View } from '../../store/index.ts';
-import { stateOn, successorOf } from '../../volumes/inventory/node-inventory.ts';
-import { isStaleOn } from '../../volumes/volumes.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
 import { updateStack } from '../stack.ts';
 import { hasOtherImage } from './affected.ts';
-import { describeCopy } from './local-copies.ts';
+import { hostnameOf } from './local-copies.ts';
 
-export const checkpointLifeMs = 7 * 24 * 3600_000;
+/** Data for a new checkpoint: a copy, or the reason why no rollback can use one. */
+export interface NewItem {
+  readonly data: BackupSource;
+  readonly nodeId: string;
+  readonly copy?: Pick<Kept, 'form' | 'location'>;
+  readonly obstacle: string;
+}
+
+export type NewCheckpoint = Omit<Checkpoint, 'revision' | 'items'> & {
+  readonly revision?: number;
+  readonly items: readonly NewItem[];
+};
+
 /** How many checkpoints of a stack keep their copies, besides those of the last healthy revision and of its `beforeFailures`. */
 const copiedMax = 3;
 const recordsMax = 30;
-
-export function checkpointsOf(view: View, stack: string): readonly Checkpoint[] {
-  return view.get('STACK', stack)?.checkpoints ?? [];
-}
-
-/** The item with the present node ID of its host, which may have left the cluster and joined again. */
-export function onPresentNode(view: View, item: CheckpointItem): CheckpointItem {
-  const former = view.get('NODE', item.nodeId);
-  // An item has no hostname. Once its node is removed, the volume's copies tell the host from a clone of its disk.
-  const hosts = former
-    ? [former.description]
-    : (view.get('VOLUME', item.data.source)?.copies ?? view.list('NODE').map(({ description }) => description));
-  const [nodeId, other] = new Set(hosts.flatMap(({ hostname }) => successorOf(view, item.nodeId, hostname)?.id ?? []));
-  return nodeId === undefined || other !== undefined ? item : { ...item, nodeId };
-}
 
 /** Whether a deploy has copied a service's volume or directory, or has upgraded its data into another one. */
 export function wasCarriedOver(
@@ -87,57 +83,78 @@ export function revisionsUntilCheckpoint(view: View, stack: string, revision = I
   return Array.from({ length: next.revision - revision + 1 }, (_, at) => revision + at);
 }
 
-/** Adds a checkpoint, by default for the stack's last revision, and gives up the copies and records that are no longer needed. */
-export function addCheckpoint(
+/** Adds a deployment's checkpoint, by default for the stack's last revision, and records its copies. */
+export function addCheckpoint(tx: Transaction, deployment: Deployment, content: NewCheckpoint): void {
+  const { stack } = deployment.status;
+  const operation = operationOfDeployment(deployment);
+  const history = tx.view.lookup('REVISION', 'stack', stack);
+  const last = history.at(-1)?.summary.revision ?? 0;
+  const { revision = last, takenAtMs, copiedSources } = content;
+  const items = content.items.map(({ data, nodeId, copy, obstacle }): CheckpointItem => {
+    const copyId =
+      copy &&
+      keep(tx, {
+        ...copy,
+        nodeId,
+        hostname: hostnameOf(tx.view, nodeId),
+        of: data,
+        operation,
+        keptAtMs: takenAtMs,
+        ...(obstacle === '' && { revision }),
+        writesPassedOn: copiedSources.includes(data.source),
+        ...(copy.form === 'KEPT_CHECKPOINT' && { expiresAtMs: takenAtMs + checkpointLifeMs }),
+      });
+    const name = copy?.form === 'KEPT_CHECKPOINT' ? copy.location : '';
+    const kept = copy?.form === 'KEPT_SET_ASIDE' ? copy.location : '';
+    return { data, nodeId, name, kept, obstacle, ...(copyId !== undefined && { copyId }) };
+  });
+  const added = { ...content, revision, items, ...(clusterVersion(tx.view) >= 6 && { operationId: operation.id }) };
+  // A deploy that ended before it changed the stack has left older copies of the same revision. To restore some of each deploy would
+  // discard the writes between the two.
+  const isReplaced = (one: Checkpoint): boolean =>
+    one.revision === last &&
+    ![undefined, operation.id].includes(one.operationId) &&
+    one.items.every(({ name, obstacle }) => name + obstacle !== '') &&
+    one.copiedSources.length === 0;
+  const oldest = history[0]?.summary.revision ?? 0;
+  updateCheckpoints(tx, stack, (records) =>
+    withinLimits(tx.view, stack, [...records.filter((one) => one.revision >= oldest && !isReplaced(one)), added]),
+  );
+}
+
+/** Gives up the copies and the records that are no longer needed. */
+function withinLimits(view: View, stack: string, all: readonly Checkpoint[]): Checkpoint[] {
+  const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => isVerified(summary));
+  const copied = all.filter(hasCopies);
+  const waysBack = [healthy?.summary.revision, healthy?.beforeFailures].map((target = Infinity) => {
+    const first = copied.find((one) => one.revision >= target);
+    return copied.findLast((one) => one.revision === first?.revision);
+  });
+  const kept = [...copied.slice(-copiedMax), ...waysBack];
+  return all
+    .filter((one, at) => kept.includes(one) || at >= all.length - recordsMax)
+    .map((one) => (kept.includes(one) ? one : withoutCopies(one, 'newer checkpoints replaced it')));
+}
+
+/**
+ * Changes a stack's checkpoints. A copy that they no longer list belongs to no revision. If only a rollback could have used that copy, its
+ * record is removed, and the leader then has it deleted.
+ */
+export function updateCheckpoints(
   tx: Transaction,
   stack: string,
-  content: Omit<Checkpoint, 'revision'> & Partial<Checkpoint>,
+  change: (records: readonly Checkpoint[]) => Checkpoint[],
 ): void {
-  const history = tx.view.lookup('REVISION', 'stack', stack);
-  const [oldest = 0, revision = 0] = [history[0]?.summary.revision, history.at(-1)?.summary.revision];
-  const healthy = history.findLast(({ summary }) => isVerified(summary));
-  updateStack(tx, stack, ({ checkpoints }) => {
-    const all = [...checkpoints.filter((one) => one.revision >= oldest), { revision, ...content }];
-    const copied = all.filter(hasCopies);
-    const waysBack = [healthy?.summary.revision, healthy?.beforeFailures].map((target = Infinity) => {
-      const first = copied.find((one) => one.revision >= target);
-      return copied.findLast((one) => one.revision === first?.revision);
-    });
-    const kept = [...copied.slice(-copiedMax), ...waysBack];
-    const records = all.filter((one, at) => kept.includes(one) || at >= all.length - recordsMax);
-    return {
-      checkpoints: records.map((one) =>
-        kept.includes(one) ? one : withoutCopies(one, 'newer checkpoints replaced it'),
-      ),
-    };
+  const idsIn = (records: readonly Checkpoint[]): string[] =>
+    records.flatMap(({ items }) => items.flatMap(({ copyId, obstacle }) => (obstacle === '' ? (copyId ?? []) : [])));
+  updateStack(tx, stack, ({ checkpoints: before }) => {
+    const checkpoints = change(before);
+    const listed = new Set(idsIn(checkpoints));
+    const unlisted = idsIn(before).flatMap((id) => (listed.has(id) ? [] : (tx.get('KEPT_COPY', id) ?? [])));
+    for (const { revision: _, ...copy } of unlisted) {
+      if (copy.form === 'KEPT_CHECKPOINT' || parseEmptyKept(copy.location)) tx.remove('KEPT_COPY', copy.id);
+      else tx.update('KEPT_COPY', copy);
+    }
+    return { checkpoints };
   });
-}
-
-/** Why an item cannot be restored now, although its record has it. */
-export function explainLoss(view: View, item: CheckpointItem): string | undefined {
-  const { data, nodeId, name, kept } = item;
-  const node = view.get('NODE', nodeId);
-  if (node === undefined) return `the node that had ${describeCopy(item)} has left the cluster`;
-  const { hostname, storage } = node.description;
-  if (node.status.state !== 'READY') return `${hostname} is down`;
-  const volume = view.get('VOLUME', data.source);
-  const hasMoved = data.slot === 0 && ![nodeId, '', undefined].includes(volume?.ownerNodeId);
-  if (name !== '' && !storage?.checkpoints.includes(name)) return `${hostname} has deleted it`;
-  const absence = name === '' ? explainAbsence(view, node, kept || data.source) : undefined;
-  if (absence !== undefined || !(hasMoved || isStaleOn(volume, nodeId))) return absence;
-  const advice = hasMoved
-    ? `first move the data back with ${command('volume', 'move', data.source, hostname)}`
-    : `${command('volume', 'ls', '--cluster')} shows its copies`;
-  return `it is on ${hostname}, from where ${describeCopy(item)} has moved; ${advice}`;
-}
-
-/** Says so if a node no longer has a volume or directory that was set aside or left there. */
-export function explainAbsence(view: View, node: Node, source: string): string | undefined {
-  if (parseEmptyKept(source) !== undefined) return undefined;
-  // A node lists a directory that it has set aside even after that is deleted, but not one on a network file system. It reports any other
-  // missing one when the restore begins.
-  const state = stateOn(view, node, source) ?? (isBindSource(source) ? 'STORAGE_USED' : 'STORAGE_ABSENT');
-  return ['STORAGE_ABSENT', 'STORAGE_REMOVED', 'STORAGE_UNMOUNTED'].includes(state)
-    ? `${source} is no longer on ${node.description.hostname}`
-    : undefined;
 }

@@ -32,11 +32,6 @@ export interface LocalCopy {
   readonly obstacle: string;
 }
 
-export function describeCopy({ data }: { readonly data: BackupSource }): string {
-  const { slot = 1 } = { ...data.anonymous };
-  return describeSource(data.source, data.anonymous) + (slot > 1 ? ` (replica ${slot})` : '');
-}
-
 export function hostnameOf(view: View, nodeId: string): string {
   return view.get('NODE', nodeId)?.description.hostname ?? nodeId;
 }

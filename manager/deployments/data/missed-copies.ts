@@ -6,11 +6,10 @@ import { downloadCommand } from '../../../proto/model/data/set-aside.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { isFoundPath } from '../../volumes/inventory/node-inventory.ts';
+import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { currentCopies } from '../../volumes/volumes.ts';
 import { hasOtherImage } from './affected.ts';
 import { changedMountsOf, obstacleOfLayout, type ChangedMount } from './changed-mounts.ts';
-import { checkpointsOf } from './checkpoints.ts';
-import { describeCopy } from './local-copies.ts';
 
 export interface MissedCopy {
   readonly message: string;

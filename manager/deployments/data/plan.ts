@@ -12,18 +12,20 @@ import { asksForUpgrade, upgradeFlagFor } from '../../../proto/model/data/databa
 import { operationAdvice } from '../../../proto/model/data/operations.ts';
 import { filesOf } from '../../../proto/model/data/other-files.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
-import { describeSource, mountsOf, type Service } from '../../../proto/model/index.ts';
+import { describeSource, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
 import { requireNoHold } from '../../volumes/hold.ts';
+import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, undoAdviceFor } from './replaced.ts';
-import { affectedBy, graphOf, runsOnce, stopOrder, usersOf, type StackGraph } from './affected.ts';
+import { affectedBy, graphOf, runsOnce, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedObstacle } from './changed-mounts.ts';
-import { checkpointsOf } from './checkpoints.ts';
-import { contains, describeCopy, hasDataAnywhere, itemFor, localCopiesOf, type LocalCopy } from './local-copies.ts';
+import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
-import { dataOfRevision, mounts, needsCopy, warningsOf } from './revision-data.ts';
+import { dataOfRevision, needsCopy, warningsOf, type Saved } from './revision-data.ts';
+import { leftBy } from './unmounted.ts';
 import {
   conversionWarningOf,
   isUpgraded,
@@ -96,7 +98,7 @@ export function planDeployData(
   const users = usersOf(view, graph, (source) => carried.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
   // A rollback cannot return to the original of a copy while a service still mounts it.
-  const isUnusedOriginal = ({ data }: CheckpointItem): boolean =>
+  const isUnusedOriginal = ({ data }: LocalCopy): boolean =>
     items.some(
       ({ from, origin }) =>
         from === data.source && (origin !== 'ORIGIN_COPY' || !specs.some((spec) => mounts(view, spec, data))),
@@ -105,7 +107,7 @@ export function planDeployData(
     subject: `the data of stack ${stack}`,
     items,
     upgrades: upgrades.map(({ upgrade }) => upgrade),
-    left: leftBy(view, users, specs).filter(isUnusedOriginal),
+    left: leftBy(view, users, specs).filter(isUnusedOriginal).map(leftItem),
     services: users.filter(({ spec }) => !runsOnce(spec, graph)).map(({ spec }) => spec.name),
   };
   const { names, excluded, shared, isRequired } = affectedBy(view, graph, written);
@@ -205,23 +207,22 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
       `revision ${summary.revision} of stack ${stack} has no checkpoint: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}`,
     );
   const graph = graphOf(view, stack);
-  const restored = data.saved.flatMap(({ record, item }) => {
-    const { name, kept } = item;
-    if (name !== '') return itemFor(view, item, { origin: 'ORIGIN_CHECKPOINT', from: name });
+  const restored = data.saved.flatMap((one) => {
+    const { form, location: from } = one.copy;
+    if (form === 'KEPT_CHECKPOINT') return itemFor(view, one, { origin: 'ORIGIN_CHECKPOINT', from });
     // Data that was left unmounted is replaced by its own copy, which sets the original aside.
-    if (needsCopy(view, target, { record, item }))
-      return itemFor(view, item, { origin: 'ORIGIN_KEPT_COPY', from: kept || item.data.source });
-    return kept === '' ? [] : itemFor(view, item, { origin: 'ORIGIN_KEPT', from: kept });
+    if (needsCopy(target, one.copy)) return itemFor(view, one, { origin: 'ORIGIN_KEPT_COPY', from });
+    return form === 'KEPT_UNMOUNTED' ? [] : itemFor(view, one, { origin: 'ORIGIN_KEPT', from });
   });
   const items = restored.filter(
     (one) => one.from !== one.data.source || !restored.some((outer) => contains(outer, one)),
   );
-  const left = leftBy(view, graph.services, specs);
-  const sources = [...data.saved.map(({ item }) => item), ...left].map((one) => one.data.source);
+  const left = leftBy(view, graph.services, specs).map(leftItem);
+  const sources = [...data.saved, ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
   const isRunning = users.some(({ id }) => view.tasksOfService(id).some(({ status }) => status.state === 'RUNNING'));
-  if (isRunning) for (const { item } of data.saved) requireActiveNode(view, item);
+  if (isRunning) for (const one of data.saved) requireActiveNode(view, one);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
     items,
@@ -238,7 +239,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
 }
 
 /** Throws if the services that a rollback stops could not start again on the node that has the item. */
-function requireActiveNode(view: View, item: CheckpointItem): void {
+function requireActiveNode(view: View, item: Saved): void {
   const node = view.get('NODE', item.nodeId);
   if (node === undefined || node.spec.availability === 'ACTIVE') return;
   const { hostname } = node.description;
@@ -257,27 +258,14 @@ export function returnedSources(view: View, target: Revision): string[] {
     const spec = target.services.find(({ name }) => name === present.name);
     const isRegained = (one: BackupSource): boolean =>
       spec !== undefined && mounts(view, spec, one) && !mounts(view, present, one);
-    return data.saved.some(({ item }) => isRegained(item.data)) && !data.gaps.some((gap) => isRegained(gap.data));
+    return data.saved.some((one) => isRegained(one.data)) && !data.gaps.some((gap) => isRegained(gap.data));
   });
-  return [...data.saved.map(({ item }) => item), ...leftBy(view, returning, target.services)].map(
-    (item) => item.data.source,
-  );
+  return [...data.saved, ...leftBy(view, returning, target.services)].map((item) => item.data.source);
 }
 
-/** The checkpoint items for the data that services stop mounting when they get `specs`. */
-function leftBy(view: View, services: StackGraph['services'], specs: readonly ServiceSpec[]): CheckpointItem[] {
-  const isMounted = ({ data, uses }: LocalCopy): boolean =>
-    uses.some(({ service, slot }) => {
-      const spec = specs.find(({ name }) => name === service);
-      if (spec === undefined) return true;
-      const id = view.byName('SERVICE', service)?.id ?? '';
-      return data.anonymous === undefined
-        ? mountsOf({ id, spec }, slot).some((one) => one.source === data.source)
-        : mounts(view, spec, data);
-    });
-  return localCopiesOf(view, services)
-    .filter((copy) => !isMounted(copy))
-    .map(({ data, nodeId }) => ({ data, nodeId, name: '', kept: '', obstacle: '' }));
+/** The form in which `DataChange.left` stores data that will be unmounted. */
+function leftItem({ data, nodeId }: LocalCopy): CheckpointItem {
+  return { data, nodeId, name: '', kept: '', obstacle: '' };
 }
 
 /**

@@ -1,5 +1,4 @@
 /** Connects STEP_REPLACE_DATA with the restore that carries it out, and records the data that the restore has replaced. */
-import { hash } from 'node:crypto';
 import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
@@ -11,19 +10,16 @@ import { parseEmptyKept, setAsideAdvice } from '../../../proto/model/data/set-as
 import { isBindSource, type Deployment } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '../../volumes/kept/index.ts';
 import { completedJobsOf } from '../job-results.ts';
-import { updateStack } from '../stack.ts';
-import { addCheckpoint, checkpointsOf } from './checkpoints.ts';
-import { describeCopy, hostnameOf } from './local-copies.ts';
+import { addCheckpoint, updateCheckpoints } from './checkpoints.ts';
+import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { dataOfRevision, mounts, needsCopy } from './revision-data.ts';
+import { dataOfRevision, needsCopy } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
-
-export function restoreIdOf({ id, requestId }: Deployment): string {
-  return hash('sha256', `${id} ${requestId}`).slice(0, 25);
-}
 
 /** What the deployment's current step replaces, if it is STEP_REPLACE_DATA. */
 export function dataChangeOf({ steps }: Deployment): DataChange | undefined {
@@ -67,7 +63,7 @@ export function hasDataFor(view: View, revision: Revision, wanted: ServiceSpec):
   const data = dataOfRevision(view, revision);
   return (
     'saved' in data &&
-    data.saved.some(({ item }) => mounts(view, spec, item.data)) &&
+    data.saved.some((one) => mounts(view, spec, one.data)) &&
     !data.gaps.some((gap) => mounts(view, spec, gap.data))
   );
 }
@@ -76,7 +72,9 @@ export function hasDataFor(view: View, revision: Revision, wanted: ServiceSpec):
 export function undoAdviceFor(view: View, { stack, summary }: Revision): string {
   const { revision = 0, restored } = { ...view.lookup('REVISION', 'stack', stack).at(-1)?.summary };
   const hasSetAside = checkpointsOf(view, stack).some(
-    (one) => one.revision === revision - 1 && one.items.some(({ kept }) => kept !== ''),
+    (one) =>
+      one.revision === revision - 1 &&
+      copiesOfCheckpoint(view, stack, one).some(({ form }) => form === 'KEPT_SET_ASIDE'),
   );
   return restored === summary.revision && hasSetAside
     ? `; the undo of the last rollback is \`${rollbackWithData(stack, revision - 1)}\`, which sets the later writes aside`
@@ -116,16 +114,21 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
   const { upgrades = [], left = [] } = { ...dataChangeOf(deployment) };
   const target = view.get('REVISION', `${stack}/${deployment.targetRevision}`);
   if (target !== undefined) markUsed(tx, target, items);
-  const kept = items
-    .filter((item) => item.kept !== '')
-    .map(({ data, nodeId, kept: name }): CheckpointItem => ({ data, nodeId, name: '', kept: name, obstacle: '' }));
+  const setAside = items
+    .filter(({ kept }) => kept !== '')
+    .map(({ data, nodeId, kept }) => ({ data, nodeId, copy: { form: 'KEPT_SET_ASIDE', location: kept } as const }));
+  const unmounted = left.map(({ data, nodeId }) => ({
+    data,
+    nodeId,
+    copy: { form: 'KEPT_UNMOUNTED', location: data.source } as const,
+  }));
   const upgradedImages = Object.fromEntries([
     ...upgrades.map(({ from }) => [from.spec.name, exactImageOf(from.spec)] as const),
     ...(target === undefined ? [] : upgradedSince(view, target))
       .flatMap((name) => view.byName('SERVICE', name) ?? [])
       .map(({ spec }) => [spec.name, exactImageOf(spec)] as const),
   ]);
-  const all = [...kept, ...left];
+  const all = [...setAside, ...unmounted];
   const copiedSources = items.filter(({ origin }) => origin === 'ORIGIN_COPY').map(({ from }) => from);
   if (all.length + copiedSources.length === 0) return [];
   // If the new tag was first deployed without an upgrade, the old files belong to a revision before that one.
@@ -141,11 +144,11 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
       (one) => one.revision >= reader && upgrades.some(({ from }) => Object.hasOwn(one.upgradedImages, from.spec.name)),
     );
   const revision = isForeign ? last : reader;
-  addCheckpoint(tx, stack, {
+  addCheckpoint(tx, deployment, {
     revision,
-    id: restoreIdOf(deployment),
+    id: operationIdOf(deployment),
     takenAtMs: Math.floor(deployment.stepStartedAtMs),
-    items: isForeign ? all.map((item) => ({ ...item, obstacle: foreignFiles })) : all,
+    items: all.map((item) => ({ ...item, obstacle: isForeign ? foreignFiles : '' })),
     ...(isForeign && { isForeign }),
     upgradedImages,
     copiedSources,
@@ -155,10 +158,11 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
   return [
     ...all.flatMap((item) => {
       const place = `${describeCopy(item)} on ${hostnameOf(view, item.nodeId)}`;
-      if (item.kept === '') return `${place} is no longer mounted, and is kept`;
-      if (parseEmptyKept(item.kept)) return `${place} was empty, so no copy is kept`;
-      const name = isBindSource(item.kept) ? item.kept : `volume ${item.kept}`;
-      return [`the previous data of ${place} is kept as ${name}`, `  ${setAsideAdvice(item.kept)}`];
+      const { form, location } = item.copy;
+      if (form === 'KEPT_UNMOUNTED') return `${place} is no longer mounted, and is kept`;
+      if (parseEmptyKept(location)) return `${place} was empty, so no copy is kept`;
+      const name = isBindSource(location) ? location : `volume ${location}`;
+      return [`the previous data of ${place} is kept as ${name}`, `  ${setAsideAdvice(location)}`];
     }),
     isForeign
       ? 'no rollback returns to that data, because no revision has run on it'
@@ -172,20 +176,21 @@ function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreI
   // An empty original is never copied, but must stay usable together with those that are.
   const isCopy = restored.some(({ origin }) => origin === 'ORIGIN_KEPT_COPY');
   const used = ('saved' in data ? data.saved : []).filter(
-    (one) => one.item.name === '' && !needsCopy(tx.view, target, one) && (one.item.kept === '' || !isCopy),
+    ({ copy }) =>
+      copy.form !== 'KEPT_CHECKPOINT' && !needsCopy(target, copy) && (copy.form === 'KEPT_UNMOUNTED' || !isCopy),
   );
   // `used` lacks the set-aside copies whose node has already reported that they are gone.
   const isUsed = (id: string, { data: { source }, kept }: CheckpointItem): boolean =>
     restored.some(({ origin, from }) => origin === 'ORIGIN_KEPT' && from === kept && !parseEmptyKept(kept)) ||
-    used.some(({ record, item }) => record.id === id && item.data.source === source);
-  updateStack(tx, target.stack, ({ checkpoints }) => ({
-    checkpoints: checkpoints.map((record) => ({
+    used.some((one) => one.record.id === id && one.data.source === source);
+  updateCheckpoints(tx, target.stack, (records) =>
+    records.map((record) => ({
       ...record,
       items: record.items.map((item) =>
         isUsed(record.id, item) ? { ...item, kept: '', obstacle: 'a rollback has used it' } : item,
       ),
     })),
-  }));
+  );
 }
 
 /** Drops the services' earlier specs, so that no rollback of a single service starts one on data that does not belong to it. */

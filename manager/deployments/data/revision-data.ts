@@ -2,27 +2,45 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
-import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { CheckpointSummary } from '../../../proto/gen/tallship/v1/CheckpointSummary.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
-import { isJob, mountsOf, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { isJob, mountsOf, optionsOf } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
-import { hasLeftPath, mountsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { successorOf } from '../../volumes/inventory/node-inventory.ts';
+import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { Users } from '../../volumes/inventory/users.ts';
+import {
+  checkpointsOf,
+  checkpointsSince,
+  copyOfItem,
+  describeCopy,
+  explainLoss,
+  holderOf,
+  isEvicted,
+  type Kept,
+} from '../../volumes/kept/index.ts';
+import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
 import { graphOf, hasOtherImage, reachedBy, stopOrder, usersOf } from './affected.ts';
-import { checkpointLifeMs, checkpointsOf, explainLoss, onPresentNode } from './checkpoints.ts';
-import { describeCopy, hostnameOf, localCopiesOf } from './local-copies.ts';
+import { hostnameOf, localCopiesOf } from './local-copies.ts';
 
-/** An item with the record that lists it. */
-export interface Saved {
+/** What a checkpoint says about a volume or directory on a node. */
+interface Entry {
   readonly record: Checkpoint;
-  readonly item: CheckpointItem;
+  readonly data: BackupSource;
+  readonly nodeId: string;
+  readonly copy: Kept | undefined;
+  /** Why there is no copy. */
+  readonly obstacle: string;
+}
+
+/** A copy that a rollback can restore, on the node `nodeId`. */
+export interface Saved extends Entry {
+  readonly copy: Kept;
 }
 
 /** Data that later releases may have changed, and that a rollback cannot restore. */
@@ -43,74 +61,73 @@ const noneKept = 'no deploy has kept one';
  * checkpoint that has it, provided that it was still as the revision had left it.
  */
 export function dataOfRevision(view: View, target: Revision): RevisionData | { readonly obstacle: string } {
-  const records = checkpointsOf(view, target.stack)
-    .filter((one) => one.revision >= target.summary.revision && !isAbandoned(view, target.stack, one))
-    .map((one) => ({ ...one, items: one.items.map((item) => onPresentNode(view, item)) }))
+  const { stack, summary } = target;
+  const records = checkpointsSince(view, stack, summary.revision)
     .toReversed()
     .toSorted((a, b) => a.revision - b.revision);
-  const first = new Map<string, Saved>();
-  for (const record of records)
-    for (const item of record.items) {
-      const key = `${item.data.source} ${item.data.slot ?? item.nodeId}`;
-      if (!first.has(key) && isMountedIn(view, target, item.data) && !isReused(view, target.stack, record, item))
-        first.set(key, { record, item });
-    }
-  // The copies of one record may have been written together, so the loss of one makes the others useless. Copies that the target
-  // does not mount are not needed.
-  const lossOf = ({ items }: Checkpoint): string | undefined =>
-    items
-      .map((item) =>
-        item.obstacle === '' && isMountedIn(view, target, item.data) ? explainLoss(view, item) : undefined,
-      )
+  const entries = records.flatMap((record) => entriesOf(view, target, record));
+  const first = Map.groupBy(entries, ({ data, nodeId }) => `${data.source} ${data.slot ?? nodeId}`);
+  const all = [...first.values()].flatMap(([one]) => {
+    if (one === undefined) return [];
+    if (wasTouched(view, target, one)) return { ...one, obstacle: noneKept, isBlocking: one.obstacle === '' };
+    // A rollback does not go ahead without a copy that exists, but is out of reach, or without an original that a user has deleted.
+    const loss = entries
+      .map(({ record, copy }) => (record === one.record ? copy && explainLoss(view, copy) : undefined))
       .find(Boolean);
-  const all = [...first.values()].map((one) => {
-    const obstacle = wasTouched(view, target, one) ? noneKept : one.item.obstacle || lossOf(one.record);
-    return { ...one, obstacle };
+    return { ...one, obstacle: one.obstacle || (loss ?? ''), isBlocking: one.obstacle === '' && loss !== undefined };
   });
   const own = all.filter(({ record }) => record.revision === all[0]?.record.revision);
-  const hasOwnRecord = records.some(
-    ({ revision, items }) =>
-      revision === target.summary.revision && items.some(({ data }) => isMountedIn(view, target, data)),
-  );
-  const loss = own.find(({ item, obstacle }) => item.obstacle === '' && obstacle !== undefined);
-  if (loss !== undefined || own.every(({ obstacle }) => obstacle !== undefined))
-    return { obstacle: (loss ?? own[0])?.obstacle ?? (hasOwnRecord ? 'its data has been used since' : noneKept) };
+  const blocking = own.find(({ isBlocking }) => isBlocking);
+  if (blocking !== undefined || own.every(({ obstacle }) => obstacle !== '')) {
+    const hasOwnRecord = records.some(
+      ({ revision, items }) =>
+        revision === summary.revision && items.some(({ data }) => isMountedIn(view, target, data)),
+    );
+    return { obstacle: (blocking ?? own[0])?.obstacle ?? (hasOwnRecord ? 'its data has been used since' : noneKept) };
+  }
   const changed = target.services.flatMap((spec) => {
     const service = view.byName('SERVICE', spec.name);
     return service !== undefined && hasOtherImage(service.spec, spec) ? service : [];
   });
   const unrecorded = localCopiesOf(view, changed).filter(
-    ({ data }) => isMountedIn(view, target, data) && !all.some(({ item }) => isWithin(data.source, item.data.source)),
+    ({ data }) => isMountedIn(view, target, data) && !all.some((one) => isWithin(data.source, one.data.source)),
   );
   return {
-    saved: all.filter(({ obstacle }) => obstacle === undefined),
+    saved: all.flatMap(({ copy, ...one }) => (copy && one.obstacle === '' ? { ...one, copy } : [])),
     gaps: [
-      ...all.flatMap(({ item, obstacle }) => (obstacle === undefined ? [] : { data: item.data, obstacle })),
+      ...all.filter(({ obstacle }) => obstacle !== ''),
       ...unrecorded.map(({ data }) => ({ data, obstacle: noneKept })),
     ],
   };
 }
 
 /**
- * Whether a checkpoint predates the deploy that created the next revision, and that deploy has a record of its own.
- * Restoring both would discard the writes between the two deploys.
+ * What a checkpoint has of the data that `target` mounts. A copy that its node has deleted counts as one that was never made, and so do the
+ * other copies of its service, because that data belongs together.
  */
-function isAbandoned(view: View, stack: string, record: Checkpoint): boolean {
-  const endedAtMs = Math.floor(view.get('REVISION', `${stack}/${record.revision + 1}`)?.summary.createdAtMs ?? 0);
-  return (
-    record.takenAtMs < endedAtMs &&
-    checkpointsOf(view, stack).some(({ revision, takenAtMs }) => revision === record.revision && takenAtMs >= endedAtMs)
-  );
+function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
+  const listed = record.items.flatMap((item): Entry[] => {
+    const { data, obstacle } = item;
+    const copy = copyOfItem(view, target.stack, record, item);
+    if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
+    return [{ record, data, nodeId: copy ? holderOf(view, copy) : presentNodeIdOf(view, item), copy, obstacle }];
+  });
+  const evicted = listed.filter(({ copy }) => copy && isEvicted(view, copy));
+  return listed.map((one) => {
+    const sharesService = ({ data }: Entry): boolean =>
+      target.services.some((spec) => mounts(view, spec, data) && mounts(view, spec, one.data));
+    const lost = one.copy && evicted.find(sharesService)?.copy;
+    return lost === undefined ? one : { ...one, copy: undefined, obstacle: explainLoss(view, lost) ?? noneKept };
+  });
 }
 
 /**
  * Whether a rollback restores a copy of data that was set aside, or that another rollback has unmounted, and keeps the original. A release
  * that has failed may damage its data again.
  */
-export function needsCopy(view: View, { stack, summary }: Revision, { record, item }: Saved): boolean {
-  if (item.name !== '' || isVerified(summary)) return false;
-  if (item.kept !== '') return parseEmptyKept(item.kept) === undefined;
-  return view.get('REVISION', `${stack}/${record.revision + 1}`)?.summary.action === 'rollback';
+export function needsCopy({ summary }: Revision, { form, location, operation }: Kept): boolean {
+  if (form === 'KEPT_CHECKPOINT' || isVerified(summary)) return false;
+  return form === 'KEPT_SET_ASIDE' ? parseEmptyKept(location) === undefined : operation.cause === 'CAUSE_ROLLBACK';
 }
 
 export function hasCheckpoint(view: View, revision: Revision): boolean {
@@ -121,59 +138,19 @@ export function hasCheckpoint(view: View, revision: Revision): boolean {
 export function revisionThatLeft(view: View, stack: string, source: string): number | undefined {
   return view.lookup('REVISION', 'stack', stack).findLast((revision) => {
     const data = dataOfRevision(view, revision);
-    return (
-      'saved' in data && data.saved.some(({ item }) => item.data.source === source && item.name + item.kept === '')
-    );
+    return 'saved' in data && data.saved.some(({ copy }) => copy.form === 'KEPT_UNMOUNTED' && copy.location === source);
   })?.summary.revision;
-}
-
-export function mounts(view: View, spec: ServiceSpec, { source, anonymous }: BackupSource): boolean {
-  if (anonymous !== undefined)
-    return (
-      spec.name === anonymous.service &&
-      mountsAnonymous(spec.task, anonymous.target) &&
-      !hasLeftPath(spec, anonymous.target)
-    );
-  const user = { id: view.byName('SERVICE', spec.name)?.id ?? '', spec };
-  return slotThatMounts(user, source) !== undefined;
-}
-
-/** A slot whose task mounts the source. A name that comes from a template contains the number of its slot. */
-export function slotThatMounts(service: Pick<Service, 'id' | 'spec'>, source: string): number | undefined {
-  const slots = [1, 0, ...(source.match(/\d+/g) ?? []).map(Number)];
-  return slots.find((slot) => mountsOf(service, slot).some((one) => isWithin(one.source, source)));
 }
 
 function isMountedIn(view: View, { services }: Revision, data: BackupSource): boolean {
   return services.some((spec) => mounts(view, spec, data));
 }
 
-/** Whether the item's data was left where it is when a service got other data in its place. */
-function isLeft({ name, kept, obstacle }: CheckpointItem): boolean {
-  return name + kept + obstacle === '';
-}
-
-/** Whether the item's data was left where it is, and has not been mounted since. */
-export function isLeftUnused(view: View, stack: string, record: Checkpoint, item: CheckpointItem): boolean {
-  return isLeft(item) && !isReused(view, stack, record, item);
-}
-
-/** Whether data that was left where it is has been mounted again since. */
-function isReused(view: View, stack: string, record: Checkpoint, item: CheckpointItem): boolean {
-  if (!isLeft(item)) return false;
-  const later = view.lookup('REVISION', 'stack', stack).filter(({ summary }) => summary.revision > record.revision);
-  const specs = [
-    ...later.flatMap(({ services }) => services),
-    ...view.lookup('SERVICE', 'stack', stack).map(({ spec }) => spec),
-  ];
-  return specs.some((spec) => mounts(view, spec, item.data));
-}
-
 /**
  * Whether another image may have changed an item's data between `target` and the item's checkpoint. That is so if a service that mounts the
  * data got one. It is also so if any job or service with data got one without a checkpoint, which would have listed the data that it uses.
  */
-function wasTouched(view: View, target: Revision, { record, item }: Saved): boolean {
+function wasTouched(view: View, target: Revision, { record, data }: Entry): boolean {
   const { stack } = target;
   for (let number = target.summary.revision; number < record.revision; number += 1) {
     const [before, after] = [number, number + 1].map((one) => view.get('REVISION', `${stack}/${one}`));
@@ -185,7 +162,7 @@ function wasTouched(view: View, target: Revision, { record, item }: Saved): bool
       mountsOf({ id: '', spec }, 1).length > 0;
     const isTouched = after.services
       .filter((spec) => before.services.every((old) => old.name !== spec.name || hasOtherImage(old, spec)))
-      .some((spec) => mounts(view, spec, item.data) || (!hasRecord && mayMigrate(spec)));
+      .some((spec) => mounts(view, spec, data) || (!hasRecord && mayMigrate(spec)));
     if (isTouched) return true;
   }
   return false;
@@ -195,23 +172,24 @@ function wasTouched(view: View, target: Revision, { record, item }: Saved): bool
 export function warningsOf(view: View, target: Revision, { saved, gaps }: RevisionData): string[] {
   const { stack } = target;
   const users = Users.of(view);
-  const foreign = saved.flatMap(({ record, item }) =>
-    (isLeft(item) && !needsCopy(view, target, { record, item }) ? [] : users.sharing(item.data.source))
+  const foreign = saved.flatMap((one) => {
+    const isUnmounted = one.copy.form === 'KEPT_UNMOUNTED';
+    return (isUnmounted && !needsCopy(target, one.copy) ? [] : users.sharing(one.data.source))
       .filter(({ spec }) => stackOf(spec) !== stack)
       .map(
         ({ spec }) =>
-          `service ${spec.name} also uses ${describeCopy(item)}, so it restarts${isLeft(item) ? '' : ', and its writes are discarded too'}`,
-      ),
-  );
+          `service ${spec.name} also uses ${describeCopy(one)}, so it restarts${isUnmounted ? '' : ', and its writes are discarded too'}`,
+      );
+  });
   const left = gaps.map(
     (gap) => `${describeCopy(gap)} stays as it is now, because it has no checkpoint: ${gap.obstacle}`,
   );
-  const listed = [...saved.map(({ item }) => item), ...gaps].map(({ data }) => data.source);
+  const listed = [...saved, ...gaps].map(({ data }) => data.source);
   const isListed = (source: string): boolean => listed.some((one) => isWithin(source, one));
   const graph = graphOf(view, stack);
   // A service whose mount has changed uses the restored data only after the rollback.
   const returning = graph.services.filter(({ spec: { name } }) =>
-    target.services.some((spec) => spec.name === name && saved.some(({ item }) => mounts(view, spec, item.data))),
+    target.services.some((spec) => spec.name === name && saved.some(({ data }) => mounts(view, spec, data))),
   );
   const direct = [...usersOf(view, graph, isListed), ...returning];
   const servers = direct.flatMap(({ spec }) => reachedBy(spec, graph));
@@ -224,14 +202,14 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
   const replaced = saved
     .filter((one) => isFromBackup(view, target, one))
     .map(
-      ({ item }) =>
-        `${describeCopy(item)} was restored from a backup after revision ${target.summary.revision} had ended, so it lacks the writes since that backup too`,
+      (one) =>
+        `${describeCopy(one)} was restored from a backup after revision ${target.summary.revision} had ended, so it lacks the writes since that backup too`,
     );
   const copied = saved
-    .filter((one) => needsCopy(view, target, one))
+    .filter(({ copy }) => needsCopy(target, copy))
     .map(
-      ({ item }) =>
-        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${item.kept === '' ? `${describeCopy(item)}, whose original is set aside under another name` : `${item.kept}, which is kept`}`,
+      ({ copy, data }) =>
+        `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${copy.form === 'KEPT_UNMOUNTED' ? `${describeCopy({ data })}, whose original is set aside under another name` : `${copy.location}, which is kept`}`,
     );
   return [
     ...new Set([...left, ...related, ...replaced, ...copied, ...foreign, ...earlierFailureWarnings(view, target)]),
@@ -252,10 +230,10 @@ export function earlierFailureWarnings(
 }
 
 /** Whether a backup has replaced an item's data since `target` ended, so that the data is older than its checkpoint says. */
-function isFromBackup(view: View, { stack, summary }: Revision, { record, item }: Saved): boolean {
+function isFromBackup(view: View, { stack, summary }: Revision, item: Saved): boolean {
   const endedAtMs = view.get('REVISION', `${stack}/${summary.revision + 1}`)?.createdAtMs ?? Infinity;
   // A later restore changes data that was left where it is, but not a copy.
-  const untilMs = item.name + item.kept === '' ? Infinity : record.takenAtMs;
+  const untilMs = item.copy.form === 'KEPT_UNMOUNTED' ? Infinity : item.copy.keptAtMs;
   const last = view
     .list('RESTORE')
     .filter(({ status, startedAtMs }) => status.isSwitched && startedAtMs > endedAtMs && startedAtMs < untilMs)
@@ -271,15 +249,14 @@ function isFromBackup(view: View, { stack, summary }: Revision, { record, item }
 export function summaryOf(view: View, revision: Revision): CheckpointSummary | undefined {
   const data = dataOfRevision(view, revision);
   if (!('saved' in data)) return undefined;
-  const earliest = (some: readonly Saved[]): number => Math.min(...some.map(({ record }) => record.takenAtMs));
-  const expiring = data.saved.filter(({ item }) => item.name !== '');
+  const expiries = data.saved.flatMap(({ copy }) => copy.expiresAtMs ?? []);
   return {
-    takenAtMs: earliest(data.saved),
-    ...(expiring.length > 0 && { expiresAtMs: earliest(expiring) + checkpointLifeMs }),
-    parts: data.saved.map(({ record, item }) => ({
-      subject: describeCopy(item),
-      hostname: hostnameOf(view, item.nodeId),
-      takenAtMs: record.takenAtMs,
+    takenAtMs: Math.min(...data.saved.map(({ copy }) => copy.keptAtMs)),
+    ...(expiries.length > 0 && { expiresAtMs: Math.min(...expiries) }),
+    parts: data.saved.map((one) => ({
+      subject: describeCopy(one),
+      hostname: hostnameOf(view, one.nodeId),
+      takenAtMs: one.copy.keptAtMs,
     })),
     warnings: warningsOf(view, revision, data),
   };

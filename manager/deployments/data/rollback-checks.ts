@@ -4,10 +4,10 @@ import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { checkpointsOf, copyOfItem, describeCopy } from '../../volumes/kept/index.ts';
 import { changedMounts, type ChangedMount } from './changed-mounts.ts';
-import { checkpointsOf } from './checkpoints.ts';
-import { describeCopy, hasDataAnywhere } from './local-copies.ts';
-import { dataOfRevision, isLeftUnused } from './revision-data.ts';
+import { hasDataAnywhere } from './local-copies.ts';
+import { dataOfRevision } from './revision-data.ts';
 
 /** The error for a rollback that would mount the original of data that has been copied elsewhere since. */
 export function copyConflictOf(view: View, target: Revision, withData: boolean): AppError | undefined {
@@ -18,7 +18,7 @@ export function copyConflictOf(view: View, target: Revision, withData: boolean):
       const items = record.items.filter(({ data }) => data.source === next.source);
       // An original that stayed mounted elsewhere has no item.
       if (items.length === 0) return record.copiedSources.includes(next.source);
-      return items.some((item) => isLeftUnused(view, stack, record, item));
+      return items.some((item) => copyOfItem(view, stack, record, item)?.form === 'KEPT_UNMOUNTED');
     }),
   );
   if (change === undefined) return undefined;
@@ -53,5 +53,5 @@ function unrestoredChanges(view: View, target: Revision, withData: boolean): Cha
 
 function restoredSources(view: View, target: Revision): string[] {
   const data = dataOfRevision(view, target);
-  return 'saved' in data ? data.saved.map(({ item }) => item.data.source) : [];
+  return 'saved' in data ? data.saved.map((one) => one.data.source) : [];
 }

@@ -28,12 +28,11 @@ import { hasWorked } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import { mountsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { entryOn } from '../../volumes/inventory/node-inventory.ts';
-import { checkpointsOf } from './checkpoints.ts';
+import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { hasDataFor, rollbackWithData } from './replaced.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { mounts as mountsData } from './revision-data.ts';
 import {
-  describeCopy,
   describeOccupied,
   hasDataAnywhere,
   itemFor,
@@ -214,7 +213,7 @@ export function refuseDowngrade(view: View, stack: string, outdated: Outdated): 
   const isLeft = checkpointsOf(view, stack).some(({ upgradedImages }) =>
     returnsTo(upgradedImages[next.name], { next: imageOf(next), current: imageOf(old) }),
   );
-  if (!isLeft || !copies.some(({ data }) => mountsData(view, next, data))) return;
+  if (!isLeft || !copies.some(({ data }) => mounts(view, next, data))) return;
   const [from, to] = [old, next].map((spec) => majorVersionOf(imageOf(spec)));
   const saved = view.lookup('REVISION', 'stack', stack).findLast((one) => hasDataFor(view, one, next));
   const wayBack =

@@ -10,6 +10,7 @@ import {
 } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../../store/index.ts';
+import { operationOf } from '../kept/operations.ts';
 import { anonymousVolumesOf } from './anonymous.ts';
 import { dataOf, dataOfSlot, goesWithService } from './data-inventory.ts';
 import { blocks, involves, isActive, isReady } from '../move/state.ts';
@@ -149,7 +150,7 @@ export function forgetCopy(tx: Transaction, source: string, reference: string, r
     if (copy.nodeId === volume.ownerNodeId) noteReplaced(tx, source);
     volume = withStaleCopy(volume, copy);
   }
-  volumes.write(tx, volume);
+  volumes.write(tx, volume, operationOf(tx, 'CAUSE_CHOICE', source));
 }
 
 function isProjectNode(node: Node, source: string, view: View): boolean {
@@ -189,12 +190,13 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
     refuseInUse(source, previous, tx.view, reports);
     volume = withReplacedCopy(volume, previous, node.id);
   }
+  const operation = operationOf(tx, 'CAUSE_CHOICE', node.id);
   for (const rival of rivalsOf(volume, volumes)) {
     for (const copy of currentCopies(rival)) refuseInUse(rival.id, copy, tx.view, reports);
-    volumes.write(tx, withoutCurrentCopies(rival));
+    volumes.write(tx, withoutCurrentCopies(rival), operation);
   }
   const claims = volume.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
-  volumes.write(tx, { ...withCopy(volume, copy), claims, ownerNodeId: node.id });
+  volumes.write(tx, { ...withCopy(volume, copy), claims, ownerNodeId: node.id }, operation);
   for (const { id } of companions) adoptCopy(tx, id, node, reports);
 }
 

@@ -107,7 +107,12 @@ export async function handOver(context: JobContext, move: VolumeMove): Promise<v
   for (const [name, generation] of Object.entries(activated)) {
     const snapshot = snapshots[name] ?? '';
     await Promise.all([
-      activate(context, toId, { volume: { name, generation }, snapshot }, move.createdAtMs),
+      activate(
+        context,
+        toId,
+        { volume: { name, generation }, snapshot },
+        { operation: { id: move.id, cause: 'CAUSE_MOVE' }, startedAtMs: move.createdAtMs },
+      ),
       runStep(context, fromId, { type: 'seal', volume: generationOf(context, name), snapshot }),
     ]);
   }
@@ -117,7 +122,7 @@ export async function handOver(context: JobContext, move: VolumeMove): Promise<v
  * Schedules the cleanup of the target's volumes, as part of the transaction that fails a move. The target keeps the last snapshot, which a
  * later failover can use.
  */
-export function undoActivation(tx: Transaction, { activated, replicated, toId }: VolumeMove): void {
+export function undoActivation(tx: Transaction, { id, activated, replicated, toId }: VolumeMove): void {
   const to = { nodeId: toId, hostname: hostnameOf(tx.view, toId) };
   // If the target is not a standby, delete its snapshots, because an interrupted first round may have left some that no record lists.
   for (const source of replicated)
@@ -128,7 +133,12 @@ export function undoActivation(tx: Transaction, { activated, replicated, toId }:
     edit(tx, source, (record) => {
       const snapshotId = standbyOn(record, toId)?.snapshot?.id ?? '';
       const keepAs = keptName(source, to.hostname, tx.nowMs);
-      return withCleanup(record, to, { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId });
+      return withCleanup(record, to, {
+        action: 'CLEANUP_KEEP_VOLUME',
+        keepAs,
+        snapshotId,
+        operation: { id, cause: 'CAUSE_MOVE' },
+      });
     });
     // Raise the volume's generation, the counter of its ownership changes, above the value with which the target was to make it writable.
     // The target then refuses that step if it arrives after the cleanup.

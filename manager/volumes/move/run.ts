@@ -24,7 +24,7 @@ import {
 } from '../../store/jobs.ts';
 import { awaitInventory, type JobContext } from '../replication/context.ts';
 import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
-import { namesToKeep } from './set-aside.ts';
+import { namesToKeep, recordSetAside } from './set-aside.ts';
 import { activeMove, involves } from './state.ts';
 import { beginFinalPass, jobBlockingMove, remainingTasks, switchCopies } from './transitions.ts';
 
@@ -114,9 +114,9 @@ export class MoveRun {
       type: 'seal',
       projectPaths: this.#projectPaths(),
     });
-    const { setAside = [] } = await this.#call('toId', { type: 'install', files, records, keepAs: this.#keepAs() });
-    if (setAside.length > 0)
-      await this.#options.store.update((tx) => tx.patch('VOLUME_MOVE', this.#id, { setAside: [...setAside] }));
+    const keepAs = this.#keepAs();
+    const { setAside = [] } = await this.#call('toId', { type: 'install', files, records, keepAs });
+    if (setAside.length > 0) await this.#options.store.update((tx) => recordSetAside(tx, this.#move, keepAs, setAside));
   }
 
   async #copyAllLive(): Promise<void> {

@@ -2,11 +2,12 @@
  * Names the volumes in which the target of a move keeps its stale copies. A stale copy does not stop a move: unless it is redundant, the
  * target keeps it under another name, as in a failover.
  */
-import { basename } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import type { Node, VolumeMove } from '../../../proto/model/index.ts';
-import { clusterVersion, type View } from '../../store/index.ts';
-import { keptName } from '../replication/state.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { keepSetAside } from '../kept/table.ts';
+import { hostnameOf, keptName } from '../replication/state.ts';
 import { isStaleOn } from '../volumes.ts';
 
 export function canSetAside(node: Node, view: View): boolean {
@@ -25,4 +26,19 @@ export function namesToKeep(move: VolumeMove, items: readonly string[], view: Vi
   return Object.fromEntries(
     stale.map((item) => [item, keptName(basename(item), to.description.hostname, move.createdAtMs)]),
   );
+}
+
+/** Records the volumes and paths in which the target has kept its copies. `keepAs` is the result of `namesToKeep`. */
+export function recordSetAside(
+  tx: Transaction,
+  { id, toId: nodeId }: VolumeMove,
+  keepAs: Readonly<Record<string, string>>,
+  names: readonly string[],
+): void {
+  tx.patch('VOLUME_MOVE', id, { setAside: [...names] });
+  const hostname = hostnameOf(tx.view, nodeId);
+  for (const [source, kept] of Object.entries(keepAs)) {
+    const name = names.find((one) => one === join(dirname(source), kept));
+    if (name !== undefined) keepSetAside(tx, { nodeId, hostname, source, name }, { id, cause: 'CAUSE_MOVE' });
+  }
 }

@@ -69,7 +69,10 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
       throw new AppError('failedPrecondition', `${describeData(source, tx.view)} was removed during the move`);
     }
     const left = withReplacedCopy(volume, { ...original, isSuperseded: true }, to.id);
-    volumes.write(tx, withCopy(left, { ...newCopy(volumes.view, to, source), state: 'COPY_PRESENT' }));
+    volumes.write(tx, withCopy(left, { ...newCopy(volumes.view, to, source), state: 'COPY_PRESENT' }), {
+      id,
+      cause: 'CAUSE_MOVE',
+    });
     if (move.replicated.includes(source)) noteMoved(tx, source, move);
     else noteReplaced(tx, source);
   }

@@ -10,6 +10,8 @@ import type { Transaction, View } from '../../store/index.ts';
 import { adoptCopy, copiesOf, keepOneAdvice } from '../inventory/copies.ts';
 import { explainBlocked, requireNoHold } from '../hold.ts';
 import { entryOn } from '../inventory/node-inventory.ts';
+import { operationOf } from '../kept/operations.ts';
+import { recordStale } from '../kept/stale.ts';
 import { isEligible } from '../placement/pin.ts';
 import { tasksUsing } from '../reconcile.ts';
 import { copyOn, newCopy, Volumes, withCopy } from '../volumes.ts';
@@ -53,6 +55,7 @@ export function mergeCopies(tx: Transaction, source: string, reference: string):
   let volume = tx.get('VOLUME', source) ?? volumes.get(source);
   for (const other of nodes.filter(({ id }) => id !== node.id))
     volume = withCopy(volume, { ...(copyOn(volume, other.id) ?? newCopy(view, other, source)), state: 'COPY_STALE' });
+  recordStale(tx, volume, operationOf(tx, 'CAUSE_CHOICE', node.id));
   tx.put('VOLUME', { ...volume, claims: volume.claims.map((claim) => ({ ...claim, nodeId: node.id })) });
   return { target, others: copies.filter((copy) => copy !== target), token: tokenOf(source, nodes, users, view) };
 }

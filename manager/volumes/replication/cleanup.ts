@@ -4,6 +4,8 @@ import { isEqual, type Replication } from '../../../proto/model/index.ts';
 import type { ReplicationStep } from '../../../proto/model/data/replication-steps.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { operationOf } from '../kept/operations.ts';
+import { keepSetAside } from '../kept/table.ts';
 import { generationOf, inspect, inspectPool, runStep, update, type StepContext } from './context.ts';
 import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withKept, withStandby } from './state.ts';
 
@@ -67,6 +69,8 @@ function afterCleanup(
   name: string | undefined,
 ): Replication {
   const { nodeId, action } = cleanup;
+  const { hostname, operation = operationOf(tx, 'CAUSE_UNKNOWN', stored.id) } = cleanup;
+  if (name !== undefined) keepSetAside(tx, { nodeId, hostname, source: stored.id, name }, operation);
   const record = withKept(stored, name, cleanup, tx.nowMs);
   const ownerId = tx.get('VOLUME', record.id)?.ownerNodeId ?? '';
   const isSettled = nodeId === ownerId || standbyOn(record, nodeId) !== undefined || hasCleanupOn(record, nodeId);

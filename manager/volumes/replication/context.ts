@@ -1,4 +1,5 @@
 /** The dependencies of the replication jobs. */
+import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { PrefetchStep } from '../../../proto/model/images/prefetch.ts';
 import type {
@@ -13,6 +14,7 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement } from '../../store/index.ts';
 import { runStep as runNodeStep, untilStored, whenConnected, type StepPorts } from '../../store/jobs.ts';
 import { reportsAll } from '../inventory/node-inventory.ts';
+import { keepSetAside } from '../kept/table.ts';
 import { edit, hostnameOf, keptName, withKept } from './state.ts';
 
 export interface ReplicationPorts extends StepPorts<ReplicationStep, ReplicationReply> {
@@ -92,7 +94,7 @@ export async function activate(
   context: StepContext,
   nodeId: string,
   step: Pick<RoleStep, 'volume' | 'snapshot'>,
-  startedAtMs: number,
+  { operation, startedAtMs }: { readonly operation: KeptOperation; readonly startedAtMs: number },
 ): Promise<void> {
   const [{ name }, hostname] = [step.volume, hostnameOf(context.store.view(), nodeId)];
   const { kept } = await runStep(context, nodeId, {
@@ -100,7 +102,11 @@ export async function activate(
     type: 'activate',
     keepAs: keptName(name, hostname, startedAtMs),
   });
-  await update(context, (tx) => edit(tx, name, (record) => withKept(record, kept, { hostname }, tx.nowMs)));
+  if (kept === undefined) return;
+  await update(context, (tx) => {
+    keepSetAside(tx, { nodeId, hostname, source: name, name: kept }, operation);
+    edit(tx, name, (record) => withKept(record, kept, { hostname }, tx.nowMs));
+  });
 }
 
 /** Waits until the target of a move or a promotion reports its new copies, because they would otherwise count as missing or removed. */

@@ -10,6 +10,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { isAgentStopped, isExpectedBack } from '../../../proto/model/cluster/shutdown.ts';
 import { sinceVersion5, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { describeAll, describeData } from '../inventory/node-inventory.ts';
+import { recordStale } from '../kept/stale.ts';
 import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
@@ -253,6 +254,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
   const volumes = new Volumes(tx.view);
   stopTasks(tx, group);
   denyLeases(tx, group);
+  const operation = { id, cause: 'CAUSE_FAILOVER' } as const;
   for (const { promotion, ...record } of group.records) {
     const volume = withoutLineage(volumes.get(record.id));
     const [old, to] = [copyOn(volume, group.ownerId), tx.get('NODE', promotion?.toId ?? '')];
@@ -261,15 +263,19 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
     const generation = Math.max(promotion.generation, volume.generation + 1);
     const left = withReplacedCopy(volume, old, to.id);
     const promoted = withCopy(left, { ...newCopy(tx.view, to, record.id), state: 'COPY_PRESENT' });
+    recordStale(tx, promoted, operation);
     tx.update('VOLUME', { ...promoted, generation });
     // Touch the old owner's node, so that this transaction conflicts with a report that the node is back.
     tx.touch('NODE', group.ownerId);
     const { snapshotId, snapshotAtMs, isAutomatic, sources } = promotion;
     const keepAs = keptName(record.id, old.hostname, tx.nowMs);
     const newer = record.standbys.filter(({ snapshot }) => createdAtMsOf(snapshot?.id) > createdAtMsOf(snapshotId));
-    const rest = withoutStandby(newer.reduce(withDivergedStandby, withFreshOwner(record)), to.id);
+    const rest = withoutStandby(
+      newer.reduce((all, one) => withDivergedStandby(all, one, operation), withFreshOwner(record)),
+      to.id,
+    );
     tx.update('REPLICATION', {
-      ...withCleanup(rest, old, { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId, snapshotAtMs }),
+      ...withCleanup(rest, old, { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId, snapshotAtMs, operation }),
       sourceNodeId: to.id,
       isFenced: false,
       lastFailover: {
@@ -305,7 +311,8 @@ export function failPromotion(
     };
     const to = { nodeId: promotion.toId, hostname: hostnameOf(tx.view, promotion.toId) };
     const keepAs = keptName(source, to.hostname, tx.nowMs);
-    const undo = { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId: promotion.snapshotId } as const;
+    const operation = { id, cause: 'CAUSE_FAILOVER' } as const;
+    const undo = { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId: promotion.snapshotId, operation } as const;
     tx.update('REPLICATION', promotion.generation === 0 ? failed : withCleanup(failed, to, undo));
     raiseGeneration(tx, source, promotion.generation);
   }

@@ -142,7 +142,12 @@ async function promote(context: JobContext, source: string, promotion: Promotion
     await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
     for (const name of sources) {
       const { generation = 0, snapshotId: snapshot = '' } = store.view().get('REPLICATION', name)?.promotion ?? {};
-      await activate(context, toId, { volume: { name, generation }, snapshot }, promotion.startedAtMs);
+      await activate(
+        context,
+        toId,
+        { volume: { name, generation }, snapshot },
+        { operation: { id: promotion.id, cause: 'CAUSE_FAILOVER' }, startedAtMs: promotion.startedAtMs },
+      );
     }
     await awaitInventory(context, promotion);
     await update(context, (tx) => completePromotion(tx, source, id));

@@ -1,4 +1,5 @@
 /** Reads and edits `Replication` records, and keeps them consistent when other commands change a volume. */
+import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
@@ -133,12 +134,16 @@ export function withDeletedStandby(record: Replication, standby: Standby): Repli
  * Removes a standby that has data which the owner lacks, and schedules keeping its snapshot as a separate volume before anything overwrites
  * it.
  */
-export function withDivergedStandby(record: Replication, standby: Standby): Replication {
+export function withDivergedStandby(record: Replication, standby: Standby, operation?: KeptOperation): Replication {
   const { snapshot, hostname, nodeId } = standby;
   if (snapshot === undefined) return record;
   const keepAs = keptName(record.id, hostname, snapshot.takenAtMs);
   const keep = { action: 'CLEANUP_KEEP_SNAPSHOT', keepAs, snapshotId: snapshot.id } as const;
-  return withCleanup(withoutStandby(record, nodeId), standby, keep);
+  return withCleanup(withoutStandby(record, nodeId), standby, { ...keep, ...(operation && { operation }) });
+}
+
+function withDivergedStandbys(record: Replication): Replication {
+  return record.standbys.reduce((all, one) => withDivergedStandby(all, one), record);
 }
 
 /** Clears everything that the record says about the state of the owner. */
@@ -164,7 +169,7 @@ export function retryConversion(tx: Transaction, source: string): void {
 export function noteReplaced(tx: Transaction, source: string): void {
   const isLost = ownerProblemOf(source, tx.view) !== undefined;
   edit(tx, source, (stored) => {
-    const record = isLost ? stored.standbys.reduce(withDivergedStandby, stored) : stored;
+    const record = isLost ? withDivergedStandbys(stored) : stored;
     const standbys = record.standbys.map(newStandby);
     return { ...withFreshOwner(record), standbys, lineage: record.lineage + 1, isFenced: false };
   });
@@ -177,14 +182,18 @@ export function noteReplaced(tx: Transaction, source: string): void {
 export function noteRemoved(tx: Transaction, source: string): void {
   edit(tx, source, (stored) => {
     const wasLost = stored.isOwnerBehind || tx.nowMs - (stored.ownerLostAtMs ?? Infinity) > removalMsMax;
-    const kept = wasLost ? stored.standbys.reduce(withDivergedStandby, stored) : stored;
+    const kept = wasLost ? withDivergedStandbys(stored) : stored;
     const { lastFailover: _last, promotion: _promotion, ...record } = kept.standbys.reduce(withDeletedStandby, kept);
     return { ...withFreshOwner(record), lineage: record.lineage + 1, isFenced: false, convertingNodeId: '' };
   });
 }
 
 /** Updates the record when a move by snapshots completes: the target becomes the owner, and the source becomes a standby. */
-export function noteMoved(tx: Transaction, source: string, { fromId, toId }: { fromId: string; toId: string }): void {
+export function noteMoved(
+  tx: Transaction,
+  source: string,
+  { id, fromId, toId }: Record<'id' | 'fromId' | 'toId', string>,
+): void {
   edit(tx, source, (record) => {
     const snapshot = standbyOn(record, toId)?.snapshot;
     const from = { nodeId: fromId, hostname: hostnameOf(tx.view, fromId) };
@@ -193,7 +202,8 @@ export function noteMoved(tx: Transaction, source: string, { fromId, toId }: { f
     const standbys = [{ ...newStandby(from), ...(snapshot && { snapshot }) }, ...withoutStandby(record, toId).standbys];
     const moved = { ...record, standbys };
     const keepAs = keptName(source, from.hostname, tx.nowMs);
-    const demote = { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId: snapshot?.id ?? '' } as const;
+    const operation = { id, cause: 'CAUSE_MOVE' } as const;
+    const demote = { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId: snapshot?.id ?? '', operation } as const;
     return { ...withCleanup(withFreshOwner(moved), from, demote), sourceNodeId: toId, isFenced: false };
   });
 }

@@ -479,14 +479,8 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     await shop.deploy(app('app:2'));
     assert.equal(await shop.run('volume ls --cluster -q'), 'shop_data\n');
     await shop.sim.store.update((tx) => {
-      const { checkpoints = [] } = { ...tx.get('STACK', 'shop') };
-      tx.patch('STACK', 'shop', {
-        checkpoints: checkpoints.map((one) => ({
-          ...one,
-          id: 'old',
-          takenAtMs: one.takenAtMs - 7 * 24 * 3600_000 + 60_000,
-        })),
-      });
+      const [{ id, expiresAtMs = 0 } = assert.fail()] = tx.view.list('KEPT_COPY');
+      tx.patch('KEPT_COPY', id, { expiresAtMs: expiresAtMs - 7 * 24 * 3600_000 + 60_000 });
     });
     await shop.sim.clock.advance(30_000);
     assert.equal(shop.copies().length, 1);

@@ -12,6 +12,7 @@ import { checkpointProtocol } from '../../../proto/model/data/checkpoint-steps.t
 import { cloneProtocol } from '../../../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../../../proto/model/data/delete-volume.ts';
 import {
+  restoreVolumes,
   startCheckpointer,
   startCloner,
   startDeployer,
@@ -28,7 +29,7 @@ import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.t
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes, volumeLeaseMsOf } from '../../../manager/volumes/index.ts';
-import { restoreMountLabels, startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
+import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
 import { untilAborted } from '../../../proto/base/abort.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { MoveStep } from '../../../proto/model/data/volume-move.ts';
@@ -210,7 +211,7 @@ export class SimulatedCluster {
       shutdowns,
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
-      startOrchestrator({ store, clock, log, proxies, requests, restoreLabels: restoreMountLabels }),
+      startOrchestrator({ store, clock, log, proxies, requests, restoreVolumes }),
       startAutoscaler({ store, clock, log, scale: serviceScaler(raft), stats: this.stats }),
       startRebalancer({ store, clock, log }),
       startSweeper({ store, clock, log }),

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
-import { addCheckpoint, checkpointsOf } from '../../../manager/deployments/data/checkpoints.ts';
+import { addCheckpoint } from '../../../manager/deployments/data/checkpoints.ts';
 import { recordReplaced, versionConflictOf } from '../../../manager/deployments/data/replaced.ts';
 import { restoresService } from '../../../manager/api/backups/restores.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
+import { checkpointsOf } from '../../../manager/volumes/kept/index.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
 import { attachCli, runOn, suggestion } from './cli-cluster.ts';
 import { RestoreCluster } from './restore-cluster.ts';
@@ -330,7 +331,9 @@ it('a restore of a stack is no success if its data was copied to a volume that i
     completedJobs: [],
     copiedSources: ['shop_data'],
   };
-  await shop.cluster.data.sim.store.update((tx) => addCheckpoint(tx, 'shop', copy));
+  await shop.cluster.data.sim.store.update((tx) =>
+    addCheckpoint(tx, tx.view.list('DEPLOYMENT')[0] ?? assert.fail(), copy),
+  );
   assert.match(await shop.run('backup restore --stack shop', 1), /uses volume shop_wal instead of volume shop_data/);
 });
 

@@ -31,6 +31,10 @@ export interface CheckpointInput {
    * True if the data came from a backup of another major version, and was upgraded before any revision ran on it.
    */
   'isForeign'?: (boolean);
+  /**
+   * The KeptOperation.id of the deployment that has added the checkpoint.
+   */
+  'operationId'?: (string);
 }
 
 /**
@@ -60,4 +64,8 @@ export interface Checkpoint {
    * True if the data came from a backup of another major version, and was upgraded before any revision ran on it.
    */
   'isForeign'?: (boolean);
+  /**
+   * The KeptOperation.id of the deployment that has added the checkpoint.
+   */
+  'operationId'?: (string);
 }

@@ -22,6 +22,10 @@ export interface CheckpointItemInput {
    * Why the checkpoint does not have this data, or no longer has it.
    */
   'obstacle'?: (string);
+  /**
+   * The ID of the copy's KeptCopy, which `name` and `kept` repeat. Read the copy with `copyOfItem`.
+   */
+  'copyId'?: (string);
 }
 
 /**
@@ -43,4 +47,8 @@ export interface CheckpointItem {
    * Why the checkpoint does not have this data, or no longer has it.
    */
   'obstacle': (string);
+  /**
+   * The ID of the copy's KeptCopy, which `name` and `kept` repeat. Read the copy with `copyOfItem`.
+   */
+  'copyId'?: (string);
 }

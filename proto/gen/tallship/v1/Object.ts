@@ -32,6 +32,7 @@ import type { AcmeAccountInput as _tallship_v1_AcmeAccountInput, AcmeAccount as 
 import type { FloatingIpInput as _tallship_v1_FloatingIpInput, FloatingIp as _tallship_v1_FloatingIp } from '../../tallship/v1/FloatingIp.ts';
 import type { StackInput as _tallship_v1_StackInput, Stack as _tallship_v1_Stack } from '../../tallship/v1/Stack.ts';
 import type { AuditEntryInput as _tallship_v1_AuditEntryInput, AuditEntry as _tallship_v1_AuditEntry } from '../../tallship/v1/AuditEntry.ts';
+import type { KeptCopyInput as _tallship_v1_KeptCopyInput, KeptCopy as _tallship_v1_KeptCopy } from '../../tallship/v1/KeptCopy.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -71,6 +72,7 @@ export interface ObjectInput {
   'floatingIp'?: (_tallship_v1_FloatingIpInput);
   'stack'?: (_tallship_v1_StackInput);
   'auditEntry'?: (_tallship_v1_AuditEntryInput);
+  'keptCopy'?: (_tallship_v1_KeptCopyInput);
 }
 
 /**
@@ -111,4 +113,5 @@ export interface Object {
   'floatingIp'?: (_tallship_v1_FloatingIp);
   'stack'?: (_tallship_v1_Stack);
   'auditEntry'?: (_tallship_v1_AuditEntry);
+  'keptCopy'?: (_tallship_v1_KeptCopy);
 }

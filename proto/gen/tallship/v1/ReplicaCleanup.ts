@@ -2,6 +2,7 @@
 // Original file: replication.proto
 
 import type { CleanupActionInput as _tallship_v1_CleanupActionInput, CleanupAction as _tallship_v1_CleanupAction } from '../../tallship/v1/CleanupAction.ts';
+import type { KeptOperationInput as _tallship_v1_KeptOperationInput, KeptOperation as _tallship_v1_KeptOperation } from '../../tallship/v1/KeptOperation.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -28,6 +29,10 @@ export interface ReplicaCleanupInput {
    * Set if the node was the owner in a failover; see Failover.snapshot_at_ms.
    */
   'snapshotAtMs'?: (number | string | Long);
+  /**
+   * The operation for the KeptCopy of `keep_as`.
+   */
+  'operation'?: (_tallship_v1_KeptOperationInput);
 }
 
 /**
@@ -54,4 +59,8 @@ export interface ReplicaCleanup {
    * Set if the node was the owner in a failover; see Failover.snapshot_at_ms.
    */
   'snapshotAtMs'?: (number);
+  /**
+   * The operation for the KeptCopy of `keep_as`.
+   */
+  'operation'?: (_tallship_v1_KeptOperation);
 }

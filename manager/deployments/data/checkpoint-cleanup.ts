@@ -1,0 +1,54 @@
+/** Lets checkpoints expire, and has the nodes delete the copies that no checkpoint lists. */
+import { sleep, type Clock } from '../../../proto/base/index.ts';
+import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/checkpoint-steps.ts';
+import type { Steps } from '../../../proto/model/data/steps.ts';
+import type { Store, View } from '../../store/index.ts';
+import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
+import { checkpointLifeMs, copiesOfCheckpoint } from '../../volumes/kept/index.ts';
+import { updateCheckpoints, withoutCopies } from './checkpoints.ts';
+
+interface Ports {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly steps: Steps<CheckpointStep, CheckpointReply>;
+}
+
+interface Expiry {
+  readonly stack: string;
+  readonly id: string;
+  readonly atMs: number;
+}
+
+/** `takingIds` are the checkpoints that are being taken. The names of their copies start with those IDs. */
+export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly string[]): [string, Job][] {
+  const all = view
+    .lookup('STACK', 'checkpoints')
+    .flatMap(({ id: stack, checkpoints }) =>
+      checkpoints.map((record) => ({ stack, id: record.id, copies: copiesOfCheckpoint(view, stack, record) })),
+    );
+  const listed = new Set(all.flatMap(({ copies }) => copies.map(({ location }) => location)));
+  const isWanted = (name: string): boolean => listed.has(name) || takingIds.some((id) => name.startsWith(id));
+  const expiries = all.flatMap(({ stack, id, copies }): [string, Job][] => {
+    const atMs = Math.min(...copies.flatMap(({ expiresAtMs }) => expiresAtMs ?? []));
+    return atMs === Infinity ? [] : [[`expire ${id} ${atMs}`, (signal) => expire(ports, { stack, id, atMs }, signal)]];
+  });
+  const deletions = view
+    .lookup('NODE', 'checkpoints')
+    .flatMap(({ id: nodeId, status, description }): [string, Job][] => {
+      const names = description.storage?.checkpoints.filter((name) => !isWanted(name)) ?? [];
+      if (status.state !== 'READY' || names.length === 0) return [];
+      const steps = [{ nodeId, step: { type: 'discard', names } }] as const;
+      return [[`discard ${nodeId} ${names.join()}`, (signal) => runStep(ports, steps, stepLimitsMs.other, signal)]];
+    });
+  return [...expiries, ...deletions];
+}
+
+async function expire({ store, clock }: Ports, { stack, id, atMs }: Expiry, signal: AbortSignal): Promise<void> {
+  const leftMs = atMs - clock.now();
+  if (leftMs > 0) return sleep(clock, Math.min(leftMs, checkpointLifeMs), signal);
+  await store.update((tx) =>
+    updateCheckpoints(tx, stack, (records) =>
+      records.map((one) => (one.id === id ? withoutCopies(one, 'it has expired') : one)),
+    ),
+  );
+}

@@ -1,0 +1,31 @@
+/** Reads the copies that a stack's checkpoints list. */
+import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
+import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
+import type { View } from '../../store/index.ts';
+import { mounts } from '../inventory/spec-mounts.ts';
+import { inferItem, isAbandoned } from '../legacy/kept-checkpoints.ts';
+import type { Kept } from './table.ts';
+
+export function checkpointsOf(view: View, stack: string): readonly Checkpoint[] {
+  return view.get('STACK', stack)?.checkpoints ?? [];
+}
+
+/** The checkpoints from which a rollback to `revision` may take data. */
+export function checkpointsSince(view: View, stack: string, revision: number): Checkpoint[] {
+  return checkpointsOf(view, stack).filter((one) => one.revision >= revision && !isAbandoned(view, stack, one));
+}
+
+/** The copy that an item lists. Undefined if the item has an obstacle, or if its data has been in use again. */
+export function copyOfItem(view: View, stack: string, record: Checkpoint, item: CheckpointItem): Kept | undefined {
+  if (item.obstacle !== '') return undefined;
+  const copy = item.copyId === undefined ? inferItem(view, stack, record, item) : view.get('KEPT_COPY', item.copyId);
+  // One service may have kept its mount when another got other data in its place.
+  const isInUse =
+    copy?.form === 'KEPT_UNMOUNTED' &&
+    view.lookup('SERVICE', 'stack', stack).some(({ spec }) => mounts(view, spec, copy.of));
+  return isInUse ? undefined : copy;
+}
+
+export function copiesOfCheckpoint(view: View, stack: string, record: Checkpoint): Kept[] {
+  return record.items.flatMap((item) => copyOfItem(view, stack, record, item) ?? []);
+}
