@@ -53,6 +53,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.ListStackRevisions': stackReaders,
   'Control.GetStackVariables': stackReaders,
   'Control.RecordStackRevision': admins,
+  'Control.DeleteCheckpoints': admins,
   'Control.RestoreStackRevision': admins,
   'Control.SubmitDeployment': deployers,
   'Control.WatchDeployment': stackReaders,

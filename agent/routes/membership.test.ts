@@ -93,6 +93,7 @@ describe('the recovery of a cluster', () => {
     const stacks = {
       ListStackRevisions: never,
       RecordStackRevision: never,
+      DeleteCheckpoints: never,
       RestoreStackRevision: never,
       SubmitDeployment: never,
       WatchDeployment: never,

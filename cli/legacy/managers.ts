@@ -27,6 +27,7 @@ const refusals = {
   updateCredential: 'the managers are too old to update a credential; upgrade all of them',
   listStackRevisions: noStackHistory,
   recordStackRevision: noStackHistory,
+  deleteCheckpoints: 'the managers are too old to delete a checkpoint; upgrade all of them',
   getStackVariables: noVariables,
   updateStackVariables: noVariables,
   listPreviews: 'the managers are too old for previews; upgrade all of them',

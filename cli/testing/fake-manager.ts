@@ -209,6 +209,7 @@ export class FakeManager {
       UpdateStackVariables: unsupported,
       ListStackRevisions: unsupported,
       RecordStackRevision: unsupported,
+      DeleteCheckpoints: unsupported,
       RestoreStackRevision: unsupported,
       SubmitDeployment: unsupported,
       WatchDeployment: unsupported,

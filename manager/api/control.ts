@@ -32,6 +32,7 @@ import { checkChanges, checkDeploy, describeDeployData, type CheckOptions } from
 import { settle } from './objects/rehearse.ts';
 import { present } from './objects/present.ts';
 import { find } from '../../proto/rpc/objects/find.ts';
+import { deleteCheckpoints } from './stacks/delete-checkpoints.ts';
 import { historyOf, listRevisions, recordRevision } from './stacks/stack-history.ts';
 import { restoreRevision } from './stacks/restore-revision.ts';
 import { redactedVariables, stackVariables, updateVariables } from './stacks/stack-variables.ts';
@@ -228,6 +229,11 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restore
     async RecordStackRevision(request, context) {
       await store.update((tx) => void recordRevision(tx, request, actorOf(context)));
       return listRevisions(store.view(), request.stack);
+    },
+    async DeleteCheckpoints(request, context) {
+      let deleted = {};
+      await store.update((tx) => void (deleted = deleteCheckpoints(tx, request)), actorOf(context));
+      return deleted;
     },
     async RestoreStackRevision(request, context) {
       let warnings: string[] = [];

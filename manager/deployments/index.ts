@@ -3,18 +3,8 @@ export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
 export { graphOf } from './data/affected.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
-export {
-  revisionBeforeFailures,
-  revisionsUntilCheckpoint,
-  updateCheckpoints,
-  wasCarriedOver,
-} from './data/checkpoints.ts';
-export {
-  dataOfRevision,
-  earlierFailureWarnings,
-  revisionThatLeft,
-  summaryOf as checkpointSummaryOf,
-} from './data/revision-data.ts';
+export { revisionBeforeFailures, revisionsUntilCheckpoint, updateCheckpoints } from './data/checkpoints.ts';
+export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';
 export {
   dataChangeOf,
   needsOwnRevision,

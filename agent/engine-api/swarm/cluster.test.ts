@@ -18,6 +18,7 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
   const stacks = {
     ListStackRevisions: never,
     RecordStackRevision: never,
+    DeleteCheckpoints: never,
     RestoreStackRevision: never,
     SubmitDeployment: never,
     WatchDeployment: never,

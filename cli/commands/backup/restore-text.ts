@@ -1,5 +1,5 @@
 /** The messages that `tsctl backup restore` prints before and after a restore. */
-import { parseEmptyKept, setAsideAdvice } from '../../../proto/model/data/set-aside.ts';
+import { leftoverAdvice, parseEmptyKept, setAsideAdvice } from '../../../proto/model/data/set-aside.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import type { RestoreItem, RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { printableCell } from '../../output/table.ts';
@@ -51,16 +51,18 @@ export function planLines(status: RestoreStatus, nowMs: number): string[] {
   ].map(printableCell);
 }
 
-export function keptLines({ id, items }: RestoreStatus): string[] {
-  const lines = items.flatMap((item) => {
+/** `hasOperations` says whether the managers know the leftovers of a restore by its ID. */
+export function keptLines({ id, items }: RestoreStatus, hasOperations: boolean): string[] {
+  const names = items.flatMap(({ kept }) => (kept === '' || parseEmptyKept(kept) ? [] : kept));
+  const advice = hasOperations && names.length > 0 ? [leftoverAdvice(id, names)] : names.map(setAsideAdvice);
+  const places = items.flatMap((item) => {
     const { kept, hostname } = item;
     const here = `What ${describeData(item)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
     const there = `${item.previousHostname} keeps its copy of ${describeData(item)}, which is now stale.`;
-    const ofKept = parseEmptyKept(kept)
-      ? [`On ${hostname}, ${describeData(item)} was empty, so no copy is kept.`]
-      : [here, `  ${setAsideAdvice(kept)}`];
-    return [...(kept === '' ? [] : ofKept), ...(hasLeft(item) ? [there] : [])];
+    const ofKept = parseEmptyKept(kept) ? `On ${hostname}, ${describeData(item)} was empty, so no copy is kept.` : here;
+    return [...(kept === '' ? [] : [ofKept]), ...(hasLeft(item) ? [there] : [])];
   });
+  const lines = [...places, ...advice.map((line) => `  ${line}`)];
   return lines.length === 0
     ? []
     : [...lines.map(printableCell), `To undo this: tsctl backup restore --undo ${shortId(id)}`];

@@ -224,7 +224,7 @@ async function follow(context: Context, started: RestoreStatus): Promise<void> {
   const { subject, error, isSwitched, unrestored } = status;
   if (!isSwitched)
     throw new AppError('failedPrecondition', `cannot restore ${subject}: ${error}; no data was replaced`);
-  for (const line of keptLines(status)) note(io, line);
+  for (const line of keptLines(status, (await clusterVersionOf(context)) >= 6)) note(io, line);
   if (error !== '') throw new AppError('failedPrecondition', `the data is restored, but not every service: ${error}`);
   // Report a partial restore before waiting for the services. A service that lacks its database may never start, and the wait would hide
   // the cause.

@@ -23,6 +23,7 @@ import { diffCommand } from './diff.ts';
 import { envCommand } from './env/index.ts';
 import { historyCommand } from './history.ts';
 import { importCommand } from './import/index.ts';
+import { checkpointCommand } from './checkpoint.ts';
 import { lifecycleCommands } from './lifecycle.ts';
 import { logsCommand } from './logs.ts';
 import { describeExpiry, listPreviews } from './deploy/preview.ts';
@@ -67,6 +68,7 @@ export function stackCommand(context: Context): Command {
     .addCommand(envCommand(context))
     .addCommand(historyCommand(context))
     .addCommand(rollbackCommand(context))
+    .addCommand(checkpointCommand(context))
     .addCommand(listCommand(context))
     .addCommand(tasksCommand(context))
     .addCommand(servicesCommand(context))

@@ -13,9 +13,9 @@ import { followDeployment, submit } from './follow.ts';
 import { chooseTarget, rollBack } from './legacy/rollback.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { reporting, type Report } from './report.ts';
-import { listRevisions } from './revisions.ts';
+import { listRevisions, resolveRevision } from './revisions.ts';
 import { confirmCheckpoint, type DataFlags } from './rollback-data.ts';
-import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
+import { stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function rollbackCommand(context: Context): Command {
   const command = new Command('rollback')
@@ -27,11 +27,8 @@ export function rollbackCommand(context: Context): Command {
   return withStackFlags(withRevisionFlags(command)).action(
     (first: string | undefined, second: string | undefined, flags: RevisionFlags & StackFlags & DataFlags) =>
       reporting(context, first, flags, async (report) => {
-        const [given, revision] =
-          second === undefined && (await isRevision(context, first)) ? [undefined, first] : [first, second];
-        const stack = await resolveStack(context, flags, given);
+        const { stack, revision: asked } = await resolveRevision(context, flags, [first, second]);
         report.stack = stack;
-        const asked = parseRevision(stack, revision);
         if (flags.force && !flags.withData) throw new AppError('invalid', '--force needs --with-data');
         const { revision: rollbackTo, shownWarnings = [] } = flags.withData
           ? await confirmCheckpoint(context, stack, asked, flags)
@@ -93,14 +90,4 @@ async function showValuesLater(context: Context, stack: string, report: Report):
     for (const line of [`stack ${stack}: with values`, ...planLines(plan, true, true)]) printMessage(context.io, line);
   };
   return { [Symbol.asyncDispose]: show };
-}
-
-/** Whether the only argument is a revision number. A number counts as a revision unless a stack has that name. */
-async function isRevision(context: Context, text = ''): Promise<boolean> {
-  return /^\d+$/.test(text) && (await loadStack(await context.control(), text)).services.length === 0;
-}
-
-function parseRevision(stack: string, text: string | undefined): number {
-  if (text === undefined || /^[1-9]\d{0,8}$/.test(text)) return Number(text ?? 0);
-  throw new AppError('invalid', `'${text}' is not a revision number; see \`tsctl stack history ${stack}\``);
 }

@@ -23,7 +23,8 @@ import {
   withLocationHint,
 } from './cluster.ts';
 import { printDeletedVolumes, removeDeletedVolumes, undeleteCommand } from './deleted.ts';
-import { printLeftovers, removeLeftovers, warnOfLeftovers } from './leftovers.ts';
+import { printLeftovers } from './leftover-list.ts';
+import { removeLeftovers, warnOfLeftovers } from './leftovers.ts';
 import { mergeCommand } from './merge.ts';
 import { moveCommand } from './move.ts';
 import { promoteCommand } from './promote.ts';
@@ -144,7 +145,7 @@ interface RemoveFlags {
 function removeCommand(context: Context): Command {
   return new Command('rm')
     .description('Remove volumes and their data')
-    .argument('[volume...]', 'volume name, or absolute path of a leftover directory')
+    .argument('[volume...]', 'volume name, or what `tsctl volume ls --leftover` shows as a name')
     .option('-f, --force', 'ignore volumes that do not exist')
     .option('--deleted', 'free the space of volumes that `tsctl volume ls --deleted` lists, on any node')
     .addOption(

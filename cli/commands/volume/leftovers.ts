@@ -1,6 +1,6 @@
-/** Lists and removes the data that no service needs any more, on all nodes. */
-import type { Clock } from '../../../proto/base/clock.ts';
+/** Finds and removes the data that no service needs any more, on all nodes. */
 import { command } from '../../../proto/base/text/command-line.ts';
+import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
@@ -10,11 +10,8 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
 import type { Context } from '../../context.ts';
-import { printList, type ListFlags, type Listing } from '../../output/list.ts';
-import { matcherOf } from '../../output/match.ts';
 import { printableCell } from '../../output/table.ts';
-import { ago, decimalSize } from '../../output/units.ts';
-import type { FilterFlags } from '../shared/filters.ts';
+import { decimalSize } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { copiesIfAvailable, listVolumeCopies } from './cluster.ts';
 import { removeVolume } from './remove.ts';
@@ -22,43 +19,21 @@ import { removeVolume } from './remove.ts';
 type LeftoverCopy = VolumeCopy & { readonly leftover: Leftover };
 
 /** A leftover with what its node says about it. `error` is why the node has not answered. */
-type Row = LeftoverCopy & Partial<LeftoverUsage> & { readonly error?: string };
+export type Row = LeftoverCopy & Partial<LeftoverUsage> & { readonly error?: string };
 
-const sinceOf = ({ leftover, usedAtMs }: Row): number | undefined => leftover.sinceMs ?? usedAtMs;
 const keyOf = ({ nodeId, source }: VolumeCopy): string => `${nodeId} ${source}`;
 
-function listingOf(clock: Clock): Listing<Row> {
-  const ageText = (atMs: number | undefined): string => (atMs === undefined ? '' : ago(atMs, clock.now()));
-  return {
-    id: ({ source }) => source,
-    columns: [
-      { title: 'NAME', whole: true, value: ({ source }) => source },
-      { title: 'NODE', value: ({ hostname }) => hostname },
-      { title: 'KIND', value: ({ leftover }) => leftover.kind },
-      { title: 'ORIGIN', detail: true, value: ({ leftover }) => leftover.origin },
-      { title: 'SINCE', value: (row) => ageText(sinceOf(row)) },
-      { title: 'SIZE', value: ({ sizeBytes }) => (sizeBytes === undefined ? '' : decimalSize(sizeBytes)) },
-      { title: 'NOTE', detail: true, value: (row) => warningsOf(row).join('; ') },
-    ],
-    raw(row) {
-      const { source, nodeId, hostname, stack, leftover, sizeBytes } = row;
-      return {
-        source,
-        nodeId,
-        hostname,
-        stack,
-        ...leftover,
-        warnings: warningsOf(row),
-        sinceMs: sinceOf(row),
-        sizeBytes,
-      };
-    },
-    filters: {
-      name: ({ source }, value) => source.includes(value),
-      node: ({ hostname, nodeId }, value) => value === hostname || value === nodeId,
-      stack: ({ stack }, value) => stack === value,
-    },
-  };
+/** Groups the copies that one operation has kept. */
+export function byOperation(rows: readonly Row[]): Row[][] {
+  return [...Map.groupBy(rows, (row) => row.leftover.operation?.id ?? row).values()];
+}
+
+/** What the copies of one operation are, such as `wiki before the rollback to revision 4`. */
+export function titleOf(rows: readonly Row[]): string {
+  const subjects = new Set(
+    rows.flatMap(({ stack, leftover: { operation } }) => operation?.stack ?? stack ?? operation?.subject ?? []),
+  );
+  return `${listSome([...subjects], 3)} ${rows[0]?.leftover.operation?.description}`;
 }
 
 function isSelected({ node }: Context, { hostname, nodeId }: VolumeCopy): boolean {
@@ -132,7 +107,7 @@ function isInDoubt({ source, leftover, error, owner = 'unknown' }: Row): boolean
   return error === undefined && owner === 'unknown' && isBindSource(source) && leftover.kind !== 'set-aside';
 }
 
-function warningsOf(row: Row): readonly string[] {
+export function warningsOf(row: Row): readonly string[] {
   return [...row.leftover.warnings, ...(isInDoubt(row) ? [notCreated] : [])];
 }
 
@@ -143,19 +118,10 @@ export async function isRemovable(context: Context, copy: VolumeCopy): Promise<b
 }
 
 /** The leftovers of all nodes, or of the node that `--node` selects, without the host's own paths and what a standalone container mounts. */
-async function findLeftovers(context: Context): Promise<Row[]> {
+export async function findLeftovers(context: Context): Promise<Row[]> {
   if (context.node !== undefined) await (await context.control()).get('NODE', context.node);
   const rows = await withUsage(context, leftoversAmong(context, await listCopies(context)));
   return rows.filter(({ containers = [], owner }) => containers.length === 0 && owner !== 'host');
-}
-
-export async function printLeftovers(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
-  const listing = listingOf(context.io.clock);
-  const matches = matcherOf(listing, flags.filter ?? []);
-  const rows = (await findLeftovers(context)).filter(matches);
-  await printList(context.io, listing, rows, flags);
-  for (const error of new Set(rows.flatMap((row) => row.error ?? [])))
-    note(context.io, printableCell(`warning: cannot measure all leftovers: ${error}`));
 }
 
 /** Says what a plain `volume rm` is about to give up, such as the way back to a revision. */
@@ -181,16 +147,7 @@ export async function removeLeftovers(
   const { io } = context;
   const rows = names.length === 0 ? await chooseAll(context) : await chooseNamed(context, names, force);
   if (rows.length === 0) return names.length === 0 ? note(io, 'there is nothing to remove') : undefined;
-  for (const row of rows) {
-    const size = row.sizeBytes === undefined ? '' : `, ${decimalSize(row.sizeBytes)}`;
-    note(
-      io,
-      printableCell(
-        `${yes ? 'deleting' : 'this deletes'} ${describeSource(row.source)} on ${row.hostname} (${row.leftover.origin}${size})`,
-      ),
-    );
-    noteWarnings(context, row);
-  }
+  for (const group of byOperation(rows)) announce(context, group, yes ? 'deleting' : 'this deletes');
   if (!yes) {
     if (!isTerminal(io.stdin)) throw new AppError('failedPrecondition', 'nothing was removed; confirm with --yes');
     if (!(await askYesNo(io, 'This data cannot be recovered. Continue?')))
@@ -204,6 +161,20 @@ export async function removeLeftovers(
   });
 }
 
+/** Names each copy of an operation, and gives each of their warnings once. */
+function announce(context: Context, rows: readonly Row[], verb: string): void {
+  const describe = ({ source, hostname, leftover, sizeBytes }: Row): string =>
+    `${describeSource(source)} on ${hostname} (${leftover.origin}${sizeBytes === undefined ? '' : `, ${decimalSize(sizeBytes)}`})`;
+  const [first, second] = rows;
+  if (first !== undefined && second === undefined) {
+    note(context.io, printableCell(`${verb} ${describe(first)}`));
+    return noteWarnings(context, first);
+  }
+  const warnings = [...new Set(rows.flatMap(warningsOf))].map((warning) => `warning: ${warning}`);
+  for (const line of [`${verb} ${titleOf(rows)}:`, ...rows.map((row) => `  ${describe(row)}`), ...warnings])
+    note(context.io, printableCell(line));
+}
+
 /** All leftovers that can be removed now. A directory that is unused or in doubt must be named, because programs of its host may use it. */
 async function chooseAll(context: Context): Promise<Row[]> {
   return (await findLeftovers(context)).filter((row) => {
@@ -213,22 +184,34 @@ async function chooseAll(context: Context): Promise<Row[]> {
       obstacleTo(row) ??
       (isInDoubt(row) ? notCreated : undefined) ??
       (isOfHost ? `to remove it, run ${command('--node', hostname, 'volume', 'rm', '--leftover', source)}` : undefined);
-    if (reason !== undefined)
-      note(context.io, printableCell(`keeping ${describeSource(source)} on ${hostname}: ${reason}`));
+    if (reason !== undefined) noteKept(context, row, reason);
     return reason === undefined;
   });
 }
 
-/** Throws, so that nothing is removed, unless all names stand for leftovers that can be removed now. */
+function noteKept({ io }: Context, { source, hostname }: Row, reason: string): void {
+  note(io, printableCell(`keeping ${describeSource(source)} on ${hostname}: ${reason}`));
+}
+
+/** Throws, so that nothing is removed, unless all names and operations' IDs stand for leftovers that can be removed now. */
 async function chooseNamed(context: Context, names: readonly string[], force: boolean): Promise<Row[]> {
   const all = await listCopies(context);
+  const named = names.flatMap((name) => leftoversNamed(context, name, all));
   const copies = names.flatMap((name) => {
     const own = leftoversNamed(context, name, all);
-    const error = own.length === 0 ? notLeftover(context, name, all) : undefined;
+    if (own.length > 0) return own;
+    const ofOperation = leftoversAmong(context, all).filter(({ leftover }) => leftover.operation?.id === name);
+    const error = ofOperation.length === 0 ? notLeftover(context, name, all) : undefined;
     if (error !== undefined && !(force && error.code === 'notFound')) throw error;
-    return own;
+    return ofOperation;
   });
-  const rows = await withUsage(context, [...new Set(copies)]);
+  const namedKeys = new Set(named.map(keyOf));
+  // An operation's ID does not stand for a directory that may belong to its host.
+  const rows = (await withUsage(context, [...new Set(copies)])).filter((row) => {
+    if (namedKeys.has(keyOf(row)) || (row.owner !== 'host' && !isInDoubt(row))) return true;
+    noteKept(context, row, notCreated);
+    return false;
+  });
   for (const row of rows) {
     const reason = obstacleTo(row);
     if (reason !== undefined) throw new AppError('conflict', `cannot remove ${describeSource(row.source)}: ${reason}`);

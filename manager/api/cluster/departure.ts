@@ -11,8 +11,9 @@ import { fitsElsewhere, tryPlacement } from '../../scheduler/index.ts';
 import { previewTransaction, storageOf, type Store, type View } from '../../store/index.ts';
 import { applyMoveRequest, unfinishedTasks } from '../../volumes/index.ts';
 import { dataOf, disposesOf } from '../../volumes/inventory/data-inventory.ts';
+import { keptOn } from '../../volumes/kept/index.ts';
 import { managersMin, wantsFailover } from '../../volumes/replication/fence.ts';
-import { copyOn } from '../../volumes/volumes.ts';
+import { isStaleOn } from '../../volumes/volumes.ts';
 import { listVolumeCopies } from '../data/leftovers.ts';
 
 export function departuresService(store: Store): Implementation<'Departures'> {
@@ -45,10 +46,7 @@ export function departureOf(view: View, node: Node): Departure {
 
 function divergedSourcesOf(view: View, node: Node): string[] {
   return storageOf(view, node).entries.flatMap(({ source, state }) => {
-    const volume = view.get('VOLUME', source);
-    const copy = volume && copyOn(volume, node.id);
-    // Only a move passes all writes on.
-    const wasReplaced = copy?.state === 'COPY_STALE' && copy.isSuperseded !== true;
+    const wasReplaced = isStaleOn(view.get('VOLUME', source), node.id) && !keptOn(view, node, source).writesPassedOn;
     const hasFailedOver = divergedVolumesOf(source, view).some((one) => one.nodeId === node.id && one.isPending);
     return state === 'STORAGE_USED' && (wasReplaced || hasFailedOver) ? source : [];
   });

@@ -1,13 +1,12 @@
 /** Decides which copies are leftovers: data that was set aside, stale copies, and data that no service mounts any more. */
-import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
-import { parseSetAside } from '../../../proto/model/data/set-aside.ts';
+import { leftoverIdOf } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
-import { undosThatNeed } from '../../backups/restore/index.ts';
+import { isUndoable } from '../../backups/restore/index.ts';
 import { dataOfRevision } from '../../deployments/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
@@ -15,8 +14,16 @@ import { needsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { listCopies } from '../../volumes/inventory/copies.ts';
 import { dataOf, isScaledAway } from '../../volumes/inventory/data-inventory.ts';
 import { Mounters, type Mounter } from '../../volumes/inventory/mounters.ts';
-import { claimsFormerId, currentNodes, entryOn } from '../../volumes/inventory/node-inventory.ts';
-import { copyOfItem } from '../../volumes/kept/index.ts';
+import { currentNodes, entryOn } from '../../volumes/inventory/node-inventory.ts';
+import {
+  copiesOfCheckpoint,
+  describeCause,
+  describeOperation,
+  isOn,
+  keptOn,
+  recordOn,
+  type Kept,
+} from '../../volumes/kept/index.ts';
 import { involves } from '../../volumes/move/state.ts';
 import { hasCleanupOn } from '../../volumes/replication/state.ts';
 import { withProtection } from '../../volumes/settings/index.ts';
@@ -39,7 +46,8 @@ function unlistedLeftovers(view: View, listed: readonly VolumeCopy[]): VolumeCop
     storageOf(view, node).entries.flatMap((entry): VolumeCopy[] => {
       const { source } = entry;
       if (sources.has(source)) return [];
-      if (!exists(entry) || (entry.keptFrom === undefined && !isDisplaced(entry))) return [];
+      const isKept = entry.keptFrom !== undefined || isDisplaced(entry) || recordOn(view, node, source) !== undefined;
+      if (!exists(entry) || !isKept) return [];
       const status = node.status.state === 'READY' ? 'unassigned' : 'unavailable';
       const { hostname } = node.description;
       return [{ source, nodeId: node.id, hostname, status, services: [], projectKey: '', images: {} }];
@@ -102,78 +110,82 @@ function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly
   const entry = entryOn(view, node, source);
   if (entry === undefined || !exists(entry)) return undefined;
   // The services of a stale copy mount the current one, so only a task on this node can be using it.
-  const users = mounters.filter((one) => (status === 'stale' ? one.nodeId === node.id : !one.isPast));
+  const isStale = status === 'stale' || recordOn(view, node, source)?.form === 'KEPT_STALE';
+  const users = mounters.filter((one) => (isStale ? one.nodeId === node.id : !one.isPast));
   if (users.length > 0 || isBusy(view, source, entry.keptFrom ?? source, node.id)) return undefined;
-  const volume = view.get('VOLUME', source);
-  const current = currentCopies(volume ?? { copies: [] });
-  if (status === 'stale') {
-    if (overlapsCurrent(view, source, node.id)) return undefined;
-    const unpinned = unpinnedUseOf(view, source);
-    const holders = unpinned ? [unpinned] : current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
-    const isSafe = holders.some(
-      (one) => one.status.state === 'READY' && entryOn(view, one, source)?.state === 'STORAGE_USED',
-    );
-    const { hostname = unpinned?.description.hostname, sinceMs } = {
-      ...(volume && copyOn(volume, volume.ownerNodeId)),
-    };
-    const origin = hostname === undefined ? 'given up' : `replaced by the copy on ${hostname}`;
-    // Only a move passes all writes on. A restore, an adoption or a merge replaces the copy with other data.
-    const isPassedOn = volume !== undefined && copyOn(volume, node.id)?.isSuperseded === true;
-    const warnings = [
-      ...(isSafe ? [] : ['no available node has a current copy, so this may be the only one']),
-      ...(isPassedOn ? [] : [onlyCopyWarning, ...undosOf(view, source, node)]),
-    ];
-    return { kind: 'stale', origin, warnings, ...(sinceMs !== undefined && { sinceMs }) };
-  }
-  const warnings = waysBack(view, source, node, mounters);
-  if (entry.keptFrom !== undefined && current.length === 0) {
-    const name = parseSetAside(source);
-    const cause =
-      name === undefined
-        ? 'kept from'
-        : name.isFromRestore
-          ? `${replacementOf(view, source)} of`
-          : 'move or failover of';
-    const sinceMs = Date.parse(name?.time ?? '');
-    return {
-      kind: 'set-aside',
-      origin: `${cause} ${nameOf(view, node, entry.keptFrom)}`,
-      warnings: warnings.length > 0 ? warnings : [onlyCopyWarning],
-      ...(sinceMs > 0 && { sinceMs }),
-    };
-  }
-  // Leave out a volume that a user has created, and that no service has used.
-  const slotUser = view.get('SERVICE', entry.slotMount?.serviceId ?? '')?.spec.name;
-  if (volume === undefined && (entry.stack ?? entry.anonymous ?? slotUser) === undefined) return undefined;
-  const names = [...new Set([...copy.services, slotUser ?? entry.anonymous?.service ?? []].flat())];
-  const origin = names.length > 0 ? `no longer mounted by ${names.join(', ')}` : 'no longer mounted';
-  const removed = copy.services.filter((name) => view.byName('SERVICE', name) === undefined);
-  const ofRemoved = removed.map(
-    (name) => `it has the data of the removed service ${name}, which a deploy would use again`,
+  const kept = keptOn(view, node, source);
+  const details = detailsOf(view, { copy, node, entry, kept, mounters });
+  const [{ id, stack }, description] = [kept.operation, describeOperation(kept)];
+  return (
+    details && {
+      ...details,
+      ...(kept.keptAtMs > 0 && { sinceMs: kept.keptAtMs }),
+      ...(description !== undefined && {
+        operation: {
+          id: leftoverIdOf(id),
+          description,
+          subject: nameOf(view, node, kept.of),
+          ...(stack !== undefined && { stack }),
+        },
+      }),
+    }
   );
+}
+
+/** A copy that no service uses. */
+interface Candidate {
+  readonly copy: VolumeCopy;
+  readonly node: Node;
+  readonly entry: StorageEntry;
+  readonly kept: Kept;
+  readonly mounters: readonly Mounter[];
+}
+
+function detailsOf(view: View, candidate: Candidate): Leftover | undefined {
+  const { copy, node, entry, kept } = candidate;
+  if (kept.form === 'KEPT_STALE') return staleDetailsOf(view, candidate);
+  const warnings = waysBack(view, candidate);
+  if (kept.form === 'KEPT_SET_ASIDE') {
+    const origin = `${describeCause(kept)} ${nameOf(view, node, kept.of)}`;
+    return { kind: 'set-aside', origin, warnings: warnings.length > 0 ? warnings : [onlyCopyWarning] };
+  }
+  const user = kept.of.anonymous?.service ?? view.get('SERVICE', entry.slotMount?.serviceId ?? '')?.spec.name;
+  // Leave out a volume that a user has created, and that no service has used.
+  if (view.get('VOLUME', copy.source) === undefined && (entry.stack ?? entry.anonymous ?? user) === undefined)
+    return undefined;
+  const names = [...new Set([...copy.services, user ?? entry.anonymous?.service ?? []].flat())];
+  const origin = names.length > 0 ? `no longer mounted by ${names.join(', ')}` : 'no longer mounted';
+  const ofRemoved = copy.services
+    .filter((name) => view.byName('SERVICE', name) === undefined)
+    .map((name) => `it has the data of the removed service ${name}, which a deploy would use again`);
   return { kind: 'unused', origin, warnings: [...warnings, ...ofRemoved] };
 }
 
-/** The operation that has set data aside under a restore's name. The data can outlive both kinds of record that tell. */
-function replacementOf(view: View, name: string): string {
-  for (const { status, deploymentId } of view.list('RESTORE')) {
-    const item = status.items.find(({ kept }) => kept === name);
-    if (item === undefined) continue;
-    if (deploymentId === undefined) return 'restore';
-    return item.origin === 'ORIGIN_UPGRADE' ? 'upgrade' : 'rollback';
-  }
-  for (const { id, checkpoints } of view.list('STACK')) {
-    const record = checkpoints.find(({ items }) => items.some(({ kept }) => kept === name));
-    if (record === undefined) continue;
-    const isRollback = view.get('REVISION', `${id}/${record.revision + 1}`)?.summary.action === 'rollback';
-    return isRollback || Object.keys(record.upgradedImages).length === 0 ? 'rollback' : 'upgrade';
-  }
-  return 'restore, rollback or upgrade';
+function staleDetailsOf(view: View, { copy: { source }, node, kept }: Candidate): Leftover | undefined {
+  if (overlapsCurrent(view, source, node.id)) return undefined;
+  const { copies = [], ownerNodeId = '' } = { ...view.get('VOLUME', source) };
+  const unpinned = unpinnedUseOf(view, source);
+  const holders = unpinned
+    ? [unpinned]
+    : currentCopies({ copies }).flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
+  const isSafe = holders.some(
+    (one) => one.status.state === 'READY' && entryOn(view, one, source)?.state === 'STORAGE_USED',
+  );
+  const hostname = copyOn({ copies }, ownerNodeId)?.hostname ?? unpinned?.description.hostname;
+  const warnings = [
+    ...(isSafe ? [] : ['no available node has a current copy, so this may be the only one']),
+    ...(kept.writesPassedOn ? [] : [onlyCopyWarning, ...undoWarnings(view, kept)]),
+  ];
+  return {
+    kind: 'stale',
+    origin: hostname === undefined ? 'given up' : `replaced by the copy on ${hostname}`,
+    warnings,
+  };
 }
 
 /** The name of a volume or directory. An anonymous volume is named by its service and path, because its own name is random. */
-function nameOf(view: View, node: Node, source: string): string {
-  const { slotMount, anonymous = view.get('VOLUME', source)?.anonymous } = { ...entryOn(view, node, source) };
+function nameOf(view: View, node: Node, { source, anonymous: recorded }: Kept['of']): string {
+  const { slotMount, anonymous = recorded } = { ...entryOn(view, node, source) };
   const service = anonymous?.service ?? view.get('SERVICE', slotMount?.serviceId ?? '')?.spec.name;
   return service === undefined ? source : `${service}:${(anonymous ?? slotMount)?.target}`;
 }
@@ -205,46 +217,27 @@ function overlapsCurrent(view: View, source: string, nodeId: string): boolean {
   );
 }
 
-/** A sentence for each rollback or undo that would return to the data. */
-function waysBack(view: View, source: string, node: Node, mounters: readonly Mounter[]): string[] {
-  const isOwn = (item: CheckpointItem): boolean =>
-    hasHadId(node, item.nodeId) && item.name + item.obstacle === '' && isWithin(item.kept || item.data.source, source);
-  const withData = view.list('STACK').flatMap(({ id, checkpoints }) => {
-    // Data that was mounted again after its record no longer belongs to that record's revision.
-    const record = checkpoints.findLast((one) =>
-      one.items.some((item) => isOwn(item) && copyOfItem(view, id, one, item) !== undefined),
-    );
+/** A sentence for each rollback or undo that would return to the data, or to data inside it. */
+function waysBack(view: View, { copy: { source }, node, kept, mounters }: Candidate): string[] {
+  const isInside = (one: Kept): boolean =>
+    one.form !== 'KEPT_CHECKPOINT' && isOn(one, node) && isWithin(one.location, source);
+  const withData = view.lookup('STACK', 'checkpoints').flatMap(({ id, checkpoints }) => {
+    const record = checkpoints.findLast((one) => copiesOfCheckpoint(view, id, one).some(isInside));
     if (record === undefined) return [];
     const target = view.lookup('REVISION', 'stack', id).findLast((revision) => {
       const data = dataOfRevision(view, revision);
-      return (
-        'saved' in data &&
-        data.saved.some(
-          ({ nodeId, copy }) =>
-            nodeId === node.id && copy.form !== 'KEPT_CHECKPOINT' && isWithin(copy.location, source),
-        )
-      );
+      return 'saved' in data && data.saved.some(({ copy }) => isInside(copy));
     });
     return target === undefined
       ? `it has data of revision ${record.revision} of stack ${id}, to which no rollback leads at present; ${onlyCopyWarning}`
       : `it is the way back to revision ${target.summary.revision} of stack ${id}, with its data`;
   });
   const last = mounters.findLast(({ isPast }) => isPast);
-  return [
-    ...new Set([
-      ...(withData.length > 0 || last === undefined ? withData : [last.reason]),
-      ...undosOf(view, source, node),
-    ]),
-  ];
+  return [...(withData.length > 0 || last === undefined ? withData : [last.reason]), ...undoWarnings(view, kept)];
 }
 
-/** A sentence for each restore whose undo would return to the data. After a restore to another node, that is the copy on the previous node. */
-function undosOf(view: View, source: string, node: Node): string[] {
-  return undosThatNeed(view, { source, nodeId: node.id }).map(
-    ({ id }) => `it has the data from before restore ${id.slice(0, 12)}, which its undo needs`,
-  );
-}
-
-function hasHadId(node: Node, nodeId: string): boolean {
-  return nodeId === node.id || claimsFormerId(node, nodeId);
+function undoWarnings(view: View, { operation: { id, cause } }: Kept): string[] {
+  return cause === 'CAUSE_RESTORE' && isUndoable(view, id)
+    ? [`it has the data from before restore ${id.slice(0, 12)}, which its undo needs`]
+    : [];
 }

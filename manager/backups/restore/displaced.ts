@@ -1,4 +1,5 @@
 /** Finds restored data that a service will not read, because it has got another volume or directory since the backup. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import {
@@ -9,10 +10,10 @@ import {
   writableMountsOf,
   type Service,
 } from '../../../proto/model/index.ts';
-import { revisionThatLeft, rollbackWithData, wasCarriedOver } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import type { View } from '../../store/index.ts';
 import { mounts, slotThatMounts } from '../../volumes/inventory/spec-mounts.ts';
+import { revisionThatLeft, wasCarriedOver } from '../../volumes/kept/index.ts';
 import { stackOf } from './objects.ts';
 
 export interface Displaced {
@@ -46,7 +47,7 @@ export function displacementsOf(view: View, saved: readonly Service[], data: Bac
     const advice =
       revision === undefined
         ? 'mount it again'
-        : `run \`${rollbackWithData(stack, revision)}\`, which sets the later writes aside, and then repeat the restore`;
+        : `run ${command('stack', 'rollback', '--with-data', stack, String(revision))}, which sets the later writes aside, and then repeat the restore`;
     const subject = describeSource(data.source, data.anonymous);
     if (atSamePath === undefined && !wasCarriedOver(view, stack, { service: before.name, source: data.source }))
       return {

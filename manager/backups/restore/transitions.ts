@@ -6,7 +6,6 @@ import { ancestorsOf, type Copy, type Node, type Volume } from '../../../proto/m
 import { cancelledError } from '../../../proto/model/data/operations.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
 import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/backups/restore.ts';
-import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { beginRecovery } from '../../orchestrator/index.ts';
 import { sinceVersion5, type Transaction, type View } from '../../store/index.ts';
@@ -14,7 +13,15 @@ import { recordOf } from '../../volumes/inventory/discovery.ts';
 import { requireNoHold, stopUsers } from '../../volumes/hold.ts';
 import { forget, keep } from '../../volumes/kept/index.ts';
 import { noteReplaced } from '../../volumes/replication/state.ts';
-import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../../volumes/volumes.ts';
+import {
+  copyOn,
+  isStaleOn,
+  newCopy,
+  Volumes,
+  withCopy,
+  withoutLineage,
+  withReplacedCopy,
+} from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
 import { retriedBy } from './retry.ts';
 import { isUp, jobBlockingSwap, usersOf } from './state.ts';
@@ -68,30 +75,34 @@ export function beginSwap(tx: Transaction, id: string): void {
 
 /** Makes all restored copies current in one transaction, which lets the stopped tasks start again. */
 export function switchCopies(tx: Transaction, id: string, items: readonly RestoreItem[]): void {
-  const restore = underway(tx, id);
-  const [stack, other] = new Set(restore.status.stoppedServices.map((name) => stackOfService(tx.view, name)));
-  const operation = {
-    id,
-    cause: 'CAUSE_RESTORE',
-    ...(stack !== undefined && other === undefined && { stack }),
-  } as const;
-  setStatus(tx, id, { phase: 'RESTORE_CREATING', isSwitched: true, items: makeCurrent(tx, items, operation) });
-  for (const { data, nodeId, hostname, origin, from, kept } of items) {
-    if (origin === 'ORIGIN_KEPT' && !parseEmptyKept(from)) forget(tx, nodeId, from);
-    // A deployment records what it has replaced together with the revision.
-    if (kept === '' || parseEmptyKept(kept) || restore.deploymentId !== undefined) continue;
-    const place = { nodeId, hostname, form: 'KEPT_SET_ASIDE', location: kept } as const;
-    keep(tx, { ...place, of: data, operation, keptAtMs: tx.nowMs, writesPassedOn: false });
-  }
+  const current = makeCurrent(tx, items, { id, cause: 'CAUSE_RESTORE' });
+  setStatus(tx, id, { phase: 'RESTORE_CREATING', isSwitched: true, items: current });
+  recordDisplaced(tx, underway(tx, id));
   for (const name of underway(tx, id).status.retriedServices) {
     const service = tx.view.byName('SERVICE', name);
     if (service !== undefined) beginRecovery(tx, service);
   }
 }
 
-function stackOfService(view: View, name: string): string | undefined {
-  const service = view.byName('SERVICE', name);
-  return service && stackOf(service.spec);
+/** Records what a restore has displaced. A deployment does that for its own restore, together with the revision. */
+function recordDisplaced(tx: Transaction, { id, status, deploymentId }: Restore): void {
+  const common = { operation: { id, cause: 'CAUSE_RESTORE' }, keptAtMs: tx.nowMs, writesPassedOn: false } as const;
+  for (const { data: of, nodeId, hostname, origin, from, kept, previousNodeId, previousHostname } of status.items) {
+    if (origin === 'ORIGIN_KEPT' && !parseEmptyKept(from)) forget(tx, nodeId, from);
+    if (deploymentId !== undefined) continue;
+    if (kept !== '' && !parseEmptyKept(kept))
+      keep(tx, { ...common, of, nodeId, hostname, form: 'KEPT_SET_ASIDE', location: kept });
+    // The previous copy may have been stale already, but it is now what an undo returns to.
+    if (!isStaleOn(tx.get('VOLUME', of.source), previousNodeId)) continue;
+    keep(tx, {
+      ...common,
+      of,
+      nodeId: previousNodeId,
+      hostname: previousHostname,
+      form: 'KEPT_STALE',
+      location: of.source,
+    });
+  }
 }
 
 /** Marks the restored copies as current in the volume records. Returns the items, updated with the copies that they actually replaced. */

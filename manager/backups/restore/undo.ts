@@ -7,9 +7,9 @@ import type { RestoreScope } from '../../../proto/gen/tallship/v1/RestoreScope.t
 import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
 import type { View } from '../../store/index.ts';
 import { describeAll, stateOn, successorOf } from '../../volumes/inventory/node-inventory.ts';
-import { explainAbsence } from '../../volumes/kept/index.ts';
+import { explainAbsence, keptOn } from '../../volumes/kept/index.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
-import { copyOn, Volumes } from '../../volumes/volumes.ts';
+import { Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';
 import { isUp } from './state.ts';
 
@@ -23,11 +23,8 @@ function undoOf(view: View, id: string): Restore | undefined {
 interface Previous {
   readonly nodeId: string;
   readonly hostname: string;
-  readonly source: string;
   /** Whether the restore went to another node, so that the data stayed under its own name. */
   readonly hasLeft: boolean;
-  /** Whether that copy has been used or replaced since. */
-  readonly isTouched: boolean;
 }
 
 function presentIdOf(view: View, nodeId: string, hostname: string): string {
@@ -35,28 +32,16 @@ function presentIdOf(view: View, nodeId: string, hostname: string): string {
 }
 
 function previousOf(view: View, item: RestoreItem): Previous | undefined {
-  const { data, kept } = item;
+  const { kept } = item;
   const hasLeft = item.previousNodeId !== '' && item.previousNodeId !== item.nodeId;
   if (!hasLeft && kept === '') return undefined;
   const [formerId, hostname] = hasLeft ? [item.previousNodeId, item.previousHostname] : [item.nodeId, item.hostname];
-  const nodeId = presentIdOf(view, formerId, hostname);
-  const { state = 'COPY_STALE', sinceMs = 0 } = {
-    ...copyOn(view.get('VOLUME', data.source) ?? { copies: [] }, nodeId),
-  };
-  const isTouched = hasLeft && (state !== 'COPY_STALE' || sinceMs > item.previousSinceMs);
-  return { nodeId, hostname, source: hasLeft ? data.source : kept, hasLeft, isTouched };
+  return { nodeId: presentIdOf(view, formerId, hostname), hostname, hasLeft };
 }
 
-/** The restores whose undo would return to this copy. */
-export function undosThatNeed(view: View, { source, nodeId }: Pick<Previous, 'source' | 'nodeId'>): Restore[] {
-  const returnsHere = (item: RestoreItem): boolean => {
-    const previous = previousOf(view, item);
-    return previous?.source === source && previous.nodeId === nodeId && !previous.isTouched;
-  };
-  return view
-    .list('RESTORE')
-    .filter(({ deploymentId, status }) => deploymentId === undefined && status.isSwitched)
-    .filter(({ id, status }) => status.items.some(returnsHere) && undoOf(view, id) === undefined);
+/** Whether the cluster still knows a restore, and has not undone it. */
+export function isUndoable(view: View, id: string): boolean {
+  return view.get('RESTORE', id) !== undefined && undoOf(view, id) === undefined;
 }
 
 /**
@@ -83,7 +68,7 @@ export function undoItems({ id, status, deploymentId, version }: Restore, view: 
     const { data, kept } = item;
     const previous = previousOf(view, item);
     if (previous === undefined) return [];
-    const { nodeId, hostname, hasLeft, isTouched } = previous;
+    const { nodeId, hostname, hasLeft } = previous;
     const node = view.get('NODE', nodeId);
     const subject = `the previous data of ${describeSource(data.source, item.anonymous)}`;
     if (!isUp(node)) throw refusal(`${subject} is on ${hostname}, which is ${node === undefined ? 'gone' : 'down'}`);
@@ -92,7 +77,10 @@ export function undoItems({ id, status, deploymentId, version }: Restore, view: 
     const isReported = (view.get('NODE_STORAGE', nodeId)?.version ?? 0) > version;
     const absence = !hasLeft && isReported ? explainAbsence(view, node, kept) : undefined;
     if (absence !== undefined) throw refusal(`${absence}; for other data to restore, see ${command('backup', 'ls')}`);
-    if (hasLeft && (isTouched || stateOn(view, node, data.source) !== 'STORAGE_USED'))
+    if (
+      hasLeft &&
+      (keptOn(view, node, data.source).operation.id !== id || stateOn(view, node, data.source) !== 'STORAGE_USED')
+    )
       throw refusal(`${hostname} no longer has ${subject} under that name; see \`tsctl volume ls --cluster\``);
     const previousNodeId = currentHolder(volumes, data, presentIdOf(view, item.nodeId, item.hostname));
     const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, data.source);

@@ -4,7 +4,7 @@ import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/
 import type { Steps } from '../../../proto/model/data/steps.ts';
 import type { Store, View } from '../../store/index.ts';
 import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
-import { checkpointLifeMs, copiesOfCheckpoint } from '../../volumes/kept/index.ts';
+import { checkpointLifeMs, copiesOfCheckpoint, sweepJobsOf } from '../../volumes/kept/index.ts';
 import { updateCheckpoints, withoutCopies } from './checkpoints.ts';
 
 interface Ports {
@@ -40,7 +40,7 @@ export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly stri
       const steps = [{ nodeId, step: { type: 'discard', names } }] as const;
       return [[`discard ${nodeId} ${names.join()}`, (signal) => runStep(ports, steps, stepLimitsMs.other, signal)]];
     });
-  return [...expiries, ...deletions];
+  return [...expiries, ...deletions, ...sweepJobsOf(view, ports)];
 }
 
 async function expire({ store, clock }: Ports, { stack, id, atMs }: Expiry, signal: AbortSignal): Promise<void> {

@@ -29,19 +29,6 @@ export type NewCheckpoint = Omit<Checkpoint, 'revision' | 'items'> & {
 const copiedMax = 3;
 const recordsMax = 30;
 
-/** Whether a deploy has copied a service's volume or directory, or has upgraded its data into another one. */
-export function wasCarriedOver(
-  view: View,
-  stack: string,
-  { service, source }: Record<'service' | 'source', string>,
-): boolean {
-  return checkpointsOf(view, stack).some(
-    ({ copiedSources, upgradedImages, items }) =>
-      copiedSources.includes(source) ||
-      (service in upgradedImages && items.some(({ data, kept }) => data.source === source && kept === '')),
-  );
-}
-
 export function hasCopies({ items }: Checkpoint): boolean {
   return items.some(({ name }) => name !== '');
 }

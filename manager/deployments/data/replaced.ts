@@ -1,25 +1,27 @@
 /** Connects STEP_REPLACE_DATA with the restore that carries it out, and records the data that the restore has replaced. */
 import { tsctl } from '../../../proto/base/text/command-line.ts';
+import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
 import type { RestoreItem } from '../../../proto/gen/tallship/v1/RestoreItem.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { exactImageOf, isSameMajor, returnsTo, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
-import { parseEmptyKept, setAsideAdvice } from '../../../proto/model/data/set-aside.ts';
+import { leftoverAdvice, leftoverIdOf, parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource, type Deployment } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '../../volumes/kept/index.ts';
 import { completedJobsOf } from '../job-results.ts';
-import { addCheckpoint, updateCheckpoints } from './checkpoints.ts';
+import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
 import { dataOfRevision, needsCopy } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
+const namesMax = 4;
 
 /** What the deployment's current step replaces, if it is STEP_REPLACE_DATA. */
 export function dataChangeOf({ steps }: Deployment): DataChange | undefined {
@@ -156,18 +158,34 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
   });
   if (all.length === 0) return [];
   return [
-    ...all.flatMap((item) => {
-      const place = `${describeCopy(item)} on ${hostnameOf(view, item.nodeId)}`;
-      const { form, location } = item.copy;
-      if (form === 'KEPT_UNMOUNTED') return `${place} is no longer mounted, and is kept`;
-      if (parseEmptyKept(location)) return `${place} was empty, so no copy is kept`;
-      const name = isBindSource(location) ? location : `volume ${location}`;
-      return [`the previous data of ${place} is kept as ${name}`, `  ${setAsideAdvice(location)}`];
-    }),
+    ...describeKept(view, operationIdOf(deployment), all),
     isForeign
       ? 'no rollback returns to that data, because no revision has run on it'
       : `to undo this and set the later writes aside, run: ${rollbackWithData(stack, revision)}`,
   ];
+}
+
+/** Says where an operation has kept the data, and how to download and delete it. */
+function describeKept(
+  view: View,
+  operationId: string,
+  items: readonly Required<Omit<NewItem, 'obstacle'>>[],
+): string[] {
+  const placeOf = (item: (typeof items)[number]): string => `${describeCopy(item)} on ${hostnameOf(view, item.nodeId)}`;
+  const { empty = [], kept = [] } = Object.groupBy(items, ({ copy }) =>
+    parseEmptyKept(copy.location) ? 'empty' : 'kept',
+  );
+  const ofEmpty = empty.map((item) => `${placeOf(item)} was empty, so no copy is kept`);
+  const [first, second] = kept;
+  if (first === undefined) return ofEmpty;
+  const names = kept.map(({ copy }) => copy.location);
+  if (second === undefined && first.copy.form === 'KEPT_UNMOUNTED')
+    return [...ofEmpty, `${placeOf(first)} is no longer mounted, and is kept`];
+  const [subject, name] =
+    second === undefined
+      ? [placeOf(first), isBindSource(first.copy.location) ? first.copy.location : `volume ${first.copy.location}`]
+      : [listSome([...new Set(kept.map(describeCopy))], namesMax), `leftover ${leftoverIdOf(operationId)}`];
+  return [...ofEmpty, `the previous data of ${subject} is kept as ${name}`, `  ${leftoverAdvice(operationId, names)}`];
 }
 
 /** Marks the data that a rollback has put back in use. Only the data that it has copied is still as the revision left it. */

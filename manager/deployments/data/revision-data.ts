@@ -134,14 +134,6 @@ export function hasCheckpoint(view: View, revision: Revision): boolean {
   return 'saved' in dataOfRevision(view, revision);
 }
 
-/** The revision whose rollback with data would mount a source again that a copy or an upgrade has left unused. */
-export function revisionThatLeft(view: View, stack: string, source: string): number | undefined {
-  return view.lookup('REVISION', 'stack', stack).findLast((revision) => {
-    const data = dataOfRevision(view, revision);
-    return 'saved' in data && data.saved.some(({ copy }) => copy.form === 'KEPT_UNMOUNTED' && copy.location === source);
-  })?.summary.revision;
-}
-
 function isMountedIn(view: View, { services }: Revision, data: BackupSource): boolean {
   return services.some((spec) => mounts(view, spec, data));
 }

@@ -9,9 +9,10 @@ import type { View } from '../../store/index.ts';
 import { dataOf, goesWithService, hasData } from './data-inventory.ts';
 import { mountersOf, patternOf, type Mounter } from './mounters.ts';
 import { currentNodes, entryOn, hasAnonymousVolumes } from './node-inventory.ts';
+import { keptOn } from '../kept/lookup.ts';
 import { isActive } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
-import { currentCopies } from '../volumes.ts';
+import { currentCopies, isStaleOn } from '../volumes.ts';
 
 /** The volumes on a node that a prune must skip, with the reasons. A service keeps its volumes even while it has no task. */
 export function retainedVolumes(view: View, nodeId: string, volumes: readonly PrunableVolume[]): RetainedVolume[] {
@@ -35,11 +36,11 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
     const reason =
       owner === undefined ? (reasonOf(name) ?? database ?? replicated) : `service ${owner.spec.name} uses it`;
     if (reason === undefined) return [];
-    const copy = volume?.copies.find((one) => one.nodeId === nodeId);
     // A stale copy counts as superseded only while the service still uses the volume. A slot can stop using an anonymous volume without a
     // change to its record, and the stale copy may then be the only one.
     const isInUse = recorded === undefined || hasData(dataOf(recorded, view), name);
-    return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded && isInUse };
+    const node = isStaleOn(volume, nodeId) ? view.get('NODE', nodeId) : undefined;
+    return { name, reason, isSuperseded: node !== undefined && keptOn(view, node, name).writesPassedOn && isInUse };
   });
 }
 

@@ -4,6 +4,7 @@ import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointIt
 import type { View } from '../../store/index.ts';
 import { mounts } from '../inventory/spec-mounts.ts';
 import { inferItem, isAbandoned } from '../legacy/kept-checkpoints.ts';
+import { explainLoss } from './presence.ts';
 import type { Kept } from './table.ts';
 
 export function checkpointsOf(view: View, stack: string): readonly Checkpoint[] {
@@ -28,4 +29,26 @@ export function copyOfItem(view: View, stack: string, record: Checkpoint, item: 
 
 export function copiesOfCheckpoint(view: View, stack: string, record: Checkpoint): Kept[] {
   return record.items.flatMap((item) => copyOfItem(view, stack, record, item) ?? []);
+}
+
+/** Whether a deploy has copied a service's volume or directory, or has upgraded its data into another one. */
+export function wasCarriedOver(
+  view: View,
+  stack: string,
+  { service, source }: Record<'service' | 'source', string>,
+): boolean {
+  return checkpointsOf(view, stack).some(
+    ({ copiedSources, upgradedImages, items }) =>
+      copiedSources.includes(source) ||
+      (service in upgradedImages && items.some(({ data, kept }) => data.source === source && kept === '')),
+  );
+}
+
+/** The revision whose rollback with data would mount a source again that a copy or an upgrade has left unused. */
+export function revisionThatLeft(view: View, stack: string, source: string): number | undefined {
+  const copy = checkpointsOf(view, stack)
+    .flatMap((record) => copiesOfCheckpoint(view, stack, record))
+    .findLast(({ form, location }) => form === 'KEPT_UNMOUNTED' && location === source);
+  const isKnown = view.get('REVISION', `${stack}/${copy?.revision}`) !== undefined;
+  return copy && isKnown && explainLoss(view, copy) === undefined ? copy.revision : undefined;
 }

@@ -1,4 +1,13 @@
-export { checkpointsOf, checkpointsSince, copiesOfCheckpoint, copyOfItem } from './checkpoint-items.ts';
+export {
+  checkpointsOf,
+  checkpointsSince,
+  copiesOfCheckpoint,
+  copyOfItem,
+  revisionThatLeft,
+  wasCarriedOver,
+} from './checkpoint-items.ts';
+export { describeCause, describeOperation, keptOn } from './lookup.ts';
 export { operationIdOf, operationOf, operationOfDeployment } from './operations.ts';
 export { describeCopy, explainAbsence, explainLoss, holderOf, isEvicted, listsCheckpoint } from './presence.ts';
-export { checkpointLifeMs, forget, keep, recordOn, recordsAt, recordsOf, type Kept } from './table.ts';
+export { sweepJobsOf } from './sweep.ts';
+export { checkpointLifeMs, forget, isOn, keep, recordOn, recordsAt, recordsOf, type Kept } from './table.ts';

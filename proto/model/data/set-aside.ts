@@ -47,6 +47,19 @@ export function setAsideAdvice(name: string): string {
   return `download its files with ${downloadCommand(name)}; if you do not need them, delete it with ${command('volume', 'rm', '--leftover', name)}`;
 }
 
+/** The name by which users refer to all leftovers of an operation. */
+export function leftoverIdOf(operationId: string): string {
+  return operationId.slice(0, 12);
+}
+
+/** The advice that follows a message about the volumes and paths that one operation has kept. */
+export function leftoverAdvice(operationId: string, names: readonly string[]): string {
+  const [only = '', id] = [names[0], leftoverIdOf(operationId)];
+  if (names.length === 1) return setAsideAdvice(only);
+  const list = command('volume', 'ls', '--leftover', '--filter', `operation=${id}`);
+  return `to download files, find the copy with ${list}; if you need none, delete them with ${command('volume', 'rm', '--leftover', id)}`;
+}
+
 /** The command that downloads a volume or directory. It keeps an earlier download, because the same name can hold other data later. */
 export function downloadCommand(name: string, hostname?: string): string {
   const file = name

@@ -347,7 +347,8 @@ test('the list of copies knows where a moved anonymous volume is in use', async 
   const { cluster, name } = await leaveNode(t, 'move');
   const { store } = cluster.data.sim;
   const [old, current] = listVolumeCopies(store.view()).filter(({ source }) => source === name);
-  assert.deepEqual(old?.leftover, { kind: 'stale', origin: 'replaced by the copy on node2', warnings: [] });
+  assert.partialDeepStrictEqual(old?.leftover, { kind: 'stale', origin: 'replaced by the copy on node2' });
+  assert.deepEqual(old?.leftover?.warnings, []);
   assert.deepEqual([current?.status, current?.leftover], ['unpinned', undefined]);
   await cluster.data.power(2, 'off');
   const last = listVolumeCopies(store.view()).find(({ source }) => source === name);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { recordsOf } from '../../../manager/volumes/kept/index.ts';
 import { advised, app, start } from './checkpoint-cluster.ts';
 
 describe('a changed mount', { concurrency: 4 }, () => {
@@ -36,7 +37,10 @@ describe('a changed mount', { concurrency: 4 }, () => {
       const back = await shop.run('stack rollback --with-data');
       shop.write('shop_files', 'c');
       const said = await shop.run(advised(back, 'to undo this'), { code: 7 });
-      const kept = /is kept as (?:volume )?(\S+)/.exec(said)?.[1] ?? assert.fail(said);
+      const lastSetAside = (): string =>
+        recordsOf(shop.sim.store.view(), source).findLast(({ form }) => form === 'KEPT_SET_ASIDE')?.location ??
+        assert.fail();
+      const kept = lastSetAside();
       shop.write(source, 'damage');
       await shop.run(advised(said, 'to undo this'));
       assert.deepEqual(
@@ -45,7 +49,7 @@ describe('a changed mount', { concurrency: 4 }, () => {
       );
       const again = await shop.run(advised(back, 'to undo this'), { code: 7 });
       assert.deepEqual([shop.read(source), shop.read(kept)], ['2 a b', '2 a b']);
-      shop.host.disk.remove([/is kept as (?:volume )?(\S+)/.exec(again)?.[1] ?? assert.fail(again)]);
+      shop.host.disk.remove([lastSetAside()]);
       await shop.sim.clock.advance(8000);
       await shop.run(advised(again, 'to undo this'));
       assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1'], '1 a c']);
@@ -54,8 +58,15 @@ describe('a changed mount', { concurrency: 4 }, () => {
   it('copies nested directories once when it returns to a failed release', async (t) => {
     const shop = await start(t, app('app:1', ['files:/data']), 'shop_files');
     await shop.deploy(app('app:2-bad', ['/srv/mail:/data', '/srv/mail/index:/index']), '--copy-data', 1);
-    const said = await shop.run(advised(await shop.run('stack rollback --with-data'), 'to undo this'), { code: 7 });
-    assert.deepEqual(said.match(/previous data of directory \S+/g), ['previous data of directory /srv/mail']);
+    await shop.run(advised(await shop.run('stack rollback --with-data'), 'to undo this'), { code: 7 });
+    const setAside = shop.sim.store
+      .view()
+      .list('KEPT_COPY')
+      .filter(({ form }) => form === 'KEPT_SET_ASIDE');
+    assert.deepEqual(
+      setAside.map(({ of }) => of.source),
+      ['/srv/mail'],
+    );
   });
 
   it('refuses a plain rollback to the original of a copy, also once that is gone', async (t) => {

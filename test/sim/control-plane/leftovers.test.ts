@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
+import { forgetGone } from '../../../manager/volumes/kept/sweep.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
@@ -49,7 +50,9 @@ describe('leftovers', { concurrency: 4 }, () => {
       const [name = ''] = row.split(' ');
       assert.match(
         row,
-        new RegExp(`^${source}.before-restore-\\S+ node1 set-aside rollback of ${source} .* ago \\d+B it is`),
+        new RegExp(
+          `^${source}.before-restore-\\S+ node1 set-aside shop before the rollback to revision 1 .* ago \\d+B it is`,
+        ),
       );
       assert.equal(other, undefined);
       assert.equal(await outputOf(cluster, `volume backup ${name}`), '2,b');
@@ -79,7 +82,7 @@ describe('leftovers', { concurrency: 4 }, () => {
       await shop.deploy(app('app:1', 'files:/data'), '--copy-data');
       const listed = await rowsOf(cluster, 'volume ls --cluster');
       assert.deepEqual(listed, [`${source} node1 unassigned`, 'shop_files node1 active shop_app']);
-      const [row = ''] = await rowsOf(cluster, 'volume ls --leftover');
+      const [row = ''] = await rowsOf(cluster, 'volume ls --leftover -o wide');
       assert.match(row, /unused no longer mounted by shop_app .* ago \d+B it is the way back to revision 1/);
       await follow(cluster, `volume rm --leftover --yes ${source}`);
       assert.deepEqual(await rowsOf(cluster, 'volume ls --cluster'), ['shop_files node1 active shop_app']);
@@ -94,8 +97,9 @@ describe('leftovers', { concurrency: 4 }, () => {
     const shop = await CheckpointCluster.start(t);
     const cluster = new DataCluster(shop.sim);
     for (const image of ['app:1', 'app:2']) await shop.deploy(app(image, 'data:/data', 'files:/files'));
-    const [, name] = /kept as volume (shop_data\S+)/.exec(await shop.run('stack rollback --with-data')) ?? [];
+    await shop.run('stack rollback --with-data');
     await cluster.settle();
+    const name = (await outputOf(cluster, 'volume ls --leftover -q --filter name=shop_data')).trim();
     await follow(cluster, `volume rm --leftover --yes ${name}`);
     assert.match(
       (await rowsOf(cluster, 'volume ls --leftover')).join('\n'),
@@ -114,12 +118,39 @@ describe('leftovers', { concurrency: 4 }, () => {
     assert.deepEqual(await leftoversOf(cluster), []);
   });
 
-  it('names the service and the path of an anonymous volume that was set aside, and no wrong origin as records expire', async (t) => {
+  it('knows the origin of a copy after its checkpoint and its restore are forgotten, and guesses none without a record', async (t) => {
     const [{ sim }, cluster] = await rolledBack(t, '/data', 'unused');
+    const forget = (kind: 'RESTORE' | 'KEPT_COPY'): Promise<unknown> =>
+      sim.store.update((tx) => tx.view.list(kind).forEach(({ id }) => tx.remove(kind, id)));
     await sim.store.update((tx) => void tx.patch('STACK', 'shop', { checkpoints: [] }));
-    assert.match((await rowsOf(cluster, 'volume ls --leftover')).join(), / set-aside rollback of shop_app:\/data /);
-    await sim.store.update((tx) => tx.view.list('RESTORE').forEach(({ id }) => tx.remove('RESTORE', id)));
-    assert.match((await rowsOf(cluster, 'volume ls --leftover')).join(), / restore, rollback or upgrade of shop_app/);
+    await forget('RESTORE');
+    const row = async (flags: string): Promise<string> =>
+      (await rowsOf(cluster, `volume ls --leftover${flags}`)).join();
+    assert.match(await row(''), / set-aside shop before the rollback to revision 1 \(shop_app:\/data\) /);
+    assert.match(await row(' -o wide'), / set-aside rollback of shop_app:\/data /);
+    await forget('KEPT_COPY');
+    assert.match(await row(''), / restore, rollback or upgrade of shop_app/);
+  });
+
+  it('drops the record of a copy that has been gone for a week, and keeps the others', async (t) => {
+    const cluster = await DataCluster.start(t);
+    const { store, clock } = cluster.sim;
+    await cluster.deploy('db', ['gone', 'recent', 'there'], { on: 1 });
+    await follow(cluster, 'service rm db');
+    await follow(cluster, 'volume rm --leftover --yes gone recent');
+    await store.update((tx) => {
+      for (const { id, location } of tx.view.list('KEPT_COPY'))
+        if (location !== 'recent') tx.patch('KEPT_COPY', id, { keptAtMs: clock.now() - 8 * 24 * 3600_000 });
+    });
+    await store.update(forgetGone);
+    assert.deepEqual(
+      store
+        .view()
+        .list('KEPT_COPY')
+        .map(({ location }) => location)
+        .toSorted(),
+      ['recent', 'there'],
+    );
   });
 
   for (const [before, after, to, image] of [
@@ -233,12 +264,44 @@ describe('leftovers', { concurrency: 4 }, () => {
     );
   });
 
-  it('suggests another file for the download of each', async (t) => {
+  it('shows the copies of one operation as one leftover, which the advice lists and removes', async (t) => {
     const shop = await CheckpointCluster.start(t);
-    for (const image of ['app:1', 'app:2'])
-      await shop.deploy(app(image, 'data:/a', '/srv/b/data:/b', '/srv/c/data:/c'));
-    const files = (await shop.run('stack rollback --with-data')).match(/(?<=volume backup -o )\w[^\s/]*\.tar\.gz/g);
-    assert.equal(new Set(files).size, 3);
+    const cluster = new DataCluster(shop.sim);
+    for (const image of ['app:1', 'app:2', 'app:3']) await shop.deploy(app(image, 'data:/a', '/srv/b:/b', '/c'));
+    await shop.run('stack rollback --with-data shop 2');
+    const said = await shop.run('stack rollback --with-data shop 1');
+    const [list = '', remove = '', other] = suggestions(said).filter((line) => line.startsWith('volume'));
+    await cluster.settle();
+    const rows = await rowsOf(cluster, 'volume ls --leftover');
+    assert.deepEqual([other, rows.length, (await leftoversOf(cluster)).length], [undefined, 2, 6]);
+    assert.match(
+      rows.find((row) => row.startsWith(remove.split(' ').at(-1) ?? '')) ?? '',
+      / node1 set-aside shop before the rollback to revision 1 \(3 copies\) .* it is the way back to revision 4 of stack shop, with its data$/,
+    );
+    assert.equal((await rowsOf(cluster, list)).length, 3);
+    assert.equal((await refusalOf(cluster, remove)).match(/warning:/g)?.length, 1);
+    await follow(cluster, `${remove} --yes`);
+    assert.match(
+      (await rowsOf(cluster, 'volume ls --leftover')).join(),
+      /^\w+ node1 set-aside shop before the rollback to revision 2 [^,]*, with its data$/,
+    );
+    await shop.run('stack rollback --with-data shop 3');
+    assert.equal(shop.read('/srv/b'), '3');
+  });
+
+  it('names the move, the removal and the update that have left data behind', async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', ['data', 'wal'], { on: 2 });
+    await cluster.deploy('db', ['data', 'wal']);
+    await follow(cluster, 'volume move data node3');
+    await cluster.deploy('old', ['rows', '/srv/old'], { on: 1 });
+    await follow(cluster, 'service rm old');
+    await cluster.deploy('web', ['first'], { on: 1 });
+    await follow(cluster, 'service update --mount-rm /mount0 web');
+    const origins = (await rowsOf(cluster, 'volume ls --leftover')).map(
+      (row) => / before the ([a-z ]+) /.exec(row)?.[1],
+    );
+    assert.deepEqual(origins.toSorted(), ['move', 'removal', 'service update']);
   });
 
   it('lists an anonymous volume in whose place the service mounts a named one', async (t) => {

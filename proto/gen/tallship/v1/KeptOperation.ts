@@ -10,7 +10,7 @@ export interface KeptOperationInput {
   'id'?: (string);
   'cause'?: (_tallship_v1_KeptCauseInput);
   /**
-   * The stack that a deployment has changed, or whose data a restore has replaced.
+   * The stack that a deployment has changed.
    */
   'stack'?: (string);
   /**
@@ -26,7 +26,7 @@ export interface KeptOperation {
   'id': (string);
   'cause': (_tallship_v1_KeptCause);
   /**
-   * The stack that a deployment has changed, or whose data a restore has replaced.
+   * The stack that a deployment has changed.
    */
   'stack'?: (string);
   /**

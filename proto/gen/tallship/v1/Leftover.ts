@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: volumes.proto
 
+import type { LeftoverOperationInput as _tallship_v1_LeftoverOperationInput, LeftoverOperation as _tallship_v1_LeftoverOperation } from '../../tallship/v1/LeftoverOperation.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -23,6 +24,10 @@ export interface LeftoverInput {
    * What a user should know before removing the copy, such as the rollback that needs it.
    */
   'warnings'?: (string)[];
+  /**
+   * Absent if nothing tells which operation has left the copy.
+   */
+  'operation'?: (_tallship_v1_LeftoverOperationInput);
 }
 
 /**
@@ -45,4 +50,8 @@ export interface Leftover {
    * What a user should know before removing the copy, such as the rollback that needs it.
    */
   'warnings': (string)[];
+  /**
+   * Absent if nothing tells which operation has left the copy.
+   */
+  'operation'?: (_tallship_v1_LeftoverOperation);
 }

@@ -1,0 +1,34 @@
+/** Says what the data on a node is, and which operation has left it there. */
+import type { KeptCause } from '../../../proto/gen/tallship/v1/KeptCause.ts';
+import type { Node } from '../../../proto/model/index.ts';
+import type { View } from '../../store/index.ts';
+import { describeUnknownCause, inferKept } from '../legacy/kept-copies.ts';
+import { recordOn, type Kept } from './table.ts';
+
+const nouns: Readonly<Record<Exclude<KeptCause, 'CAUSE_UNKNOWN'>, string>> = {
+  CAUSE_DEPLOY: 'deploy',
+  CAUSE_UPGRADE: 'upgrade',
+  CAUSE_ROLLBACK: 'rollback',
+  CAUSE_UPDATE: 'service update',
+  CAUSE_REMOVAL: 'removal',
+  CAUSE_RESTORE: 'restore',
+  CAUSE_MOVE: 'move',
+  CAUSE_FAILOVER: 'failover',
+  CAUSE_CHOICE: 'choice of another copy',
+};
+
+/** What a node's volume or directory is, provided that no service uses it. */
+export function keptOn(view: View, node: Node, source: string): Kept {
+  return recordOn(view, node, source) ?? inferKept(view, node, source);
+}
+
+/** The words before the name of the data that a copy was set aside from, such as `restore of`. */
+export function describeCause({ operation: { cause }, location }: Kept): string {
+  return cause === 'CAUSE_UNKNOWN' ? describeUnknownCause(location) : `${nouns[cause]} of`;
+}
+
+/** The state that an operation's copies have kept, such as `before the rollback to revision 4`. Undefined if the operation is unknown. */
+export function describeOperation({ operation: { cause, targetRevision } }: Kept): string | undefined {
+  if (cause === 'CAUSE_UNKNOWN') return undefined;
+  return `before the ${nouns[cause]}${targetRevision ? ` to revision ${targetRevision}` : ''}`;
+}
