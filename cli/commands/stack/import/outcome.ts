@@ -137,7 +137,7 @@ export async function takeBack(
   const nodes = await importNodes(context);
   const isUnserved = isDeployed && !mayHaveServed;
   // A node that cannot be asked keeps its copies, which is safe, and must not delay the start of Docker's containers.
-  if (isUnserved) await Promise.allSettled(nodes.map((node) => runStep(run, node, { type: 'reserve' })));
+  if (isDeployed) await Promise.allSettled(nodes.map((node) => runStep(run, node, { type: 'reserve' })));
   if (isDeployed) await removeStack(run);
   const starting = startsDocker ? startContainers(run) : Promise.resolve();
   const withdrawing = Promise.all(nodes.map((node) => runStep(run, node, { type: 'withdraw', isUnserved })));
