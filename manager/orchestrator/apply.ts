@@ -103,7 +103,7 @@ export function applyAction(
     case 'progress': {
       const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
       const measured = { ...service, ...(baseline && { baseline }) };
-      tx.update('SERVICE', withProgress(measured, action.update, nowMs, clusterVersion(tx.view) >= 6));
+      tx.update('SERVICE', withProgress(measured, action.update, nowMs, clusterVersion(tx.view)));
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs, restoreVolumes);
       return;
     }

@@ -57,6 +57,7 @@ export function baselineOf(service: Service, nowMs: number): ReleaseBaseline | u
   const { outage: _, ...rest } = baseline;
   const { requests, openRequests = 0 } = standard;
   const periodMs = periodMsOf(requests, usualVisitsPerMs(baseline));
+  // With a `specVersion` of 0, `isOfFailedRelease` leaves all outdated tasks out of the comparison.
   return { ...rest, requests, periodMs, openRequests, specVersion: 0 };
 }
 
@@ -150,9 +151,8 @@ export function outageRequests(serviceId: string, history: RequestHistory, nowMs
 /**
  * Returns the service with a new update status. A completed update or rollback removes the baseline. After an update, its requests become
  * `lastBaseline`, with which the health checks go on comparing. A rejected release that is restarted or restored keeps the one that it had.
- * `isStored` says whether the cluster's format version can store `LastBaseline.release`.
  */
-export function withProgress(service: Service, update: UpdateStatus, nowMs: number, isStored: boolean): Service {
+export function withProgress(service: Service, update: UpdateStatus, nowMs: number, clusterVersion: number): Service {
   const { baseline: _, lastBaseline: __, ...rest } = service;
   const isOver = update.state === 'UPDATE_COMPLETED' || update.state === 'ROLLBACK_COMPLETED';
   const baseline = isOver ? baselineOf(service, nowMs) : undefined;
@@ -161,7 +161,7 @@ export function withProgress(service: Service, update: UpdateStatus, nowMs: numb
   const comparedWith = (standard: Standard): Service => ({
     ...rest,
     update,
-    lastBaseline: { releases: [standard], switchedAtMs: nowMs, ...(isStored && { release }) },
+    lastBaseline: { releases: [standard], switchedAtMs: nowMs, ...(clusterVersion >= 6 && { release }) },
   });
   const isNew = update.state === 'UPDATE_COMPLETED' && newReleaseOf(service) !== undefined;
   const kept = isNew ? undefined : standardBefore(service, release, nowMs);

@@ -50,7 +50,7 @@ describe('PostgreSQL', { skip: withoutPostgres }, () => {
       'CREATE ROLE clerk;\nDROP ROLE IF EXISTS clerk;\né',
     );
     assert.equal(await project.sql(`SELECT pg_has_role('Ann O''Neil', 'readers', 'member')`), 't');
-    assert.match(await tsctl(cluster, ['volume', 'ls', '--leftover']), /set-aside +upgrade of /);
+    assert.match(await tsctl(cluster, ['volume', 'ls', '--leftover']), /set-aside +\S+ before the upgrade/);
     await project.assertClean();
 
     const refusal = await project.failure('rollback');
