@@ -13,7 +13,8 @@ import { projectsDirectories, type Transaction, type View } from '../store/index
 import { retrySteps, runStep, startJobs, stepLimitsMs, untilStored, whenConnected, type Job } from '../store/jobs.ts';
 import { explainBlocked, holdOn } from '../volumes/hold.ts';
 import { localSource, reportsAll } from '../volumes/inventory/node-inventory.ts';
-import { copyOn, currentCopies, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
+import { recordStale } from '../volumes/kept/stale.ts';
+import { copyOn, currentCopies, emptyVolume, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
 import { DeploymentUpdate } from './apply.ts';
 import { cloneRequestOf, planClones, type Clone, type ClonePlan } from './clone-plan.ts';
 import { explainJobHold, unfinishedJobWarnings } from './job-wait.ts';
@@ -204,7 +205,10 @@ class CloneJob {
     const failure = await deleteAll().catch(toAppError);
     await this.#write(deployment, (tx) => {
       const deleted = failure ? [] : recorded;
-      for (const { id } of deleted) if (tx.get('VOLUME', id) !== undefined) tx.remove('VOLUME', id);
+      for (const { id } of deleted) {
+        recordStale(tx, emptyVolume(id));
+        tx.remove('VOLUME', id);
+      }
       const results = deleted.flatMap(({ id, copies }) =>
         copies.map(({ hostname }) => `removed directory ${id} on ${hostname}`),
       );

@@ -110,8 +110,7 @@ function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly
   const entry = entryOn(view, node, source);
   if (entry === undefined || !exists(entry)) return undefined;
   // The services of a stale copy mount the current one, so only a task on this node can be using it.
-  const isStale = status === 'stale' || recordOn(view, node, source)?.form === 'KEPT_STALE';
-  const users = mounters.filter((one) => (isStale ? one.nodeId === node.id : !one.isPast));
+  const users = mounters.filter((one) => (status === 'stale' ? one.nodeId === node.id : !one.isPast));
   if (users.length > 0 || isBusy(view, source, entry.keptFrom ?? source, node.id)) return undefined;
   const kept = keptOn(view, node, source);
   const details = detailsOf(view, { copy, node, entry, kept, mounters });

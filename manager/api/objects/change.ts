@@ -38,7 +38,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const isRollback = requests.every(({ action, isRestored }) => action === 'ROLLBACK' || isRestored);
   admitTransaction(tx, services, isRollback);
-  recordMounts(tx, services);
+  recordMounts(tx, services, { isDeployed: requests.some(({ isDeployed }) => isDeployed) });
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }

@@ -140,7 +140,7 @@ export function makeCurrent(
     // Advance the volume's generation, which counts the changes of its owner, even if the owner stays the same, because the restored data
     // starts a new history.
     tx.patch('VOLUME', volume.id, { generation: (view.get('VOLUME', volume.id)?.generation ?? 0) + 1 });
-    noteReplaced(tx, volume.id);
+    noteReplaced(tx, volume.id, operation);
   }
   return items;
 }

@@ -73,7 +73,7 @@ export function revisionsUntilCheckpoint(view: View, stack: string, revision = I
 /** Adds a deployment's checkpoint, by default for the stack's last revision, and records its copies. */
 export function addCheckpoint(tx: Transaction, deployment: Deployment, content: NewCheckpoint): void {
   const { stack } = deployment.status;
-  const operation = operationOfDeployment(deployment);
+  const operation = operationOfDeployment(tx.view, deployment);
   const history = tx.view.lookup('REVISION', 'stack', stack);
   const last = history.at(-1)?.summary.revision ?? 0;
   const { revision = last, takenAtMs, copiedSources } = content;
@@ -97,7 +97,7 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
   });
   const added = { ...content, revision, items, ...(clusterVersion(tx.view) >= 6 && { operationId: operation.id }) };
   // A deploy that ended before it changed the stack has left older copies of the same revision. To restore some of each deploy would
-  // discard the writes between the two.
+  // discard the writes between the two. A record of data that was set aside, unmounted or copied to another mount always stays.
   const isReplaced = (one: Checkpoint): boolean =>
     one.revision === last &&
     ![undefined, operation.id].includes(one.operationId) &&

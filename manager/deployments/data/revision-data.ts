@@ -69,6 +69,7 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
   const first = Map.groupBy(entries, ({ data, nodeId }) => `${data.source} ${data.slot ?? nodeId}`);
   const all = [...first.values()].flatMap(([one]) => {
     if (one === undefined) return [];
+    // A copy of data that a later image has changed shows that the checkpoint belongs to a later revision.
     if (wasTouched(view, target, one)) return { ...one, obstacle: noneKept, isBlocking: one.obstacle === '' };
     // A rollback does not go ahead without a copy that exists, but is out of reach, or without an original that a user has deleted.
     const loss = entries
@@ -102,8 +103,8 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
 }
 
 /**
- * What a checkpoint has of the data that `target` mounts. A copy that its node has deleted counts as one that was never made, and so do the
- * other copies of its service, because that data belongs together.
+ * What a checkpoint has of the data that `target` mounts. A copy that its node has deleted counts as one that was never made. So do the
+ * copies that are of no use without it.
  */
 function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
   const listed = record.items.flatMap((item): Entry[] => {
@@ -112,12 +113,23 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
     return [{ record, data, nodeId: copy ? holderOf(view, copy) : presentNodeIdOf(view, item), copy, obstacle }];
   });
-  const evicted = listed.filter(({ copy }) => copy && isEvicted(view, copy));
+  const lost = new Map(listed.flatMap((one) => (one.copy && isEvicted(view, one.copy) ? [[one, one.copy]] : [])));
+  if (lost.size === 0) return listed;
+  const graph = graphOf(view, target.stack);
+  // A service's data belongs with its other data on that node, and with the data of the services that it uses.
+  const needs = (one: Entry, other: Entry): boolean =>
+    target.services
+      .filter((spec) => mounts(view, spec, one.data))
+      .some(
+        (spec) =>
+          (one.nodeId === other.nodeId && mounts(view, spec, other.data)) ||
+          reachedBy(spec, graph).some((used) => mounts(view, used.spec, other.data)),
+      );
+  for (const [other, cause] of lost)
+    for (const one of listed) if (one.copy && !lost.has(one) && needs(one, other)) lost.set(one, cause);
   return listed.map((one) => {
-    const sharesService = ({ data }: Entry): boolean =>
-      target.services.some((spec) => mounts(view, spec, data) && mounts(view, spec, one.data));
-    const lost = one.copy && evicted.find(sharesService)?.copy;
-    return lost === undefined ? one : { ...one, copy: undefined, obstacle: explainLoss(view, lost) ?? noneKept };
+    const cause = lost.get(one);
+    return cause === undefined ? one : { ...one, copy: undefined, obstacle: explainLoss(view, cause) ?? noneKept };
   });
 }
 

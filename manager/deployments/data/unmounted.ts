@@ -1,10 +1,11 @@
 /** Records the data that a change of services leaves unmounted, and forgets the records of data that it mounts again. */
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, mountsOf, type Service } from '../../../proto/model/index.ts';
+import { isEqual, mountsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { Users } from '../../volumes/inventory/users.ts';
 import { keep, operationOf, operationOfDeployment, recordsAt } from '../../volumes/kept/index.ts';
 import { restoreMountLabels } from '../../volumes/settings/index.ts';
 import { localCopiesOf, type LocalCopy } from './local-copies.ts';
@@ -23,8 +24,8 @@ export function leftBy(view: View, services: readonly Service[], specs: readonly
   return localCopiesOf(view, services).filter((copy) => !isMounted(copy));
 }
 
-/** `changed` are the transaction's services, as it leaves them. */
-export function recordMounts(tx: Transaction, changed: readonly Service[]): void {
+/** `changed` are the transaction's services, as it leaves them. `isDeployed` is false if a user changes them directly. */
+export function recordMounts(tx: Transaction, changed: readonly Service[], { isDeployed = true } = {}): void {
   const { view } = tx;
   const remounted = changed.filter(({ id, removing, spec }) => {
     const stored = view.get('SERVICE', id);
@@ -33,12 +34,14 @@ export function recordMounts(tx: Transaction, changed: readonly Service[]): void
     // Another image may declare other anonymous volumes.
     return before.image !== after.image || !isEqual(before.mounts, after.mounts);
   });
-  for (const service of remounted) recordLeft(tx, service, remounted);
-  const specs = remounted.flatMap(({ removing, spec }) => (removing ? [] : spec));
-  if (specs.length === 0) return;
-  for (const record of [...view.lookup('KEPT_COPY', 'unmounted'), ...tx.created('KEPT_COPY')])
-    if (record.form === 'KEPT_UNMOUNTED' && specs.some((spec) => mounts(view, spec, record.of)))
-      tx.remove('KEPT_COPY', record.id);
+  const direct = (removing: boolean): KeptOperation =>
+    operationOf(tx, removing ? 'CAUSE_REMOVAL' : 'CAUSE_UPDATE', changed.map(({ id }) => id).join());
+  for (const service of remounted) {
+    const deployment = isDeployed ? runningDeploymentOf(tx, service) : undefined;
+    const operation = deployment ? operationOfDeployment(view, deployment) : direct(service.removing);
+    forgetUsed(tx, service, operation);
+    recordLeft(tx, service, operation, changed);
+  }
 }
 
 /** Updates the volumes of a service that has rolled itself back, and returns one line for each effect on a volume. */
@@ -47,7 +50,21 @@ export function restoreVolumes(tx: Transaction, restored: Service): string[] {
   return restoreMountLabels(tx, restored);
 }
 
-function recordLeft(tx: Transaction, service: Service, changed: readonly Service[]): void {
+/**
+ * Removes the records of data that the service mounts, or has kept mounting since another operation recorded it. Only a service of its own
+ * stack takes the data from a revision: another may just be looking at it.
+ */
+function forgetUsed(tx: Transaction, { id, spec, removing }: Service, operation: KeptOperation): void {
+  const { view } = tx;
+  const before = view.get('SERVICE', id)?.spec;
+  for (const record of view.lookup('KEPT_COPY', 'unmounted')) {
+    if (record.revision !== undefined && record.operation.stack !== stackOf(spec)) continue;
+    const wasMounted = before !== undefined && record.operation.id !== operation.id && mounts(view, before, record.of);
+    if (wasMounted || (!removing && mounts(view, spec, record.of))) tx.remove('KEPT_COPY', record.id);
+  }
+}
+
+function recordLeft(tx: Transaction, service: Service, operation: KeptOperation, changed: readonly Service[]): void {
   const { view } = tx;
   const stored = view.get('SERVICE', service.id);
   if (stored === undefined) return;
@@ -56,7 +73,10 @@ function recordLeft(tx: Transaction, service: Service, changed: readonly Service
     ? localCopiesOf(view, [stored]).filter(({ data }) => view.get('VOLUME', data.source) !== undefined)
     : leftBy(view, [stored], [service.spec]);
   for (const { data, nodeId, hostname } of left) {
-    const operation = operationOn(tx, service, changed);
+    const others = Users.of(view)
+      .sharing(data.source)
+      .flatMap(({ id }) => tx.get('SERVICE', id) ?? []);
+    if ([...others, ...changed].some(({ removing, spec }) => !removing && mounts(view, spec, data))) continue;
     // A step that replaces data has recorded it already, with its revision.
     if (recordsAt(tx, data.source).some((one) => one.nodeId === nodeId && one.operation.id === operation.id)) continue;
     const place = { nodeId, hostname, form: 'KEPT_UNMOUNTED', location: data.source } as const;
@@ -64,12 +84,8 @@ function recordLeft(tx: Transaction, service: Service, changed: readonly Service
   }
 }
 
-/** The running deployment of the service's stack, or else the request that changes `changed`. */
-function operationOn(tx: Transaction, { spec, removing }: Service, changed: readonly Service[]): KeptOperation {
-  const stack = stackOf(spec);
-  const deployment = [...tx.view.lookup('DEPLOYMENT', 'running'), ...tx.created('DEPLOYMENT')].findLast(
-    ({ status }) => status.stack === stack,
+function runningDeploymentOf(tx: Transaction, { spec }: Service): Deployment | undefined {
+  return [...tx.view.lookup('DEPLOYMENT', 'running'), ...tx.created('DEPLOYMENT')].findLast(
+    ({ status }) => status.stack === stackOf(spec),
   );
-  if (deployment !== undefined) return operationOfDeployment(deployment);
-  return operationOf(tx, removing ? 'CAUSE_REMOVAL' : 'CAUSE_UPDATE', changed.map(({ id }) => id).join());
 }

@@ -144,13 +144,14 @@ export function forgetCopy(tx: Transaction, source: string, reference: string, r
   const recorded = named(volume.copies);
   const copies = recorded.length > 0 ? recorded : named(unrecorded.map((node) => newCopy(volumes.view, node, source)));
   if (copies.length === 0) throw noCopy(source, reference);
+  const operation = operationOf(tx, 'CAUSE_CHOICE', source);
   for (const copy of copies) {
     if (copy.state !== 'COPY_STALE') refuseInUse(source, copy, tx.view, reports);
     else if (!volumes.silentNodes.some(({ id }) => id === copy.nodeId)) continue;
-    if (copy.nodeId === volume.ownerNodeId) noteReplaced(tx, source);
+    if (copy.nodeId === volume.ownerNodeId) noteReplaced(tx, source, operation);
     volume = withStaleCopy(volume, copy);
   }
-  volumes.write(tx, volume, operationOf(tx, 'CAUSE_CHOICE', source));
+  volumes.write(tx, volume, operation);
 }
 
 function isProjectNode(node: Node, source: string, view: View): boolean {
@@ -164,6 +165,7 @@ function isProjectNode(node: Node, source: string, view: View): boolean {
  */
 export function adoptCopy(tx: Transaction, source: string, node: Node, reports?: LatestReports): void {
   const volumes = new Volumes(tx.view);
+  const operation = operationOf(tx, 'CAUSE_CHOICE', node.id);
   const companions = isStaleOn(volumes.get(source), node.id) ? staleCompanionsOf(source, node, volumes) : [];
   if (goesWithService(volumes.get(source), node, tx.view)) recordSlotVolumes(source, node, volumes);
   const { isUnverified: _, ...stored } = volumes.get(source);
@@ -181,16 +183,15 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
   if (isRolledBack(own)) {
     // If the copy's host was restored from a disk snapshot, adopting the copy only accepts its older content. It returns to the slots that
     // had it, and the copies on other nodes stay as they are.
-    if (volume.ownerNodeId === node.id) noteReplaced(tx, source);
+    if (volume.ownerNodeId === node.id) noteReplaced(tx, source, operation);
     return volumes.write(tx, withCopy(volume, copy));
   }
-  if (volume.ownerNodeId !== node.id || replication?.isOwnerBehind) noteReplaced(tx, source);
+  if (volume.ownerNodeId !== node.id || replication?.isOwnerBehind) noteReplaced(tx, source, operation);
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
   if (previous !== undefined) {
     refuseInUse(source, previous, tx.view, reports);
     volume = withReplacedCopy(volume, previous, node.id);
   }
-  const operation = operationOf(tx, 'CAUSE_CHOICE', node.id);
   for (const rival of rivalsOf(volume, volumes)) {
     for (const copy of currentCopies(rival)) refuseInUse(rival.id, copy, tx.view, reports);
     volumes.write(tx, withoutCurrentCopies(rival), operation);

@@ -46,9 +46,9 @@ export function wasCarriedOver(
 
 /** The revision whose rollback with data would mount a source again that a copy or an upgrade has left unused. */
 export function revisionThatLeft(view: View, stack: string, source: string): number | undefined {
-  const copy = checkpointsOf(view, stack)
-    .flatMap((record) => copiesOfCheckpoint(view, stack, record))
-    .findLast(({ form, location }) => form === 'KEPT_UNMOUNTED' && location === source);
-  const isKnown = view.get('REVISION', `${stack}/${copy?.revision}`) !== undefined;
-  return copy && isKnown && explainLoss(view, copy) === undefined ? copy.revision : undefined;
+  const copies = checkpointsOf(view, stack)
+    .map((record) => copiesOfCheckpoint(view, stack, record))
+    .findLast((all) => all.some(({ form, location }) => form === 'KEPT_UNMOUNTED' && location === source));
+  const revision = copies?.every((copy) => explainLoss(view, copy) === undefined) ? copies[0]?.revision : undefined;
+  return view.get('REVISION', `${stack}/${revision}`) && revision;
 }

@@ -3,6 +3,7 @@ import type { KeptCause } from '../../../proto/gen/tallship/v1/KeptCause.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { describeUnknownCause, inferKept } from '../legacy/kept-copies.ts';
+import { copyOn } from '../volumes.ts';
 import { recordOn, type Kept } from './table.ts';
 
 const nouns: Readonly<Record<Exclude<KeptCause, 'CAUSE_UNKNOWN'>, string>> = {
@@ -19,7 +20,11 @@ const nouns: Readonly<Record<Exclude<KeptCause, 'CAUSE_UNKNOWN'>, string>> = {
 
 /** What a node's volume or directory is, provided that no service uses it. */
 export function keptOn(view: View, node: Node, source: string): Kept {
-  return recordOn(view, node, source) ?? inferKept(view, node, source);
+  const record = recordOn(view, node, source);
+  if (record?.form !== 'KEPT_STALE') return record ?? inferKept(view, node, source);
+  // The writes that a move has passed on are gone again if the current copy has been lost or replaced since.
+  const { isSuperseded = false } = { ...copyOn(view.get('VOLUME', source) ?? { copies: [] }, node.id) };
+  return { ...record, writesPassedOn: record.writesPassedOn && isSuperseded };
 }
 
 /** The words before the name of the data that a copy was set aside from, such as `restore of`. */

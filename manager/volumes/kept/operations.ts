@@ -4,7 +4,7 @@ import type { KeptCause } from '../../../proto/gen/tallship/v1/KeptCause.ts';
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
 import { isRollback, kindOf } from '../../../proto/model/stacks/deployment.ts';
-import type { Transaction } from '../../store/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
 
 /** An operation that takes one transaction, and so has no ID of its own. `subject` tells it from others on the same state of the store. */
 export function operationOf({ view }: Transaction, cause: KeptCause, subject = ''): KeptOperation {
@@ -16,11 +16,14 @@ export function operationIdOf({ id, requestId }: Deployment): string {
   return hash('sha256', `${id} ${requestId}`).slice(0, 25);
 }
 
-export function operationOfDeployment(deployment: Deployment): KeptOperation {
+export function operationOfDeployment(view: View, deployment: Deployment): KeptOperation {
   const { status, steps, targetRevision } = deployment;
   const common = { id: operationIdOf(deployment), stack: status.stack };
   if (isRollback(deployment)) return { ...common, cause: 'CAUSE_ROLLBACK', targetRevision };
   if (kindOf(deployment) === 'KIND_REMOVAL') return { ...common, cause: 'CAUSE_REMOVAL' };
-  const isUpgrade = steps.some(({ dataChange }) => dataChange?.upgrades.length);
+  // A step that has run is no longer stored, but its restore is.
+  const items =
+    view.get('RESTORE', common.id)?.status.items ?? steps.flatMap(({ dataChange }) => dataChange?.items ?? []);
+  const isUpgrade = items.some(({ origin }) => origin === 'ORIGIN_UPGRADE');
   return { ...common, cause: isUpgrade ? 'CAUSE_UPGRADE' : 'CAUSE_DEPLOY' };
 }

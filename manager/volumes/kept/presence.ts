@@ -27,7 +27,8 @@ export function holderOf(view: View, { form, location, of, nodeId, hostname }: K
 /** Whether a node that is up has deleted a checkpoint's copy, as it does when it needs the space. */
 export function isEvicted(view: View, copy: Kept): boolean {
   const node = view.get('NODE', holderOf(view, copy));
-  return copy.form === 'KEPT_CHECKPOINT' && node?.status.state === 'READY' && !listsCheckpoint(node, copy.location);
+  const hasReported = node?.status.state === 'READY' && node.description.storage !== undefined;
+  return copy.form === 'KEPT_CHECKPOINT' && hasReported && !listsCheckpoint(node, copy.location);
 }
 
 /** Why a copy cannot be restored now. */
@@ -37,7 +38,7 @@ export function explainLoss(view: View, copy: Kept): string | undefined {
   if (node === undefined) return `the node that had ${describeCopy({ data })} has left the cluster`;
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
-  if (isEvicted(view, copy)) return `${hostname} has deleted it`;
+  if (form === 'KEPT_CHECKPOINT' && !listsCheckpoint(node, location)) return `${hostname} has deleted it`;
   const volume = view.get('VOLUME', data.source);
   const hasMoved = data.slot === 0 && ![node.id, '', undefined].includes(volume?.ownerNodeId);
   const absence = form === 'KEPT_CHECKPOINT' ? undefined : explainAbsence(view, node, location);

@@ -3,19 +3,20 @@ import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation
 import type { Copy, Volume } from '../../../proto/model/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { operationOf } from './operations.ts';
-import { dataOfVolume, keep, recordsAt } from './table.ts';
+import { dataOfVolume, isOn, keep, recordsAt } from './table.ts';
 
 /** Call this before `volume` is written. The copies that it makes stale get `operation`. */
 export function recordStale(tx: Transaction, volume: Volume, operation?: KeptOperation): void {
   const [before, after] = [staleCopiesOf(tx.get('VOLUME', volume.id)), staleCopiesOf(volume)];
   if (before.length + after.length === 0) return;
-  for (const record of recordsAt(tx, volume.id).filter(({ form }) => form === 'KEPT_STALE')) {
-    const copy = after.find((one) => isSameHost(one, record));
-    if (copy === undefined) tx.remove('KEPT_COPY', record.id);
-    else if (copy.isSuperseded !== record.writesPassedOn)
-      tx.patch('KEPT_COPY', record.id, { writesPassedOn: copy.isSuperseded });
-  }
-  for (const { nodeId, hostname, isSuperseded } of after.filter((copy) => !before.some((one) => isSameHost(one, copy))))
+  // A copy gets another node ID when its host leaves the cluster and joins again.
+  const isSame = (earlier: Pick<Copy, 'nodeId' | 'hostname'>, { nodeId }: Copy): boolean => {
+    const node = tx.view.get('NODE', nodeId);
+    return node === undefined ? earlier.nodeId === nodeId : isOn(earlier, node);
+  };
+  for (const record of recordsAt(tx, volume.id))
+    if (record.form === 'KEPT_STALE' && !after.some((copy) => isSame(record, copy))) tx.remove('KEPT_COPY', record.id);
+  for (const { nodeId, hostname, isSuperseded } of after.filter((copy) => !before.some((one) => isSame(one, copy))))
     keep(tx, {
       nodeId,
       hostname,
@@ -30,9 +31,4 @@ export function recordStale(tx: Transaction, volume: Volume, operation?: KeptOpe
 
 function staleCopiesOf(volume: Volume | undefined): Copy[] {
   return volume?.copies.filter(({ state }) => state === 'COPY_STALE') ?? [];
-}
-
-/** A copy gets another node ID when its host leaves the cluster and joins again. */
-function isSameHost(first: Pick<Copy, 'nodeId' | 'hostname'>, second: typeof first): boolean {
-  return first.nodeId === second.nodeId || first.hostname === second.hostname;
 }

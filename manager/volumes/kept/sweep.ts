@@ -33,6 +33,6 @@ function isGone(view: View, copy: Kept, nowMs: number): boolean {
     return false;
   const node = view.get('NODE', holderOf(view, copy));
   if (node === undefined) return true;
-  const state = stateOn(view, node, copy.location) ?? 'STORAGE_ABSENT';
+  const state = stateOn(view, node, copy.location);
   return node.status.state === 'READY' && (state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED');
 }

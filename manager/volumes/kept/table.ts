@@ -14,14 +14,14 @@ export type Kept = Omit<KeptCopy, 'id' | 'version' | 'createdAtMs' | 'updatedAtM
 export const checkpointLifeMs = 7 * 24 * 3600_000;
 
 /**
- * Records a copy, in place of the record of any earlier data at its location. Returns the record's ID, or undefined in a cluster before
- * format version 6.
+ * Records a copy. It replaces an earlier record of that form and location, unless a revision lists that one. Returns the record's ID, or
+ * undefined in a cluster before format version 6.
  */
 export function keep(tx: Transaction, copy: Kept): string | undefined {
   if (clusterVersion(tx.view) < 6) return undefined;
-  const { nodeId, location, of, operation, keptAtMs } = copy;
-  const id = hash('sha256', `${operation.id} ${nodeId} ${location} ${of.source}`).slice(0, 25);
-  forget(tx, nodeId, location, (earlier) => earlier.operation.id !== operation.id);
+  const { nodeId, form, location, of, operation, keptAtMs } = copy;
+  const id = hash('sha256', `${operation.id} ${nodeId} ${form} ${location} ${of.source}`).slice(0, 25);
+  forget(tx, nodeId, location, (earlier) => earlier.form === form && earlier.revision === undefined);
   tx.put('KEPT_COPY', { ...copy, id, keptAtMs: Math.floor(keptAtMs) });
   return id;
 }
@@ -61,8 +61,14 @@ export function recordsAt(tx: Transaction, location: string): KeptCopy[] {
   return [...stored, ...tx.created('KEPT_COPY').filter((one) => one.location === location)];
 }
 
+/** The record of a location on a node. If unmounted data has become stale too, the record of the stale copy comes first. */
 export function recordOn(view: View, node: Node, location: string): KeptCopy | undefined {
-  return view.lookup('KEPT_COPY', 'location', location).find((one) => isOn(one, node));
+  return view
+    .lookup('KEPT_COPY', 'location', location)
+    .filter((one) => isOn(one, node))
+    .toSorted(
+      (a, b) => Number(b.form === 'KEPT_STALE') - Number(a.form === 'KEPT_STALE') || b.keptAtMs - a.keptAtMs,
+    )[0];
 }
 
 /** The records of all copies of a volume or directory, oldest first. */
@@ -71,6 +77,6 @@ export function recordsOf(view: View, source: string): KeptCopy[] {
 }
 
 /** Whether a node has made the copy, perhaps before its host left the cluster and joined again. */
-export function isOn({ nodeId, hostname }: Kept, node: Node): boolean {
+export function isOn({ nodeId, hostname }: Pick<Kept, 'nodeId' | 'hostname'>, node: Node): boolean {
   return nodeId === node.id || (claimsFormerId(node, nodeId) && hostname === node.description.hostname);
 }

@@ -142,8 +142,8 @@ export function withDivergedStandby(record: Replication, standby: Standby, opera
   return withCleanup(withoutStandby(record, nodeId), standby, { ...keep, ...(operation && { operation }) });
 }
 
-function withDivergedStandbys(record: Replication): Replication {
-  return record.standbys.reduce((all, one) => withDivergedStandby(all, one), record);
+function withDivergedStandbys(record: Replication, operation?: KeptOperation): Replication {
+  return record.standbys.reduce((all, one) => withDivergedStandby(all, one, operation), record);
 }
 
 /** Clears everything that the record says about the state of the owner. */
@@ -166,10 +166,10 @@ export function retryConversion(tx: Transaction, source: string): void {
  * Resets the standbys when a user replaces a volume's data by `adopt`, `forget` or a restore, because they are copies of the previous data.
  * If the previous owner has lost that data, the standbys keep it as separate volumes.
  */
-export function noteReplaced(tx: Transaction, source: string): void {
+export function noteReplaced(tx: Transaction, source: string, operation?: KeptOperation): void {
   const isLost = ownerProblemOf(source, tx.view) !== undefined;
   edit(tx, source, (stored) => {
-    const record = isLost ? withDivergedStandbys(stored) : stored;
+    const record = isLost ? withDivergedStandbys(stored, operation) : stored;
     const standbys = record.standbys.map(newStandby);
     return { ...withFreshOwner(record), standbys, lineage: record.lineage + 1, isFenced: false };
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { recordsOf } from '../../../manager/volumes/kept/index.ts';
-import { advised, app, start } from './checkpoint-cluster.ts';
+import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
 
 describe('a changed mount', { concurrency: 4 }, () => {
   for (const [what, before, after, from, to] of [
@@ -67,6 +67,23 @@ describe('a changed mount', { concurrency: 4 }, () => {
       setAside.map(({ of }) => of.source),
       ['/srv/mail'],
     );
+  });
+
+  it('keeps the way back to the original of a copy while another service looks at it, and through a move and back', async (t) => {
+    const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+    const onFirst = { deploy: { placement: { constraints: ['node.hostname == node1'] } } };
+    await shop.deploy(app('app:1', ['files:/data'], onFirst));
+    await shop.deploy(app('app:2', undefined, onFirst), '--copy-data');
+    await shop.run('service create -d --no-resolve-image --name look --mount src=shop_files,dst=/old,ro other');
+    await shop.run('service rm look');
+    await shop.sim.clock.advance(10_000);
+    await shop.run('volume move --force shop_files node2');
+    assert.match(await shop.run('stack rollback shop 1', { code: 1 }), /lacks the later writes/);
+    const [, back = ''] =
+      /move the data back with `tsctl (.*?)`/.exec(await shop.run('stack rollback --with-data', { code: 1 })) ?? [];
+    await shop.run(back);
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1'], '1']);
   });
 
   it('refuses a plain rollback to the original of a copy, also once that is gone', async (t) => {

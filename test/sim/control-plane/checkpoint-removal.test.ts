@@ -70,3 +70,17 @@ it('a copy that its node has evicted costs only its own service the checkpoint',
     );
   }
 });
+
+it('the copy of an application is not restored without the evicted copy of its database', async (t) => {
+  const services = (version: number): object => ({
+    ...app(`app:${version}`),
+    web: { image: `app:${version}`, volumes: ['files:/files'], depends_on: ['app'] },
+  });
+  const shop = await start(t, services(1));
+  await shop.deploy(services(2));
+  const { location = '' } = { ...shop.sim.store.view().lookup('KEPT_COPY', 'of', 'shop_data')[0] };
+  shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(location));
+  await shop.sim.clock.advance(3000);
+  assert.deepEqual(restorable(await shop.run('stack history -o json')), []);
+  assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /has no checkpoint: node1 has deleted it/);
+});
