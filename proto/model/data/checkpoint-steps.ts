@@ -31,6 +31,7 @@ export const cheapCheckpoint = {
   usedShare: 0.8,
   measureMs: 5000,
   freezeMs: 2000,
+  /** How long the leader waits for a node that has no required copy. */
   totalMs: 300_000,
 } as const;
 

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: node-steps.proto
 
+import type { Long } from '@grpc/proto-loader';
 
 export interface CheckpointCopyInput {
   'source'?: (string);
@@ -12,6 +13,14 @@ export interface CheckpointCopyInput {
    * The services that use the source.
    */
   'services'?: (string)[];
+  /**
+   * If true, the source is copied however large it is, with the other data of the containers that write to it.
+   */
+  'isRequired'?: (boolean);
+  /**
+   * How long the containers that write to the source may be frozen.
+   */
+  'freezeTimeoutMs'?: (number | string | Long);
 }
 
 export interface CheckpointCopy {
@@ -24,4 +33,12 @@ export interface CheckpointCopy {
    * The services that use the source.
    */
   'services': (string)[];
+  /**
+   * If true, the source is copied however large it is, with the other data of the containers that write to it.
+   */
+  'isRequired'?: (boolean);
+  /**
+   * How long the containers that write to the source may be frozen.
+   */
+  'freezeTimeoutMs'?: (number);
 }

@@ -12,7 +12,7 @@ export interface CheckpointStepRequestInput {
   'type'?: (_tallship_v1_NodeStepTypeInput);
   'copies'?: (_tallship_v1_CheckpointCopyInput)[];
   /**
-   * If true, data is copied however large it is.
+   * This field and the next apply to the copies that lack their own.
    */
   'isRequired'?: (boolean);
   'freezeTimeoutMs'?: (number | string | Long);
@@ -29,7 +29,7 @@ export interface CheckpointStepRequest {
   'type': (_tallship_v1_NodeStepType);
   'copies': (_tallship_v1_CheckpointCopy)[];
   /**
-   * If true, data is copied however large it is.
+   * This field and the next apply to the copies that lack their own.
    */
   'isRequired': (boolean);
   'freezeTimeoutMs': (number);

@@ -9,9 +9,13 @@ export interface CheckpointStepResponseInput {
    */
   'obstacles'?: ({[key: string]: string});
   /**
-   * The result of `keep`: how long after the start of the step the data was captured. A time would depend on the node's clock.
+   * The result of `keep`: how long after the start of the step the first copy was captured. A time would depend on the node's clock.
    */
   'capturedAfterMs'?: (number | string | Long);
+  /**
+   * The names in `obstacles` that are left out only because they cost more than a copy may unless it is required.
+   */
+  'tooCostly'?: (string)[];
 }
 
 export interface CheckpointStepResponse {
@@ -20,7 +24,11 @@ export interface CheckpointStepResponse {
    */
   'obstacles': ({[key: string]: string});
   /**
-   * The result of `keep`: how long after the start of the step the data was captured. A time would depend on the node's clock.
+   * The result of `keep`: how long after the start of the step the first copy was captured. A time would depend on the node's clock.
    */
   'capturedAfterMs': (number);
+  /**
+   * The names in `obstacles` that are left out only because they cost more than a copy may unless it is required.
+   */
+  'tooCostly': (string)[];
 }
