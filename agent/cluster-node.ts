@@ -147,6 +147,7 @@ export class ClusterNode {
     const takeRequests = () => this.#ingress.requestCounter?.take();
     const otherStats = () => ({
       ...this.#diskMonitor.usage(),
+      ...this.#diskMonitor.checkpointUsage(),
       ...this.#diskMonitor.prunableUsage(),
       ...this.#diskMonitor.inodeUsage(),
       ...this.#diskMonitor.poolUsage(),

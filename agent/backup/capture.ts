@@ -6,7 +6,7 @@ import { isWithin } from '../../proto/model/images/content.ts';
 import { describeSource, isBindSource } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Runtime } from '../runtime/index.ts';
-import { backupUserPrefix, SpaceGuard, type VolumeStore } from '../volume/index.ts';
+import { backupUserPrefix, type SpaceGuard, type VolumeStore } from '../volume/index.ts';
 import { minimumOf } from '../worker/disk/space.ts';
 import { withStaging } from './staging.ts';
 import { TreeCopy } from './tree-copy.ts';
@@ -118,9 +118,9 @@ class Capture {
     const { sources, signal, mayRepeat, writesToSource = false } = this.#options;
     for (const source of sources) await this.#open(source);
     if (this.#copies.size === 0) return read(await this.#finish());
-    const { driver } = this.#parts.volumes;
+    const { driver, room } = this.#parts.volumes;
     const space = driver.spaceOf(this.#staging);
-    const guard = new SpaceGuard(driver, this.#staging, space && minimumOf(space, this.#parts.disk?.minFree));
+    const guard = room.guard(this.#staging, space && minimumOf(space, this.#parts.disk?.minFree));
     const isIdle = this.#writers().length === 0;
     const isTrackable =
       !writesToSource && this.#copies.size === sources.length && (isIdle || (await this.#all((c) => c.showsChanges())));
@@ -168,7 +168,7 @@ class Capture {
     this.#copies.set(source, new TreeCopy(data.path, work, volumes.driver, clock));
   }
 
-  /** Returns the reason why the sources cannot be copied, or undefined if there is enough space. */
+  /** Makes room for a copy of the sources, or returns the reason why there is none. */
   async #obstacle(guard: SpaceGuard): Promise<string | undefined> {
     const { driver } = this.#parts.volumes;
     const needed = { bytes: 0, inodes: 0 };
@@ -179,7 +179,7 @@ class Capture {
       needed.inodes += inodes;
     }
     try {
-      guard.require(needed);
+      await guard.secure(needed);
       return undefined;
     } catch (error) {
       return `there is ${toAppError(error).message}`;

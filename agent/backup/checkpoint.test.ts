@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock, type Clock } from '../../proto/base/index.ts';
 import { cheapCheckpoint, type CheckpointCopy } from '../../proto/model/data/checkpoint-steps.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container } from '../runtime/index.ts';
 import { makeHost, signal, skip } from '../worker/replica/testing/test-node.ts';
+import { capture, type CaptureParts } from './capture.ts';
 import { CheckpointSteps } from './checkpoint.ts';
 
 /** A node on which the container `db` writes to the replicated volume `data`, and `app` to the plain volumes `media` and `keys`. */
@@ -23,7 +25,7 @@ async function start(t: TestContext, clock: Clock = systemClock) {
   });
   const freezes: string[] = [];
   const faults = { onFreeze: async (_ids: readonly string[]): Promise<void> => undefined };
-  const steps = new CheckpointSteps({
+  const parts: CaptureParts = {
     stateDirectory: host.path,
     volumes,
     clock,
@@ -36,9 +38,11 @@ async function start(t: TestContext, clock: Clock = systemClock) {
         return work(signal);
       },
     },
-  });
+  };
+  const steps = new CheckpointSteps(parts);
   return {
     node,
+    parts,
     freezes,
     faults,
     staged: () => readdirSync(join(host.path, 'volumes')).filter((name) => name.startsWith('.new-')),
@@ -86,6 +90,26 @@ describe("a node's checkpoint", { skip }, () => {
     );
     const { obstacles = {} } = await keep();
     assert.deepEqual([Object.keys(obstacles), rows(), staged()], [['media', 'keys'], ['data'], []]);
+  });
+
+  it('has the database although the disk fills up during the copy', async (t) => {
+    const { node, keep, faults, rows, staged } = await start(t);
+    faults.onFreeze = async () => {
+      node.sh('fallocate -l $(($(stat -f -c %a .) * 4))K ../../../other || true; echo more >>row || true', 'media');
+      await sleep(50);
+    };
+    const { obstacles = {} } = await keep();
+    assert.deepEqual([Object.keys(obstacles), rows(), staged()], [['media', 'keys'], ['data'], []]);
+  });
+
+  it('makes way for the local copy of a backup', async (t) => {
+    const { node, parts, keep, rows } = await start(t);
+    node.sh('head -c 60M /dev/urandom >large; sync -f .', 'media');
+    await keep();
+    node.sh('fallocate -l $(($(stat -f -c %a .) * 4 - 80000))K ../../../other', 'media');
+    const options = { sources: ['media'], freezeTimeoutMs: 2000, advice: '', mayRepeat: false, signal };
+    assert.equal(await capture(parts, options, async ({ method }) => method), 'freeze');
+    assert.deepEqual(rows(), ['data', 'keys']);
   });
 
   it("is reported before the leader's time limit although a copy hangs", async (t) => {

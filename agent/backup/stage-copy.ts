@@ -1,7 +1,6 @@
 /** Turns a capture into data of its own, at a staging path. Previews, checkpoints and the restores that read no backup all copy this way. */
 import { dirname, join } from 'node:path';
 import { runOrThrow, writeBackInRanges } from '../host/index.ts';
-import { SpaceGuard } from '../volume/index.ts';
 import { minimumOf } from '../worker/disk/space.ts';
 import type { Captured, CaptureParts } from './capture.ts';
 
@@ -61,8 +60,8 @@ function tryRename({ volumes }: Parts, from: string, to: string): boolean {
 async function copy({ volumes, clock, disk }: Parts, from: string, to: string, signal: AbortSignal): Promise<void> {
   const { driver } = volumes;
   const space = driver.spaceOf(to);
-  const guard = new SpaceGuard(driver, dirname(to), space && minimumOf(space, disk?.minFree));
-  guard.require(await driver.measure(from, { signal }));
+  const guard = volumes.room.guard(dirname(to), space && minimumOf(space, disk?.minFree));
+  await guard.secure(await driver.measure(from, { signal }));
   await guard.watch({ signal }, clock, (guarded) =>
     runOrThrow('cp', ['-aT', '--preserve=xattr', '--reflink=auto', '--remove-destination', from, to], {
       signal: guarded.signal,

@@ -12,7 +12,6 @@ import type { DataUse, OpenData } from './data-paths.ts';
 import { isMounted } from './device.ts';
 import type { Measurement, StorageDriver } from './driver.ts';
 import { deviceOf } from './options.ts';
-import { SpaceGuard } from './space.ts';
 import { temporaryPrefix } from './staging.ts';
 import type { VolumeStore } from './types.ts';
 
@@ -115,8 +114,8 @@ async function withUnpacked<Result>(
   if (isPooled) await volumes.pool?.reserve(request.sizeBytes ?? 0);
   const staging = join(parent, `${stagingPrefix}${randomUUID()}`);
   const content = join(staging, 'data');
-  const guard = new SpaceGuard(driver, parent);
-  guard.require({ bytes: request.sizeBytes ?? 0, inodes: 0 });
+  const guard = volumes.room.guard(parent);
+  await guard.secure({ bytes: request.sizeBytes ?? 0, inodes: 0 });
   driver.create(parent, 0o755);
   try {
     driver.create(staging, 0o700);

@@ -11,6 +11,10 @@ import type { CheckpointStore } from './types.ts';
  */
 export const checkpointPrefix = '.checkpoint-';
 
+function checkpointOf(name: string): string {
+  return name.replace(/-\d+$/, '');
+}
+
 interface CheckpointsOptions {
   readonly root: string;
   readonly driver: StorageDriver;
@@ -23,6 +27,7 @@ export class Checkpoints implements CheckpointStore {
   readonly #names = new Set<string>();
   /** How many restores are reading each copy. */
   readonly #readers = new Map<string, number>();
+  readonly #holds = new Map<string, readonly string[]>();
   readonly #listeners = new Set<() => void>();
 
   constructor(options: CheckpointsOptions) {
@@ -37,6 +42,20 @@ export class Checkpoints implements CheckpointStore {
 
   list(): string[] {
     return [...this.#names].toSorted();
+  }
+
+  /** The copies that may be deleted for space, oldest first. */
+  evictable(): string[] {
+    const held = new Set([...this.#readers.keys(), ...[...this.#holds.values()].flat()].map(checkpointOf));
+    return this.list().filter((name) => !held.has(checkpointOf(name)));
+  }
+
+  hold(holder: string, names: readonly string[]): void {
+    this.#holds.set(holder, [...new Set([...(this.#holds.get(holder) ?? []), ...names])]);
+  }
+
+  release(holder: string): void {
+    this.#holds.delete(holder);
   }
 
   subscribe(listener: () => void): () => void {

@@ -21,6 +21,9 @@ import type { HeldPath, Measurement, StorageDriver } from './driver.ts';
 import * as rsync from './rsync.ts';
 import * as tar from './tar.ts';
 
+/** statfs(2) types of XFS, Btrfs, ZFS and bcachefs. */
+const sharingTypes = new Set([0x5846_5342, 0x9123_683e, 0x2fc1_2fc1, 0xca45_1a4e]);
+
 /** Keeps data in plain directories. Walking a tree is left to child processes, so that it does not block the agent. */
 export const directoryDriver: StorageDriver = {
   ...rsync,
@@ -109,8 +112,8 @@ async function measure(path: string, { signal }: ByteStreams): Promise<Measureme
 function spaceOf(path: string): ReturnType<StorageDriver['spaceOf']> {
   const stats = fs.statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) return spaceOf(dirname(path));
-  const { bsize, blocks, bavail, files, ffree } = fs.statfsSync(path);
-  return { bsize, blocks, bavail, files, ffree, device: stats.dev };
+  const { type, bsize, blocks, bavail, files, ffree } = fs.statfsSync(path);
+  return { bsize, blocks, bavail, files, ffree, device: stats.dev, sharesBlocks: sharingTypes.has(type >>> 0) };
 }
 
 function resolve(path: string): string {

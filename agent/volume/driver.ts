@@ -23,6 +23,18 @@ export interface HeldPath extends Disposable {
   readonly path: string;
 }
 
+export interface FileSystem extends Space {
+  readonly device: number;
+  /** Whether copies may share blocks with their originals, so that deleting one may free less than its size, and not at once. */
+  readonly sharesBlocks?: boolean;
+}
+
+export function isSameFileSystem(a: FileSystem | undefined, b: FileSystem | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  // btrfs, which reports no number of inodes, gives each subvolume a device number of its own.
+  return a.device === b.device || (a.files === 0 && b.files === 0 && a.blocks === b.blocks);
+}
+
 export { singleFileName } from '../../proto/model/data/copy-scripts.ts';
 
 /** The agent's access to the data of volumes and bind mounts, by host path. */
@@ -49,7 +61,7 @@ export interface StorageDriver {
   sizeBytes(path: string): Promise<number>;
   measure(path: string, streams: ByteStreams): Promise<Measurement>;
   /** Returns the size and free space of the file system that has the path, or would have it. Undefined if that is unknown. */
-  spaceOf(path: string): (Space & { readonly device: number }) | undefined;
+  spaceOf(path: string): FileSystem | undefined;
   /** Returns a digest of the tree that changes when a file is added, removed or written, but not when the tree is renamed. */
   fingerprint(tree: Tree, streams: ByteStreams): Promise<string>;
 

@@ -2,7 +2,14 @@
 export { backUp, merge, restore, withData } from './archive.ts';
 export { checkpointPrefix } from './checkpoints.ts';
 export { LeadsOutError, type DataPaths, type OpenData } from './data-paths.ts';
-export { singleFileName, type Measurement, type StorageDriver, type Tree } from './driver.ts';
+export {
+  isSameFileSystem,
+  singleFileName,
+  type FileSystem,
+  type Measurement,
+  type StorageDriver,
+  type Tree,
+} from './driver.ts';
 export { backupUserPrefix } from './mounts.ts';
 export { BtrfsPool } from './pool/btrfs-pool.ts';
 export type { Pool } from './pool/port.ts';

@@ -15,11 +15,13 @@ import type { StorageDriver } from './driver.ts';
 import { archiveUserPrefix, backupUserPrefix, VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
 import type { Pool } from './pool/port.ts';
+import { CheckpointRoom } from './room.ts';
 import { Staging } from './staging.ts';
 import type { SwapPaths } from './swap.ts';
 import { Trash } from './trash.ts';
 import type {
   RemoveOptions,
+  Room,
   Volume,
   VolumeListener,
   VolumeRequest,
@@ -44,6 +46,7 @@ class LocalVolumes implements VolumeStore {
   readonly pool: Pool | undefined;
   readonly trash: Trash;
   readonly checkpoints: Checkpoints;
+  readonly room: Room;
   readonly #options: VolumeStoreOptions;
   readonly #staging: Staging;
   readonly #volumes = new Map<string, Volume>();
@@ -61,13 +64,14 @@ class LocalVolumes implements VolumeStore {
     this.#staging = new Staging({ ...options, driver: this.driver, data: this.data });
     this.trash = new Trash({ ...options, driver: this.driver, staging: this.#staging });
     this.checkpoints = new Checkpoints({ root: options.root, driver: this.driver, staging: this.#staging });
+    this.room = new CheckpointRoom({ ...options, driver: this.driver, checkpoints: this.checkpoints });
   }
 
   async open(): Promise<void> {
     const { root, log } = this.#options;
     this.driver.create(root, 0o701);
     this.data.load();
-    await this.pool?.open();
+    await this.pool?.open(this.room);
     await this.#staging.clear();
     this.trash.open();
     this.checkpoints.open();

@@ -88,3 +88,14 @@ test('the disk of a bind mount is a risk while it fills up, and a problem once i
   assert.deepEqual(await report(100), [`warning: the disk of /srv/pg on node a is 100% full: ${df}`]);
   assert.deepEqual(await report(50), []);
 });
+
+test('checkpoints do not count towards the risk of a full disk', async (t) => {
+  const notified = await startWithNodes(t);
+  const kindsFor = async (checkpointBytes: number): Promise<string[]> => {
+    const stats = { diskBytes: 36 * gibibyte, diskTotalBytes: 40 * gibibyte, checkpointBytes };
+    notified.stats.notify(decode('NodeReport', encode('NodeReport', { nodeId: 'a', stats })));
+    await notified.clock.advance(15_000);
+    return notified.risks().map(({ kind }) => kind);
+  };
+  assert.deepEqual([await kindsFor(8 * gibibyte), await kindsFor(0)], [[], ['disk-filling']]);
+});

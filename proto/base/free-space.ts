@@ -9,6 +9,15 @@ export interface DiskUsage {
 
 export const noUsage: DiskUsage = { bytes: 0, inodes: 0 };
 
+export function sumOfUsage(all: readonly DiskUsage[]): DiskUsage {
+  return all.reduce((sum, { bytes, inodes }) => ({ bytes: sum.bytes + bytes, inodes: sum.inodes + inodes }), noUsage);
+}
+
+/** What a file system would report after `freed` was deleted from it. */
+export function withFreed({ bsize, blocks, bavail, files, ffree }: Space, freed: DiskUsage): Space {
+  return { bsize, blocks, files, bavail: Math.min(blocks, bavail + freed.bytes / bsize), ffree: ffree + freed.inodes };
+}
+
 const reservedBytes = { share: 0.05, max: 256 * 1024 ** 2 } as const;
 const reservedInodes = { share: 0.05, max: 5000 } as const;
 

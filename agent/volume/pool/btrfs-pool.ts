@@ -12,6 +12,7 @@ import {
   type ByteStreams,
 } from '../../host/index.ts';
 import { directoryDriver } from '../directory-driver.ts';
+import type { Room } from '../types.ts';
 import { makeDirectory } from './make-directory.ts';
 import type { Capacity } from './plan.ts';
 import { PoolSpace, type PoolSpaceOptions } from './pool-space.ts';
@@ -62,8 +63,8 @@ export class BtrfsPool implements Pool {
     return this.#space.capacity();
   }
 
-  open(): Promise<void> {
-    return this.#space.open();
+  open(room: Room): Promise<void> {
+    return this.#space.open(room);
   }
 
   close(): Promise<void> {
@@ -129,9 +130,9 @@ export class BtrfsPool implements Pool {
     fs.rmSync(path);
   }
 
-  async reclaim(signal: AbortSignal): Promise<void> {
+  async reclaim(signal: AbortSignal, { isForced } = { isForced: false }): Promise<void> {
     const { isShort, volumeRoot } = this.#space;
-    if (!isShort) return;
+    if (!isShort && !isForced) return;
     // The first command wakes the kernel's cleaner, and the space that the cleaner frees is usable after the next commit.
     await stream(['filesystem', 'sync', volumeRoot], { signal });
     await stream(['subvolume', 'sync', volumeRoot], { signal });

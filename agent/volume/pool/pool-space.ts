@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, realpathSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Space } from '../../../proto/base/free-space.ts';
+import type { DiskUsage, Space } from '../../../proto/base/free-space.ts';
 import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -13,6 +13,7 @@ import {
   runOrThrow,
   settlesWithin,
 } from '../../host/index.ts';
+import type { Room } from '../types.ts';
 import { makeDirectory } from './make-directory.ts';
 import {
   checkPeriodMs,
@@ -55,6 +56,9 @@ export class PoolSpace {
   readonly #file: PoolFile;
   readonly #queue = new SerialQueue();
   readonly #checks: Reconciler;
+  #room: Room | undefined;
+  /** The eviction that a check has started for the containers that write to the pool. */
+  #relief: Promise<void> | undefined;
   #usedAtMs: number;
   #isSetUp = false;
   #isFull = false;
@@ -96,11 +100,12 @@ export class PoolSpace {
   capacity(): Capacity | undefined {
     if (!this.isMounted || !(this.hasFile || this.#options.isConfigured)) return undefined;
     const { total, free } = this.#capacity();
-    const spare = this.hasFile ? Math.max(0, this.#host().free) : 0;
+    const spare = this.#spare(this.#room?.knownBytes(dirname(this.#options.directory)));
     return { total: total + spare, free: free + spare };
   }
 
-  async open(): Promise<void> {
+  async open(room: Room): Promise<void> {
+    this.#room = room;
     if (!this.hasFile && !this.isMounted && !this.#isAwaited()) return;
     const wasMounted = this.isMounted;
     // Ignore a failure here, because the reconciler logs it and tries again.
@@ -109,8 +114,9 @@ export class PoolSpace {
     await (wasMounted ? settlesWithin(this.#options.clock, checked, openMsMax) : checked);
   }
 
-  close(): Promise<void> {
-    return this.#checks.stop();
+  async close(): Promise<void> {
+    await this.#checks.stop();
+    await this.#relief;
   }
 
   async obstacle(): Promise<string | undefined> {
@@ -130,14 +136,49 @@ export class PoolSpace {
     return hasBtrfs() ? undefined : 'the kernel of this node has no btrfs, which replicated volumes need';
   }
 
-  reserve(bytes: number): Promise<void> {
-    return this.#queue.run(async () => {
+  async reserve(bytes: number): Promise<void> {
+    const create = async (): Promise<void> => {
       if (!this.isMounted) await this.#create(bytes);
+      this.#usedAtMs = this.#options.clock.now();
+    };
+    await this.#queue.run(create);
+    // Evict outside the queue, so that the pool can grow for its writers meanwhile.
+    await this.#room?.make({ paths: this.#paths, fits: (freed) => this.#fits(bytes, freed) });
+    await this.#queue.run(async () => {
+      await create();
       await this.#grow(bytes);
       this.#usedAtMs = this.#options.clock.now();
       const pool = this.#capacity();
       if (pool.free - bytes < reserveOf(pool)) throw this.#noSpace(bytes + reserveOf(pool), pool.free);
     });
+  }
+
+  /** Where freed space helps the pool: in the pool, and on the host if the pool's file can grow into it. */
+  get #paths(): string[] {
+    return [this.volumeRoot, ...(this.hasFile ? [dirname(this.#options.directory)] : [])];
+  }
+
+  /** Whether the pool could take `bytes` and keep its reserve, if `freed` were deleted from `#paths`. */
+  #fits(bytes: number, [inPool, onHost]: readonly DiskUsage[]): boolean {
+    const [pool, spare] = [this.#capacity(), this.#spare(onHost?.bytes)];
+    const free = Math.min(pool.total, pool.free + (inPool?.bytes ?? 0)) + spare - (spare % stepBytes);
+    return free - bytes >= reserveOf({ total: pool.total + spare, free });
+  }
+
+  /** What the pool's file could grow by, if `freedBytes` were deleted from the host. */
+  #spare(freedBytes = 0): number {
+    return this.hasFile ? Math.max(0, this.#host().free + freedBytes) : 0;
+  }
+
+  /**
+   * Evicts checkpoints for the containers that write to the pool. Those on the host go early, because growing takes time. Snapshots in the
+   * pool, which may free nothing, go when only the reserve is left.
+   */
+  async #relieve(): Promise<void> {
+    const [, ...host] = this.#paths;
+    const canGrow = (): boolean => this.#capacity().free + this.#spare() >= lowMarkOf(this.#capacity(), this.#host());
+    if (this.hasFile) await this.#room?.make({ paths: host, fits: canGrow, isOpenEnded: true });
+    await this.#room?.make({ paths: this.#paths, fits: (freed) => this.#fits(0, freed), isOpenEnded: true });
   }
 
   async #create(bytes: number): Promise<void> {
@@ -150,8 +191,11 @@ export class PoolSpace {
     }
     const needsFile = !this.hasFile && !isConfigured && !isBtrfs(dirname(directory));
     if (needsFile) {
+      const needed = Math.max(bytes + poolBytesMin / 2, poolBytesMin);
+      const fits = ([freed]: readonly DiskUsage[]): boolean => this.#host().free + (freed?.bytes ?? 0) >= needed;
+      await this.#room?.make({ paths: [dirname(directory)], fits });
       const size = growthOf({ total: 0, free: 0 }, this.#host(), bytes);
-      if (size === 0) throw this.#noSpace(Math.max(bytes + poolBytesMin / 2, poolBytesMin), 0);
+      if (size === 0) throw this.#noSpace(needed, 0);
       await this.#file.create(size);
     }
     await this.#mount();
@@ -188,7 +232,7 @@ export class PoolSpace {
 
   /** Mounts, grows or removes the pool as needed. Returns the delay before the next check. */
   async #check(): Promise<number | undefined> {
-    const { clock } = this.#options;
+    const { clock, log } = this.#options;
     if (this.isMounted ? !this.#isSetUp : this.hasFile) await this.#mount();
     this.#isSetUp = this.isMounted;
     if (!this.isMounted) return this.#isAwaited() ? checkPeriodMs.max : undefined;
@@ -198,6 +242,9 @@ export class PoolSpace {
       if (isEmpty && this.hasFile) this.#file.remove();
       if (isEmpty && !this.isMounted) return undefined;
     }
+    this.#relief ??= this.#relieve()
+      .catch((err: unknown) => log.warn({ err }, 'cannot make room in the pool'))
+      .finally(() => (this.#relief = undefined));
     await this.#grow(0).finally(() => this.#noteFull());
     return this.hasFile ? checkPeriodMsOf(capacityOf(this.volumeRoot), this.#host()) : checkPeriodMs.max;
   }

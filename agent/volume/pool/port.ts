@@ -1,4 +1,5 @@
 import type { ByteStreams, Subvolume } from '../../host/index.ts';
+import type { Room } from '../types.ts';
 
 /**
  * The node's btrfs file system for replicated volumes. A volume's subvolume appears at a path in the store's directory, where it can be
@@ -11,15 +12,15 @@ export interface Pool {
   readonly isFull: boolean;
   /** The pool's size and free space in bytes, with what it can still grow by. Undefined unless the pool is a file system of its own. */
   capacity?(): { readonly total: number; readonly free: number } | undefined;
-  /** Mounts the pool if the node has one, and keeps trying if that fails. */
-  open(): Promise<void>;
+  /** Mounts the pool if the node has one, and keeps trying if that fails. From then on, the pool evicts checkpoints for space. */
+  open(room: Room): Promise<void>;
   /** Stops maintaining the pool. It stays mounted, because containers outlive the agent. */
   close(): Promise<void>;
   /** Calls the listener when `isFull` becomes true. Returns the function that unsubscribes. */
   onFull(listener: () => void): () => void;
   /** Why this node cannot have a pool, or cannot mount the one that it has. */
   obstacle(): Promise<string | undefined>;
-  /** Creates the pool on first use, and grows it. Throws `exhausted` unless it then has room for `bytes` more. */
+  /** Creates the pool on first use, and grows it, at the cost of checkpoints if need be. Throws `exhausted` unless it then has room for `bytes` more. */
   reserve(bytes: number): Promise<void>;
   /** Resolves when all writes so far are on disk, and are reflected in each subvolume's `changeId`. */
   sync(): Promise<void>;
@@ -35,8 +36,11 @@ export interface Pool {
   snapshot(from: string, path: string): Promise<void>;
   /** Deletes a volume's subvolume or a snapshot, if it exists. */
   remove(path: string): Promise<void>;
-  /** If the pool is short of space, waits until that of deleted subvolumes is free. btrfs otherwise frees it up to 30 seconds later. */
-  reclaim(signal: AbortSignal): Promise<void>;
+  /**
+   * If the pool is short of space, or `isForced` is set, waits until that of deleted subvolumes is free. btrfs otherwise frees it up to 30
+   * seconds later.
+   */
+  reclaim(signal: AbortSignal, options?: { readonly isForced: boolean }): Promise<void>;
 
   send(path: string, parent: string | undefined, streams: ByteStreams): Promise<void>;
   /** Receives a `btrfs send` stream into `directory`, under the sender's snapshot name. A failure may leave a partial snapshot. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs, { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -6,10 +7,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createLog } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
+import { makeHost, mebibyte, skip } from '../replica/testing/test-node.ts';
 import { DiskMonitor } from './monitor.ts';
 import { fullestOf } from './space.ts';
 
-const noCheckpoints = { list: () => [], pathOf: String, remove: () => assert.fail() };
+const noCheckpoints = {
+  driver: { spaceOf: () => undefined },
+  room: { make: async () => undefined, knownBytes: () => 0 },
+};
 
 type Options = ConstructorParameters<typeof DiskMonitor>[0];
 
@@ -23,39 +28,30 @@ function monitorOf(options: Pick<Options, 'stateDirectory' | 'disk'> & Partial<O
   });
 }
 
-for (const [what, minFree, isFull, expected] of [
-  ['stay while there is room', '0', false, ['a-plain', 'b-pooled']],
-  ['leave a disk that is short of space', '1000000g', false, ['b-pooled']],
-  ['leave a full pool', '0', true, ['a-plain']],
-] as const)
-  test(`checkpoints ${what}`, async (t) => {
-    const stateDirectory = mkdtempSync(join(tmpdir(), 'tallship-monitor-'));
-    t.after(() => rmSync(stateDirectory, { recursive: true }));
-    mkdirSync(join(stateDirectory, 'volumes'));
-    const names = new Set(['a-plain', 'b-pooled']);
-    const monitor = monitorOf({
-      stateDirectory,
-      disk: { minFree, collectImages: false, unusedImageHours: 1 },
-      volumes: {
-        pool: { isFull, holds: (path) => path.endsWith('pooled') },
-        checkpoints: { list: () => [...names], pathOf: String, remove: async (name) => names.delete(name) },
-        trash: { isEmpty: true },
-        list: () => [],
-        isPooled: () => false,
-      },
-    });
-    t.after(() => monitor.stop());
-    await monitor.start();
-    assert.deepEqual([...names], expected);
-  });
+test('checkpoints leave a disk that is short of space, and the others are reported', { skip }, async (t) => {
+  const host = makeHost(t, 256);
+  const { volumes } = await host.start();
+  for (const name of ['a-0', 'b-0']) {
+    mkdirSync(join(volumes.stagingOf(name), '_data'), { recursive: true });
+    execFileSync('fallocate', ['-l', '80M', join(volumes.stagingOf(name), '_data/file')]);
+    await volumes.checkpoints.add(name, volumes.stagingOf(name));
+  }
+  const disk = { minFree: '50m', collectImages: false, unusedImageHours: 1 };
+  const monitor = monitorOf({ stateDirectory: host.path, disk, volumes });
+  await monitor.start();
+  await monitor.stop();
+  assert.deepEqual([volumes.checkpoints.list(), monitor.describe()], [['b-0'], {}]);
+  await volumes.room.spaceOf(host.path);
+  assert.equal(Math.round((monitor.checkpointUsage()?.checkpointBytes ?? 0) / mebibyte), 80);
+});
 
 test('a full pool is reported while it lasts, and does not keep tasks off the node', async (t) => {
-  const pool = { isFull: true, holds: () => true };
+  const pool = { isFull: true };
   let changes = 0;
   const monitor = monitorOf({
     stateDirectory: '/dev/null',
     disk: { minFree: '0', collectImages: false, unusedImageHours: 1 },
-    volumes: { pool, checkpoints: noCheckpoints, trash: { isEmpty: true }, list: () => [], isPooled: () => false },
+    volumes: { pool, ...noCheckpoints, trash: { isEmpty: true }, list: () => [], isPooled: () => false },
     onChange: () => void (changes += 1),
   });
   t.after(() => monitor.stop());
@@ -71,8 +67,8 @@ test('a full disk or pool names the deleted volumes and clones that the node kee
     stateDirectory: import.meta.dirname,
     disk: { minFree: '1000000g', collectImages: false, unusedImageHours: 1 },
     volumes: {
-      pool: { isFull: true, holds: () => true },
-      checkpoints: noCheckpoints,
+      pool: { isFull: true },
+      ...noCheckpoints,
       trash: { isEmpty: false },
       list: () => [
         { name: 'db', labels: {} },

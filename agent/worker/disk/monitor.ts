@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/data/clone-steps.ts';
-import type { CheckpointStore, DeletedVolumes, Pool, Volume } from '../../volume/index.ts';
+import type { DeletedVolumes, Pool, Room, StorageDriver, Volume } from '../../volume/index.ts';
 import type { BindStats } from '../../../proto/model/legacy/bind-disks.ts';
 import type { BoundPath } from '../storage/node-storage.ts';
 import { bindUsage } from './bind-usage.ts';
@@ -13,8 +13,9 @@ import { fullestOf, isShortOfInodes, margins, shortageOf, type DiskStats } from 
 export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
   readonly volumes?: {
-    readonly pool: Pick<Pool, 'isFull' | 'capacity' | 'holds'> | undefined;
-    readonly checkpoints: Pick<CheckpointStore, 'list' | 'pathOf' | 'remove'>;
+    readonly driver: Pick<StorageDriver, 'spaceOf'>;
+    readonly pool: Pick<Pool, 'isFull' | 'capacity'> | undefined;
+    readonly room: Pick<Room, 'make' | 'knownBytes'>;
     readonly trash: Pick<DeletedVolumes, 'isEmpty'>;
     list(): readonly Pick<Volume, 'name' | 'labels'>[];
     isPooled(name: string): boolean;
@@ -88,6 +89,15 @@ export class DiskMonitor {
     return fullestOf([...this.#spaces.values()]);
   }
 
+  /** Returns what checkpoints take on the fullest file system, for the node's statistics. */
+  checkpointUsage(): { checkpointBytes: number } | undefined {
+    const { stateDirectory, volumes } = this.#options;
+    const [space, fullest] = [this.#spaces.get('volumes'), this.usage()];
+    if (space === undefined || fullestOf([space])?.diskTotalBytes !== fullest?.diskTotalBytes) return undefined;
+    const checkpointBytes = volumes?.room.knownBytes(join(stateDirectory, 'volumes'));
+    return checkpointBytes ? { checkpointBytes } : undefined;
+  }
+
   /** Returns the free inodes of a file system that is short of them, for the node's statistics. */
   inodeUsage(): { inodesPath: string; inodesFree: number } | undefined {
     const { stateDirectory, disk } = this.#options;
@@ -153,23 +163,16 @@ export class DiskMonitor {
     onChange();
   }
 
-  /**
-   * Deletes checkpoints, oldest first, while their file system is short of space. They go before any image does, and before the node
-   * reports pressure.
-   */
+  /** Evicts checkpoints while the volumes' file system is short of space. They go before any image does, and before the node reports pressure. */
   async #evictCheckpoints(): Promise<void> {
-    const { volumes, log } = this.#options;
-    for (const name of volumes?.checkpoints.list() ?? []) {
-      const isPooled = volumes?.pool?.holds(volumes.checkpoints.pathOf(name)) === true;
-      const isShort = isPooled
-        ? volumes.pool?.isFull
-        : (await this.#shortage('volumes', margins.collection)) !== undefined;
-      if (isShort !== true) continue;
-      const isRemoved = await volumes?.checkpoints.remove(name).catch((error: unknown) => {
-        log.warn({ err: error, checkpoint: name }, 'failed to delete a checkpoint');
-      });
-      if (isRemoved === true) log.info({ checkpoint: name }, 'deleted a checkpoint to free space');
-    }
+    const { stateDirectory, volumes, disk } = this.#options;
+    if ((await this.#shortage('volumes', margins.collection)) === undefined) return;
+    const path = join(stateDirectory, 'volumes');
+    const fits = (): boolean => {
+      const space = volumes?.driver.spaceOf(path);
+      return space === undefined || shortageOf(space, disk.minFree, margins.collection) === undefined;
+    };
+    await volumes?.room.make({ paths: [path], fits, isOpenEnded: true });
   }
 
   #scheduleMeasurement(isShort: boolean): void {

@@ -85,7 +85,7 @@ export class ImportSteps {
         throw item.refusal('is a mount point; name a directory inside that file system in the Compose file');
     if (incoming.length > 0) await driver.requireCopy();
     await moves.requireSpace(sizes, incoming, streams);
-    const { bavail = 0, bsize = 0 } = { ...driver.spaceOf(stateDirectory) };
+    const { bavail = 0, bsize = 0 } = { ...(await volumes.room.spaceOf(stateDirectory)) };
     return { taken, copied: [...new Set([...own, ...this.#read(id).staged])], freeBytes: bavail * bsize };
   }
 

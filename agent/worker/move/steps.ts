@@ -10,7 +10,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncPath, type ByteStreams } from '../../host/index.ts';
 import type { Container } from '../../runtime/index.ts';
-import { singleFileName, SpaceGuard, type StorageDriver } from '../../volume/index.ts';
+import { singleFileName, type SpaceGuard, type StorageDriver } from '../../volume/index.ts';
 import { minimumOf } from '../disk/space.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { Item, workOf, type ItemOptions } from './item.ts';
@@ -67,7 +67,8 @@ export class MoveSteps {
     for (const { tree } of items) this.#driver.create(tree.work, 0o700);
     if (step.type === 'describe') return await this.#describe(step, items, streams);
     if (step.type === 'seal') return await this.#seal(step, items, streams);
-    if (step.type === 'prepare') await this.requireSpace(step.sizes, items, streams);
+    if (step.type === 'prepare')
+      for (const { guard, needed } of await this.requireSpace(step.sizes, items, streams)) await guard.secure(needed);
     if (step.type === 'install') return await this.#installAll(step, items, streams);
     for (const item of items) await this.#change(step, item, streams);
     return {};
@@ -111,38 +112,44 @@ export class MoveSteps {
       const { tree, isFile } = item;
       const { bytes, inodes } = await this.#driver.measure(tree.root, streams);
       // A single file is sent from a temporary copy, so the source node needs space for that copy.
-      if (isFile) new SpaceGuard(this.#driver, dirname(tree.work)).require({ bytes, inodes });
+      if (isFile) await this.#options.volumes.room.guard(dirname(tree.work)).secure({ bytes, inodes });
       sizes.set(source, { bytes, inodes });
     }
     return { anonymous, sizes: Object.fromEntries(sizes) };
   }
 
   /**
-   * Throws unless the target has space for the items. Items on the same file system are added up, and what an interrupted attempt has
-   * already copied is subtracted.
+   * Throws unless the target has space for the items, and returns what they need on each file system. It evicts no checkpoint. What an
+   * interrupted attempt has already copied is subtracted.
    */
-  async requireSpace(sizes: MoveReply['sizes'], items: readonly Item[], streams: ByteStreams): Promise<void> {
-    const totals = new Map<number | undefined, DiskUsage>();
+  async requireSpace(
+    sizes: MoveReply['sizes'],
+    items: readonly Item[],
+    streams: ByteStreams,
+  ): Promise<{ guard: SpaceGuard; needed: DiskUsage }[]> {
+    const totals = new Map<number | undefined, { guard: SpaceGuard; needed: DiskUsage }>();
     for (const item of items) {
       const { root } = item.staging;
       const size = sizes?.[item.source] ?? noUsage;
       const copied = this.#driver.exists(root) ? await this.#driver.measure(root, streams) : noUsage;
       const device = this.#driver.spaceOf(root)?.device;
-      const { bytes, inodes } = totals.get(device) ?? noUsage;
-      const total = { bytes: bytes + size.bytes - copied.bytes, inodes: inodes + size.inodes - copied.inodes };
-      totals.set(device, total);
-      this.guardOf(item).require(total);
+      const { bytes, inodes } = totals.get(device)?.needed ?? noUsage;
+      const needed = { bytes: bytes + size.bytes - copied.bytes, inodes: inodes + size.inodes - copied.inodes };
+      const guard = this.guardOf(item);
+      totals.set(device, { guard, needed });
+      await guard.check(needed);
     }
+    return [...totals.values()];
   }
 
   /** Returns a guard that keeps the copy from causing disk pressure, under which the node would not start the moved services. */
   guardOf({ stagingDirectory, hostPath }: Item): SpaceGuard {
-    const { stateDirectory, disk } = this.#options;
+    const { stateDirectory, disk, volumes } = this.#options;
     const path = dirname(stagingDirectory);
     const space = this.#driver.spaceOf(path);
     const isWatched =
       isWithin(dirname(hostPath), stateDirectory) || this.#driver.spaceOf(stateDirectory)?.device === space?.device;
-    return new SpaceGuard(this.#driver, path, space && isWatched ? minimumOf(space, disk?.minFree) : noUsage);
+    return volumes.room.guard(path, space && isWatched ? minimumOf(space, disk?.minFree) : noUsage);
   }
 
   async #seal({ projectPaths }: StepOf<'seal'>, items: readonly Item[], streams: ByteStreams): Promise<MoveReply> {

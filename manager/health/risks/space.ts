@@ -171,8 +171,8 @@ export function diskFilling(): Check {
   return fillingCheck({
     kind: 'disk-filling',
     what: 'disk',
-    usageOf: ({ diskBytes = 0, diskTotalBytes = 0, prunableBytes }) => ({
-      usedBytes: diskBytes,
+    usageOf: ({ diskBytes = 0, diskTotalBytes = 0, checkpointBytes = 0, prunableBytes }) => ({
+      usedBytes: Math.max(0, diskBytes - checkpointBytes),
       totalBytes: diskTotalBytes,
       prunableBytes,
       disk: nodeDisk,

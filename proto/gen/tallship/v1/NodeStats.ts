@@ -57,6 +57,10 @@ export interface NodeStatsInput {
    * All file systems of which `bind_path` names the fullest. It is absent if there are none.
    */
   'bindDisks'?: (_tallship_v1_BindDisksInput);
+  /**
+   * How much of `disk_bytes` the node frees by itself when it needs room, by deleting checkpoints.
+   */
+  'checkpointBytes'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -111,4 +115,8 @@ export interface NodeStats {
    * All file systems of which `bind_path` names the fullest. It is absent if there are none.
    */
   'bindDisks'?: (_tallship_v1_BindDisks);
+  /**
+   * How much of `disk_bytes` the node frees by itself when it needs room, by deleting checkpoints.
+   */
+  'checkpointBytes'?: (number);
 }
