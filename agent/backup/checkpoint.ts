@@ -1,48 +1,21 @@
 /** Keeps copies of volumes and directories for a deploy's checkpoint, while their containers keep running. */
-import { dirname } from 'node:path';
-import { lackOfSpace, noUsage, type DiskUsage } from '../../proto/base/free-space.ts';
 import { untilAborted } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import {
   cheapCheckpoint,
-  requireCheckpointAdvice,
   type CheckpointCopy,
   type CheckpointReply,
   type CheckpointStep,
 } from '../../proto/model/data/checkpoint-steps.ts';
-import { isBindSource } from '../../proto/model/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
-import { withData } from '../volume/index.ts';
-import { margins, minimumOf } from '../worker/disk/space.ts';
-import { capture, groupByWriters, type CaptureParts } from './capture.ts';
+import { capture, type CaptureParts } from './capture.ts';
+import { admit, tooCostly, type Group, type Obstacle } from './checkpoint-admission.ts';
 import { originOf, stageVolume } from './stage-copy.ts';
-
-type CopyStep = Exclude<CheckpointStep, { type: 'discard' }>;
-
-/** Copies that are made at one instant or not at all, because one container writes to their sources. */
-interface Group {
-  readonly copies: readonly CheckpointCopy[];
-  readonly isRequired: boolean;
-  readonly freezeTimeoutMs: number;
-}
-
-interface Obstacle {
-  readonly reason: string;
-  /** Whether the group would be copied if it were required. */
-  readonly isTooCostly?: boolean;
-}
-
-/** What the copies of a group need outside the pool, or why they cannot be made. */
-type Cost = DiskUsage | Obstacle;
 
 const advice = 'set the label tallship.copies on the volume, or tallship.checkpoint=always on the service';
 
 /** The shares of the leader's time limit at which the attempt to copy all groups at one instant ends, and at which the node answers. */
 const timeShares = { together: 0.7, all: 0.95 } as const;
-
-function tooCostly(reason: string): Obstacle {
-  return { reason: `${reason}; ${requireCheckpointAdvice}`, isTooCostly: true };
-}
 
 function replyOf(obstacles: ReadonlyMap<Group, Obstacle>): CheckpointReply {
   const all = [...obstacles].flatMap(([{ copies }, obstacle]) => copies.map(({ name }) => ({ name, ...obstacle })));
@@ -69,12 +42,18 @@ export class CheckpointSteps {
       for (const name of step.names) await checkpoints.remove(name);
       return {};
     }
-    if (step.type === 'check') return replyOf((await this.#admit(step, signal)).obstacles);
+    if (step.type === 'check') return replyOf((await admit(this.#parts, step, signal)).obstacles);
     const startedAtMs = this.#parts.clock.now();
-    return this.#lock.run(step.copies[0]?.name ?? '', async () => {
-      for (const { name } of step.copies) await checkpoints.remove(name);
-      const { admitted, obstacles } = await this.#admit(step, signal);
-      const { capturedAtMs, failures } = await this.#keepAll(admitted, startedAtMs, signal);
+    const names = step.copies.map(({ name }) => name);
+    const [key = ''] = names;
+    return this.#lock.run(key, async () => {
+      for (const name of names) await checkpoints.remove(name);
+      const { admitted, obstacles } = await admit(this.#parts, step, signal);
+      // Hold the checkpoint, so that none of its copies evicts another.
+      checkpoints.hold(key, names);
+      const { capturedAtMs, failures } = await this.#keepAll(admitted, startedAtMs, signal).finally(() =>
+        checkpoints.release(key),
+      );
       const reply = replyOf(new Map([...obstacles, ...failures]));
       if (capturedAtMs === undefined) return reply;
       return { ...reply, capturedAfterMs: Math.max(0, Math.floor(capturedAtMs - startedAtMs)) };
@@ -144,96 +123,5 @@ export class CheckpointSteps {
     } finally {
       cancel?.();
     }
-  }
-
-  #groupsOf(step: CopyStep): Group[] {
-    return groupByWriters(this.#parts, step.copies, (copy) => copy).map((copies) => {
-      const required = copies.filter((copy) => copy.isRequired ?? step.isRequired);
-      const limitOf = (copy: CheckpointCopy): number => copy.freezeTimeoutMs ?? step.freezeTimeoutMs;
-      const isRequired = required.length > 0;
-      const freezeTimeoutMs = isRequired ? Math.max(...required.map(limitOf)) : Math.min(...copies.map(limitOf));
-      return { copies, isRequired, freezeTimeoutMs };
-    });
-  }
-
-  /**
-   * Decides which groups are copied, and in which order. The required ones come first and then the smallest, so that a large media
-   * directory does not cost a database its checkpoint.
-   */
-  async #admit(step: CopyStep, signal: AbortSignal): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle> }> {
-    const measured = await Promise.all(
-      this.#groupsOf(step).map(async (group) => ({ group, cost: await this.#costOf(group, signal) })),
-    );
-    const bytesOf = (cost: Cost): number => ('bytes' in cost ? cost.bytes : 0);
-    measured.sort(
-      (a, b) => Number(b.group.isRequired) - Number(a.group.isRequired) || bytesOf(a.cost) - bytesOf(b.cost),
-    );
-    const admitted: Group[] = [];
-    const obstacles = new Map<Group, Obstacle>();
-    let [total, optional] = [noUsage, noUsage];
-    for (const { group, cost } of measured) {
-      const add = (sum: DiskUsage): DiskUsage =>
-        'bytes' in cost ? { bytes: sum.bytes + cost.bytes, inodes: sum.inodes + cost.inodes } : sum;
-      const obstacle =
-        'reason' in cost ? cost : this.#lack(cost, add(total), group.isRequired ? undefined : add(optional));
-      if (obstacle !== undefined) obstacles.set(group, obstacle);
-      else {
-        admitted.push(group);
-        total = add(total);
-        if (!group.isRequired) optional = add(optional);
-      }
-    }
-    return { admitted, obstacles };
-  }
-
-  async #costOf({ copies, isRequired }: Group, cancelled: AbortSignal): Promise<Cost> {
-    const { volumes, clock } = this.#parts;
-    const late = new AbortController();
-    const cancel = isRequired ? undefined : clock.after(cheapCheckpoint.measureMs, () => late.abort());
-    const signal = AbortSignal.any([cancelled, late.signal]);
-    const cost = { ...noUsage };
-    try {
-      for (const { source } of copies) {
-        if (!isBindSource(source) && volumes.isPooled(source)) {
-          if (volumes.pool?.isFull === true) return { reason: 'the pool of replicated volumes is almost full' };
-          continue;
-        }
-        if (!isBindSource(source)) volumes.inspect(source);
-        const { bytes, inodes } = await withData(volumes, source, 'content', ({ path }) =>
-          volumes.driver.measure(path, { signal }),
-        );
-        cost.bytes += bytes;
-        cost.inodes += inodes;
-      }
-      return cost;
-    } catch (error) {
-      cancelled.throwIfAborted();
-      return late.signal.aborted
-        ? tooCostly('it has too many files to count quickly')
-        : { reason: toAppError(error).message };
-    } finally {
-      cancel?.();
-    }
-  }
-
-  /** Why a group that costs `own` is left out, if all the copies of the step would then need `total`, and those that are not required `optional`. */
-  #lack(own: DiskUsage, total: DiskUsage, optional: DiskUsage | undefined): Obstacle | undefined {
-    const { volumes, disk } = this.#parts;
-    if (own.bytes + own.inodes === 0) return undefined;
-    const space = volumes.driver.spaceOf(dirname(volumes.stagingOf('')));
-    const { bytes, inodes } = space === undefined ? noUsage : minimumOf(space, disk?.minFree);
-    // Leave the space below which the node deletes its checkpoints again.
-    const floor = { bytes: bytes * margins.collection, inodes: inodes * margins.collection };
-    const lack = space && lackOfSpace(space, total, floor);
-    if (lack !== undefined) return { reason: `the disk has too little space: ${lack}` };
-    if (optional === undefined) return undefined;
-    if (optional.bytes > cheapCheckpoint.bytes)
-      return tooCostly(`it would copy more than ${cheapCheckpoint.bytes / 1e9}GB`);
-    if (optional.inodes > cheapCheckpoint.files)
-      return tooCostly(`it would copy more than ${cheapCheckpoint.files} files`);
-    const isFilled =
-      space !== undefined &&
-      space.bavail * space.bsize - total.bytes < space.blocks * space.bsize * (1 - cheapCheckpoint.usedShare);
-    return isFilled ? tooCostly(`the disk would be more than ${cheapCheckpoint.usedShare * 100}% full`) : undefined;
   }
 }

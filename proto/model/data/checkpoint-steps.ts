@@ -27,8 +27,6 @@ export const checkpointProtocol: StepProtocol<CheckpointStep, CheckpointReply> =
 export const cheapCheckpoint = {
   bytes: 4e9,
   files: 100_000,
-  /** How full the disk may be afterwards. It is below the share at which `tsctl status` warns. */
-  usedShare: 0.8,
   measureMs: 5000,
   freezeMs: 2000,
   /** How long the leader waits for a node that has no required copy. */

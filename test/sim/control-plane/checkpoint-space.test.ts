@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from 'node:test';
 import type { Space } from '../../../proto/base/free-space.ts';
 import { SimulatedPool } from '../agent/pool.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
+import { stateDirectory } from './disk.ts';
 
 const gibibyte = 2 ** 30;
 
@@ -27,6 +28,21 @@ async function start(t: TestContext, space: Partial<Space>): Promise<CheckpointC
   return shop;
 }
 
+/**
+ * Starts an app on a disk of 25 GB, of which `freeGB` are free. Each further copy of its data takes 3.9 GB, whether it is a checkpoint, is
+ * staged or is set aside.
+ */
+async function startSized(t: TestContext, freeGB: number): Promise<CheckpointCluster> {
+  const shop = await start(t, {});
+  const { driver } = shop.host.disk;
+  const copies = (): number =>
+    shop.host.machine.disk.list(stateDirectory).filter((path) => path.endsWith('/rows')).length;
+  const disk = { device: 1, bsize: 1e6, blocks: 25_000, files: 1e6, ffree: 9e5 };
+  t.mock.method(driver, 'spaceOf', () => ({ ...disk, bavail: freeGB * 1000 - 3900 * (copies() - 1) }));
+  t.mock.method(driver, 'measure', async () => ({ bytes: 3.9e9, inodes: 1000, isEmpty: false, isSpecial: false }));
+  return shop;
+}
+
 /** Checks that the obstacle stops a deploy that requires a checkpoint, and that any other deploy names it and goes on. */
 async function expectObstacle(shop: CheckpointCluster, obstacle: string): Promise<void> {
   const message = new RegExp(`no checkpoint of volume shop_data: .*${obstacle}`);
@@ -47,16 +63,33 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     await expectObstacle(shop, '1000 inodes needed, 100999 inodes free, 100000 inodes must stay free');
   });
 
-  it('fills the disk beyond 80% only if the label asks for it', async (t) => {
-    const space = { bavail: 22 };
-    const shop = await start(t, space);
-    await shop.deploy(app('app:2'));
-    assert.equal(shop.copies().length, 1);
-    space.bavail = 21;
-    assert.match(await shop.deploy(app('app:3')), /no checkpoint .* more than 80% full; .*tallship.checkpoint=always/);
-    assert.equal(shop.copies().length, 1);
-    await shop.deploy(app('app:4', 'always'));
-    assert.equal(shop.copies().length, 2);
+  it('is not taken if the disk could not hold its restore too', async (t) => {
+    const shop = await startSized(t, 9);
+    await expectObstacle(shop, 'too little space to restore it');
+  });
+
+  it('is restored at the cost of an older one', async (t) => {
+    const shop = await startSized(t, 13);
+    for (const image of ['app:2', 'app:3']) await shop.deploy(app(image));
+    const [, newer, ...more] = shop.copies();
+    await shop.run('stack rollback --with-data --force shop');
+    assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies(), more], [['app:2'], '2 a', [newer], []]);
+  });
+
+  it('is restored at the cost of a newer one', async (t) => {
+    const shop = await startSized(t, 13);
+    for (const image of ['app:2', 'app:3']) await shop.deploy(app(image));
+    const [older] = shop.copies();
+    await shop.run('stack rollback --with-data --force shop 1');
+    assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies()], [['app:1'], '1 a', [older]]);
+  });
+
+  it('takes the place of the oldest one', async (t) => {
+    const shop = await startSized(t, 13);
+    for (const image of ['app:2', 'app:3']) await shop.deploy(app(image));
+    const [, second] = shop.copies();
+    assert.doesNotMatch(await shop.deploy(app('app:4')), /no checkpoint/);
+    assert.deepEqual([shop.copies().length, shop.copies()[0]], [2, second]);
   });
 
   it('is not taken in a pool that is almost full', async (t) => {

@@ -1,0 +1,170 @@
+/** Decides which copies of a checkpoint a node makes. It changes nothing, so a deploy's plan gets the same answer as the deploy. */
+import { dirname } from 'node:path';
+import { lackOfSpace, sumOfUsage, type DiskUsage, type Space } from '../../proto/base/free-space.ts';
+import {
+  cheapCheckpoint,
+  requireCheckpointAdvice,
+  type CheckpointCopy,
+  type CheckpointStep,
+} from '../../proto/model/data/checkpoint-steps.ts';
+import { isBindSource } from '../../proto/model/index.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import { isSameFileSystem, withData, type FileSystem } from '../volume/index.ts';
+import { margins, minimumOf } from '../worker/disk/space.ts';
+import { groupByWriters, type CaptureParts } from './capture.ts';
+
+type CopyStep = Exclude<CheckpointStep, { type: 'discard' }>;
+
+/** Copies that are made at one instant or not at all, because one container writes to their sources. */
+export interface Group {
+  readonly copies: readonly CheckpointCopy[];
+  readonly isRequired: boolean;
+  readonly freezeTimeoutMs: number;
+}
+
+export interface Obstacle {
+  readonly reason: string;
+  /** Whether the group would be copied if it were required. */
+  readonly isTooCostly?: boolean;
+}
+
+/** What the copy of a source takes in the volume store. A restore stages as much again on the file system of the source. */
+interface Cost extends DiskUsage {
+  readonly path: string;
+  readonly fileSystem: FileSystem | undefined;
+}
+
+/** The file system of the volume store, and the space on it that counts as free. */
+interface Disk {
+  readonly store: FileSystem | undefined;
+  readonly space: Space | undefined;
+  readonly minFree: string | undefined;
+}
+
+export function tooCostly(reason: string): Obstacle {
+  return { reason: `${reason}; ${requireCheckpointAdvice}`, isTooCostly: true };
+}
+
+/**
+ * Returns the groups to copy, in order, and why the others are left out. The required ones come first and then the smallest, so that a
+ * large media directory does not cost a database its checkpoint.
+ */
+export async function admit(
+  parts: CaptureParts,
+  step: CopyStep,
+  signal: AbortSignal,
+): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle> }> {
+  const obstacles = new Map<Group, Obstacle>();
+  const measured: { group: Group; costs: Cost[] }[] = [];
+  const outcomes = await Promise.all(
+    groupsOf(parts, step).map(async (group) => ({ group, costs: await costsOf(parts, group, signal) })),
+  );
+  for (const { group, costs } of outcomes)
+    if ('reason' in costs) obstacles.set(group, costs);
+    else measured.push({ group, costs });
+  measured.sort(
+    (a, b) =>
+      Number(b.group.isRequired) - Number(a.group.isRequired) || sumOfUsage(a.costs).bytes - sumOfUsage(b.costs).bytes,
+  );
+  let taken: typeof measured = [];
+  for (const next of measured) {
+    const all = [...taken, next];
+    const obstacle =
+      (await lackOfRoom(
+        parts,
+        next.costs,
+        all.flatMap(({ costs }) => costs),
+      )) ?? excessOf(sumOfUsage(all.flatMap(({ group, costs }) => (group.isRequired ? [] : costs))));
+    if (obstacle === undefined) taken = all;
+    else obstacles.set(next.group, obstacle);
+  }
+  return { admitted: taken.map(({ group }) => group), obstacles };
+}
+
+function groupsOf(parts: CaptureParts, step: CopyStep): Group[] {
+  return groupByWriters(parts, step.copies, (copy) => copy).map((copies) => {
+    const required = copies.filter((copy) => copy.isRequired ?? step.isRequired);
+    const limitOf = (copy: CheckpointCopy): number => copy.freezeTimeoutMs ?? step.freezeTimeoutMs;
+    const isRequired = required.length > 0;
+    const freezeTimeoutMs = isRequired ? Math.max(...required.map(limitOf)) : Math.min(...copies.map(limitOf));
+    return { copies, isRequired, freezeTimeoutMs };
+  });
+}
+
+async function costsOf(
+  { volumes, clock }: CaptureParts,
+  { copies, isRequired }: Group,
+  cancelled: AbortSignal,
+): Promise<Cost[] | Obstacle> {
+  const { driver, pool } = volumes;
+  const late = new AbortController();
+  const cancel = isRequired ? undefined : clock.after(cheapCheckpoint.measureMs, () => late.abort());
+  const signal = AbortSignal.any([cancelled, late.signal]);
+  const costs: Cost[] = [];
+  try {
+    for (const { source } of copies) {
+      if (!isBindSource(source) && pool !== undefined && volumes.isPooled(source)) {
+        if (pool.isFull) return { reason: 'the pool of replicated volumes is almost full' };
+        costs.push({ bytes: 0, inodes: 0, path: pool.snapshotRoot, fileSystem: driver.spaceOf(pool.snapshotRoot) });
+        continue;
+      }
+      if (!isBindSource(source)) volumes.inspect(source);
+      await withData(volumes, source, 'content', async ({ path, hostPath }) => {
+        const { bytes, inodes } = await driver.measure(path, { signal });
+        costs.push({ bytes, inodes, path: hostPath, fileSystem: driver.spaceOf(path) });
+      });
+    }
+    return costs;
+  } catch (error) {
+    cancelled.throwIfAborted();
+    if (late.signal.aborted) return tooCostly('it has too many files to count quickly');
+    return { reason: toAppError(error).message };
+  } finally {
+    cancel?.();
+  }
+}
+
+/**
+ * Why the node could not keep the copies of `own` among `all`, or could not restore `all` afterwards. The space of other checkpoints counts
+ * as free, because the copy and the restore evict them.
+ */
+async function lackOfRoom(
+  { volumes, disk }: CaptureParts,
+  own: readonly Cost[],
+  all: readonly Cost[],
+): Promise<Obstacle | undefined> {
+  const root = dirname(volumes.stagingOf(''));
+  const store = volumes.driver.spaceOf(root);
+  const lackIn = (space: Space | undefined): Obstacle | undefined =>
+    lackOf({ store, space, minFree: disk?.minFree }, own, all);
+  // Measure the other checkpoints only if their space is needed.
+  return lackIn(store) && lackIn(await volumes.room.spaceOf(root));
+}
+
+function lackOf({ store, space, minFree }: Disk, own: readonly Cost[], all: readonly Cost[]): Obstacle | undefined {
+  const copied = own.filter(({ bytes, inodes }) => bytes + inodes > 0);
+  if (space !== undefined && (copied.length > 0 || own.some((one) => isSameFileSystem(one.fileSystem, store)))) {
+    // Leave the space below which the node evicts its checkpoints again.
+    const { bytes, inodes } = minimumOf(space, minFree);
+    const floor = { bytes: bytes * margins.collection, inodes: inodes * margins.collection };
+    const lack = lackOfSpace(space, sumOfUsage(all), floor);
+    if (lack !== undefined) return { reason: `the disk has too little space: ${lack}` };
+  }
+  // A copy takes space from the restore of every source that is on the store's file system, whichever disk its own source is on.
+  for (const { path, fileSystem } of copied.length === 0 ? [] : all.filter(({ bytes, inodes }) => bytes + inodes > 0)) {
+    const isStore = isSameFileSystem(fileSystem, store);
+    const staged = all.filter((one) => isSameFileSystem(one.fileSystem, fileSystem));
+    const free = isStore ? space : fileSystem;
+    const lack = free && lackOfSpace(free, sumOfUsage([...staged, ...(isStore ? all : [])]), minimumOf(free, minFree));
+    if (lack !== undefined)
+      return { reason: `the disk${isStore ? '' : ` of ${path}`} would have too little space to restore it: ${lack}` };
+  }
+  return undefined;
+}
+
+/** Why the copies that no label requires cost too much. */
+function excessOf({ bytes, inodes }: DiskUsage): Obstacle | undefined {
+  if (bytes > cheapCheckpoint.bytes) return tooCostly(`it would copy more than ${cheapCheckpoint.bytes / 1e9}GB`);
+  if (inodes > cheapCheckpoint.files) return tooCostly(`it would copy more than ${cheapCheckpoint.files} files`);
+  return undefined;
+}
