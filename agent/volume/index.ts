@@ -15,7 +15,7 @@ export { BtrfsPool } from './pool/btrfs-pool.ts';
 export type { Pool } from './pool/port.ts';
 export { ignoreHostLabel } from './host-attributes.ts';
 export { copyLocally, measureChanges } from './rsync.ts';
-export { SpaceGuard } from './space.ts';
+export { SpaceGuard, type Room } from './space.ts';
 export { openVolumeStore } from './store.ts';
 export { inodeOf, Swap, type Journal, type SwapPaths, type SwapState } from './swap.ts';
 export { anonymousLabel, markKept, writeVolume } from './volume-file.ts';

@@ -3,8 +3,8 @@ import { SerialQueue } from '../../proto/base/index.ts';
 import { syncFileSystem } from '../host/index.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import { isSameFileSystem, type StorageDriver } from './driver.ts';
-import { SpaceGuard } from './space.ts';
-import type { Demand, Room, VolumeStoreOptions } from './types.ts';
+import { SpaceGuard, type Demand, type Room } from './space.ts';
+import type { VolumeStoreOptions } from './types.ts';
 
 type RoomOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'clock' | 'log'> & {
   readonly driver: StorageDriver;
@@ -135,7 +135,7 @@ export class CheckpointRoom implements Room {
     const { checkpoints, driver } = this.#options;
     for (const { name } of candidates) {
       if (!this.#sizes.has(name)) {
-        const measured = driver.measure(`${driver.resolve(checkpoints.pathOf(name))}/_data`, { signal: never }).then(
+        const measured = driver.measure(`${checkpoints.pathOf(name)}/_data`, { signal: never }).then(
           (usage) => void (size.usage = usage),
           () => void this.#sizes.delete(name),
         );

@@ -4,12 +4,33 @@ import { lackOfSpace, noUsage, withFreed, type DiskUsage, type Space } from '../
 import { AppError } from '../../proto/rpc/error.ts';
 import type { ByteStreams } from '../host/index.ts';
 import type { StorageDriver } from './driver.ts';
-import type { Room } from './types.ts';
 
 /**
  * How often to check the free space, in addition to a check for each chunk of input. A few bytes of input can make a program write a lot.
  */
 const checkPeriodMs = 20;
+
+/** A need for space. */
+export interface Demand {
+  /** A path on each file system on which freed space helps. */
+  readonly paths: readonly string[];
+  /** Whether there would be enough space if, from now on, `freed` were deleted from the file system of each path. */
+  readonly fits: (freed: readonly DiskUsage[]) => boolean;
+  /** Whether any space helps, as it does the containers on a disk that is filling up. */
+  readonly isOpenEnded?: boolean;
+}
+
+/** The node's free space, which includes that of the checkpoints which nothing holds. */
+export interface Room {
+  /** Returns the guard of a copy to `path`. `floor` is a minimum for the space and inodes that must stay free. */
+  guard(path: string, floor?: DiskUsage): SpaceGuard;
+  /** Evicts the oldest checkpoints that meet a demand, or none if all would not. The caller checks the outcome. */
+  make(demand: Demand): Promise<void>;
+  /** Like the driver's `spaceOf`, with the checkpoints' space as free. Blocks that a copy shares count too. */
+  spaceOf(path: string): Promise<Space | undefined>;
+  /** The bytes that checkpoints are known to take for themselves on a path's file system. A new copy counts once it has been measured. */
+  knownBytes(path: string): number;
+}
 
 /** What a guard can do about a lack of space. */
 interface Relief extends Pick<Room, 'make' | 'spaceOf'> {
@@ -62,13 +83,13 @@ export class SpaceGuard {
     let securing: Promise<void> | undefined;
     const check = (): void => {
       try {
-        this.require(noUsage);
+        if (full.signal.aborted || this.#fits(noUsage)) return;
+        if (!this.#mayWait()) return this.require(noUsage);
+        securing ??= this.secure(noUsage)
+          .catch((error: unknown) => full.abort(error))
+          .finally(() => (securing = undefined));
       } catch (error) {
-        if (!this.#mayWait()) full.abort(error);
-        else if (!full.signal.aborted)
-          securing ??= this.secure(noUsage)
-            .catch((failure: unknown) => full.abort(failure))
-            .finally(() => (securing = undefined));
+        full.abort(error);
       }
     };
     const poll = (): void => {

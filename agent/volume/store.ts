@@ -16,12 +16,12 @@ import { archiveUserPrefix, backupUserPrefix, VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
 import type { Pool } from './pool/port.ts';
 import { CheckpointRoom } from './room.ts';
+import type { Room } from './space.ts';
 import { Staging } from './staging.ts';
 import type { SwapPaths } from './swap.ts';
 import { Trash } from './trash.ts';
 import type {
   RemoveOptions,
-  Room,
   Volume,
   VolumeListener,
   VolumeRequest,

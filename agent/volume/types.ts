@@ -1,11 +1,10 @@
-import type { DiskUsage, Space } from '../../proto/base/free-space.ts';
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
 import type { DeletedVolume } from '../../proto/model/data/deleted-volume.ts';
 import type { DataPaths } from './data-paths.ts';
 import type { StorageDriver } from './driver.ts';
 import type { Pool } from './pool/port.ts';
-import type { SpaceGuard } from './space.ts';
+import type { Room } from './space.ts';
 import type { SwapPaths } from './swap.ts';
 
 export interface Volume {
@@ -68,28 +67,6 @@ export interface CheckpointStore {
   release(holder: string): void;
   /** Deletes a copy, if it exists. Returns false if the copy stays, because it is being read. */
   remove(name: string): Promise<boolean>;
-}
-
-/** A need for space. */
-export interface Demand {
-  /** A path on each file system on which freed space helps. */
-  readonly paths: readonly string[];
-  /** Whether there would be enough space if, from now on, `freed` were deleted from the file system of each path. */
-  readonly fits: (freed: readonly DiskUsage[]) => boolean;
-  /** Whether any space helps, as it does the containers on a disk that is filling up. */
-  readonly isOpenEnded?: boolean;
-}
-
-/** The node's free space, which includes that of the checkpoints which nothing holds. */
-export interface Room {
-  /** Returns the guard of a copy to `path`. `floor` is a minimum for the space and inodes that must stay free. */
-  guard(path: string, floor?: DiskUsage): SpaceGuard;
-  /** Evicts the oldest checkpoints that meet a demand, or none if all would not. The caller checks the outcome. */
-  make(demand: Demand): Promise<void>;
-  /** Like the driver's `spaceOf`, with the checkpoints' space as free. Blocks that a copy shares count too. */
-  spaceOf(path: string): Promise<Space | undefined>;
-  /** The bytes that checkpoints are known to take for themselves on a path's file system. A new copy counts once it has been measured. */
-  knownBytes(path: string): number;
 }
 
 export interface RemoveOptions {

@@ -12,7 +12,7 @@ import {
   type ByteStreams,
 } from '../../host/index.ts';
 import { directoryDriver } from '../directory-driver.ts';
-import type { Room } from '../types.ts';
+import type { Room } from '../space.ts';
 import { makeDirectory } from './make-directory.ts';
 import type { Capacity } from './plan.ts';
 import { PoolSpace, type PoolSpaceOptions } from './pool-space.ts';

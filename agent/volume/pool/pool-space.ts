@@ -13,7 +13,7 @@ import {
   runOrThrow,
   settlesWithin,
 } from '../../host/index.ts';
-import type { Room } from '../types.ts';
+import type { Room } from '../space.ts';
 import { makeDirectory } from './make-directory.ts';
 import {
   checkPeriodMs,

@@ -1,5 +1,5 @@
 import type { ByteStreams, Subvolume } from '../../host/index.ts';
-import type { Room } from '../types.ts';
+import type { Room } from '../space.ts';
 
 /**
  * The node's btrfs file system for replicated volumes. A volume's subvolume appears at a path in the store's directory, where it can be
