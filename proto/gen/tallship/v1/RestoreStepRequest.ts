@@ -34,10 +34,6 @@ export interface RestoreStepRequestInput {
    * For `runs`: leave out a run whose manifest is lost, instead of failing.
    */
   'skipsLost'?: (boolean);
-  /**
-   * For a step on an item: all copies of checkpoints that the restore reads on this node. The node evicts none until the restore ends.
-   */
-  'checkpoints'?: (string)[];
 }
 
 export interface RestoreStepRequest {
@@ -68,8 +64,4 @@ export interface RestoreStepRequest {
    * For `runs`: leave out a run whose manifest is lost, instead of failing.
    */
   'skipsLost'?: (boolean);
-  /**
-   * For a step on an item: all copies of checkpoints that the restore reads on this node. The node evicts none until the restore ends.
-   */
-  'checkpoints': (string)[];
 }
