@@ -56,6 +56,14 @@ export function describeUnpinned({ source, mount, isCurrent }: Departure['unpinn
   return `${source} (${isCurrent ? 'the' : 'an'} anonymous volume of ${mount.service} at ${mount.target})`;
 }
 
+/** Describes the data that only this node has according to its last report, by name. */
+export function reportedDataOf({ onlyCopies, unpinned }: Departure): Map<string, string> {
+  return new Map([
+    ...onlyCopies.map((copy) => [copy.source, describeOnlyCopy(copy)] as const),
+    ...unpinned.map((volume) => [volume.source, describeUnpinned(volume)] as const),
+  ]);
+}
+
 /** Describes the data that only this node has. If the node is down, the list lacks the volumes that the managers do not track. */
 export async function dataOn(
   context: Context,

@@ -4,7 +4,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
-import { backupsOf, describeOnlyCopy, lossesWithout } from './departure.ts';
+import { backupsOf, lossesWithout, reportedDataOf } from './departure.ts';
 import { forEachArgument } from './for-each.ts';
 import { describeRemovedData } from './removed-data.ts';
 
@@ -44,7 +44,7 @@ export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' |
 
 async function describeLeftData(context: Context, node: Node): Promise<string[]> {
   const losses = await lossesWithout(context, node);
-  const data = [...losses.onlyCopies.map(describeOnlyCopy), ...backupsOf(losses)];
+  const data = [...reportedDataOf(losses).values(), ...backupsOf(losses)];
   const heading = `This data remains on ${node.description.hostname}; join the host again to use it:`;
   return data.length === 0 ? [] : [[heading, ...data].join('\n  ')];
 }

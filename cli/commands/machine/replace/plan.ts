@@ -7,7 +7,7 @@ import { isServing } from '../../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
 import { slotOf } from '../../../machine/health.ts';
 import { labelText } from '../../../output/units.ts';
-import { describeOnlyCopy, describeUnpinned } from '../../shared/departure.ts';
+import { describeOnlyCopy, reportedDataOf } from '../../shared/departure.ts';
 import type { ReplaceFlags, Replacement } from './replacement.ts';
 
 export interface OldHost {
@@ -70,26 +70,21 @@ export function stayingData(old: OldHost): string[] {
 }
 
 export function divergedData(old: OldHost): string[] {
-  const diverged = old.departure.divergedSources.filter((source) => !dataOf(old).has(source));
+  const diverged = old.departure.divergedSources.filter((source) => !reportedDataOf(old.departure).has(source));
   return diverged.map((source) => `${source} (may have writes that the current copy lacks)`);
 }
 
 function unmovedData(old: OldHost): string[] {
   const moving = movingData(old);
-  return [...dataOf(old)].flatMap(([source, description]) => (moving.has(source) ? [] : description));
+  return [...reportedDataOf(old.departure)].flatMap(([source, description]) => (moving.has(source) ? [] : description));
 }
 
 /** The descriptions of the data that moves to the new host, by name. */
 export function movingData(old: OldHost): Map<string, string> {
   const movable = [...movableCopies(old), ...old.departure.unpinned.filter(({ isCurrent }) => isCurrent)];
-  return new Map([...dataOf(old)].filter(([name]) => isUp(old) && movable.some(({ source }) => source === name)));
-}
-
-function dataOf({ departure: { onlyCopies, unpinned } }: OldHost): Map<string, string> {
-  return new Map([
-    ...onlyCopies.map((copy) => [copy.source, describeOnlyCopy(copy)] as const),
-    ...unpinned.map((volume) => [volume.source, describeUnpinned(volume)] as const),
-  ]);
+  return new Map(
+    [...reportedDataOf(old.departure)].filter(([name]) => isUp(old) && movable.some(({ source }) => source === name)),
+  );
 }
 
 /** Throws if the replacement would leave data behind that the user has not given up. */
