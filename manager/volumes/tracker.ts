@@ -28,11 +28,13 @@ import { pendingMarks, stampCopies } from './recovery/marks.ts';
 import type { DataContext } from './placement/pin.ts';
 import { adoptTasks, reconcile, sourcesNear, updateAccessMode } from './reconcile.ts';
 import { StorageRequests } from './placement/storage-requests.ts';
+import { LeftVolumes } from './placement/left-volumes.ts';
 import { placementOf } from './placement/placement.ts';
 import { expectedUser, isObsolete } from './placement/upcoming-services.ts';
 import { Users } from './inventory/users.ts';
 import { supersededTasks } from './recovery/restored-records.ts';
 import { recordStacks } from './stack-ownership.ts';
+import { isLive } from './tasks.ts';
 import { Volumes } from './volumes.ts';
 
 export function trackVolumes(view: View): DataRules {
@@ -43,6 +45,7 @@ export function trackVolumes(view: View): DataRules {
 class VolumeTracker implements DataRules {
   readonly #users = new Users();
   readonly #requests = new StorageRequests();
+  readonly #left = new LeftVolumes();
   readonly #dirtyServices = new Set<string>();
   readonly #dirtySources = new Set<string>();
   /** Nodes whose state or identity has changed. */
@@ -82,7 +85,7 @@ class VolumeTracker implements DataRules {
       users: this.#users,
       probe: (...request) => this.#requests.probe(...request),
     };
-    const writes = this.#followNodes(view);
+    const writes = [...this.#followNodes(view), ...this.#left.takeWrites(volumes)];
     for (const upcoming of view.list('UPCOMING_SERVICE').filter((one) => isObsolete(one, view, nowMs))) {
       const { id } = upcoming;
       this.#dirtyServices.add(id);
@@ -173,6 +176,7 @@ class VolumeTracker implements DataRules {
     const changed = changedSources(storage.entries, previous?.entries ?? []);
     if (changed.length > 0) this.#changedEntries.set(nodeId, changed.concat(this.#changedEntries.get(nodeId) ?? []));
     this.#requests.nodeChanged(storage.request);
+    this.#left.slotsReported(storage.anonymousSlots, previous?.anonymousSlots ?? []);
   }
 
   #observeService(service: Service, previous: Service | undefined): boolean {
@@ -191,6 +195,7 @@ class VolumeTracker implements DataRules {
     if (isRemoved || isFinal(task.status.state)) {
       for (const { source } of dataMountsOf(task)) this.#dirtySources.add(source);
     }
+    if (previous !== undefined && isLive(previous) && !isLive(task)) this.#left.taskEnded(task);
     // Review the service when a task with project data starts. Until a task has used it, a project's data file looks like any other host
     // file, and gets no volume record.
     const hasStarted = task.status.state === 'RUNNING' && previous?.status.state !== 'RUNNING';

@@ -97,7 +97,7 @@ export function hasAnonymousVolumes(view: View, node: Node, serviceId: string): 
   return anonymousOn(view, node).has(serviceId);
 }
 
-export function holdsSlot(view: View, node: Node, { serviceId, slot }: Task): boolean {
+export function holdsSlot(view: View, node: Node, { serviceId, slot }: Pick<Task, 'serviceId' | 'slot'>): boolean {
   return anonymousOn(view, node).has(`${serviceId}.${slot}`);
 }
 

@@ -10,7 +10,6 @@ import {
 } from '../../../proto/model/index.ts';
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { DataConstraint } from '../../store/index.ts';
-import { anonymousVolumesOf } from '../inventory/anonymous.ts';
 import {
   hostPeersOf,
   isAvailable,
@@ -22,9 +21,10 @@ import {
   type Assigned,
 } from './host-ties.ts';
 import { replicationHoldOn } from '../hold.ts';
-import { entryOn, holdsSlot, pinsNothing, stateOn } from '../inventory/node-inventory.ts';
+import { pinsNothing, stateOn } from '../inventory/node-inventory.ts';
+import { newestHoldersOf } from '../inventory/slot-holders.ts';
 import { followersOf, joinTargetsOf, newestFirst } from '../tasks.ts';
-import { isStaleOn, type Volumes } from '../volumes.ts';
+import type { Volumes } from '../volumes.ts';
 import {
   ambiguityOf,
   describePin,
@@ -215,13 +215,7 @@ function managersOf(nodes: readonly Node[]): string[] {
 /** The node with the newest anonymous volumes of the task's slot. */
 export function anonymousHomeOf(task: Task, { view, nodes }: Volumes): Node | undefined {
   if (task.slot === 0) return undefined;
-  const recent = newestFirst(view.tasksOfSlot(task.serviceId, task)).flatMap(
-    ({ nodeId }) => view.get('NODE', nodeId) ?? [],
-  );
-  // Whether the node's anonymous volumes for the slot are stale. A node keeps reporting a stale copy as the slot's until it has noted on
-  // its disk that the copy is stale.
-  const isBehind = (node: Node): boolean =>
-    anonymousVolumesOf(task, view).some((one) => isStaleOn(one, node.id) && entryOn(view, node, one.id)?.slotMount);
-  const isHome = (node: Node): boolean => holdsSlot(view, node, task) && !isBehind(node);
-  return recent.find(isHome) ?? nodes.find(isHome);
+  const holders = newestHoldersOf(view, task, nodes);
+  const recent = newestFirst(view.tasksOfSlot(task.serviceId, task));
+  return recent.flatMap(({ nodeId }) => holders.filter(({ id }) => id === nodeId))[0] ?? holders[0];
 }

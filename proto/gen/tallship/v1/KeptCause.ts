@@ -21,6 +21,10 @@ export const KeptCause = {
    * Another copy was chosen as the current one, or none, as by `volume adopt`, `merge` or `forget`.
    */
   CAUSE_CHOICE: 'CAUSE_CHOICE',
+  /**
+   * A slot has started on another node without its anonymous volumes.
+   */
+  CAUSE_RESCHEDULING: 'CAUSE_RESCHEDULING',
 } as const;
 
 export type KeptCauseInput =
@@ -53,5 +57,10 @@ export type KeptCauseInput =
    */
   | 'CAUSE_CHOICE'
   | 9
+  /**
+   * A slot has started on another node without its anonymous volumes.
+   */
+  | 'CAUSE_RESCHEDULING'
+  | 10
 
 export type KeptCause = typeof KeptCause[keyof typeof KeptCause]

@@ -18,6 +18,10 @@ export const KeptForm = {
    * The original, under its own name, which its services no longer mount.
    */
   KEPT_UNMOUNTED: 'KEPT_UNMOUNTED',
+  /**
+   * An anonymous volume on a node that its slot has left. The slot uses it again if it returns there.
+   */
+  KEPT_LEFT_BEHIND: 'KEPT_LEFT_BEHIND',
 } as const;
 
 export type KeptFormInput =
@@ -41,5 +45,10 @@ export type KeptFormInput =
    */
   | 'KEPT_UNMOUNTED'
   | 3
+  /**
+   * An anonymous volume on a node that its slot has left. The slot uses it again if it returns there.
+   */
+  | 'KEPT_LEFT_BEHIND'
+  | 4
 
 export type KeptForm = typeof KeptForm[keyof typeof KeptForm]

@@ -1,0 +1,142 @@
+/** What becomes of an anonymous volume whose slot has started on another node without it. */
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { newestFirst } from '../../../manager/volumes/tasks.ts';
+import { enqueue, messagesOf, move, queue, queueOf } from './anonymous-queue.ts';
+import { DataCluster, specOf } from './data-cluster.ts';
+import { follow } from './follow-advice.ts';
+
+interface Left {
+  readonly cluster: DataCluster;
+  /** The volume with the row `old`. */
+  readonly name: string;
+  /** The node that the slot has now. Its volume has the row `new`. */
+  readonly next: number;
+}
+
+/** The slot leaves node 1, which is ready and active again afterwards. */
+async function leave(t: TestContext, how: 'power cut' | 'drain', managers?: 'mixed'): Promise<Left> {
+  const cluster = await DataCluster.start(t, managers);
+  await cluster.deploy('db', [queue], { on: 1 });
+  await cluster.deploy('db', [queue]);
+  enqueue(cluster, 'old');
+  const { name } = queueOf(cluster);
+  await (how === 'drain' ? cluster.setAvailability(1, 'DRAIN') : cluster.power(1, 'off'));
+  enqueue(cluster, 'new');
+  await (how === 'drain' ? cluster.setAvailability(1, 'ACTIVE') : cluster.power(1, 'on'));
+  return { cluster, name, next: queueOf(cluster).node };
+}
+
+function recordsOf({ sim }: DataCluster): string[] {
+  return sim.store
+    .view()
+    .list('KEPT_COPY')
+    .filter(({ form }) => form === 'KEPT_LEFT_BEHIND')
+    .map(({ hostname, location }) => `${hostname} ${location}`);
+}
+
+function warningOf({ sim }: DataCluster): string {
+  return newestFirst(sim.store.view().list('TASK'))[0]?.storage?.warning ?? '';
+}
+
+describe('an anonymous volume that its slot has left', { concurrency: 4 }, () => {
+  for (const how of ['power cut', 'drain'] as const) {
+    it(`keeps its record after a ${how}, also through a new image`, async (t) => {
+      const { cluster, name } = await leave(t, how);
+      await cluster.deploy('db', [queue], { container: { image: 'app:2' } });
+      assert.partialDeepStrictEqual(cluster.sim.store.view().list('KEPT_COPY'), [
+        {
+          hostname: 'node1',
+          location: name,
+          of: { anonymous: { service: 'db', slot: 1, target: '/queue' } },
+          operation: { cause: 'CAUSE_RESCHEDULING' },
+        },
+      ]);
+      assert.deepEqual([recordsOf(cluster).length, cluster.agent(1).disk.rows.get(name)], [1, ['old']]);
+    });
+
+    it(`does not take the place of the newer one after a ${how} and a scaling to 0`, async (t) => {
+      const { cluster, next } = await leave(t, how);
+      await cluster.deploy('db', [queue], { replicas: 0 });
+      await cluster.deploy('db', [queue]);
+      assert.deepEqual([messagesOf(cluster), warningOf(cluster)], [[next, ['new']], '']);
+    });
+  }
+
+  it('is recorded in the transaction that assigns the task', async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [queue]);
+    const watch = cluster.sim.store.watch();
+    await cluster.power(queueOf(cluster).node, 'off');
+    const events = (await watch.next()).value?.events ?? [];
+    const record = events.find(({ kind }) => kind === 'KEPT_COPY');
+    const assignment = events.find((one) => one.kind === 'TASK' && one.object.status.state === 'ASSIGNED');
+    assert.equal(record?.object.version, assignment?.object.version ?? assert.fail());
+  });
+
+  it('is used again with a warning, and the newer one is recorded in its place', async (t) => {
+    const { cluster, next } = await leave(t, 'drain');
+    const { name } = queueOf(cluster);
+    await cluster.deploy('db', [queue], { on: 1 });
+    assert.deepEqual([messagesOf(cluster), recordsOf(cluster)], [[1, ['old']], [`node${next} ${name}`]]);
+    assert.match(warningOf(cluster), /older/);
+  });
+
+  it('is used again with a warning if the node with the newer one has been removed', async (t) => {
+    const { cluster, next } = await leave(t, 'drain');
+    await cluster.deploy('db', [queue], { replicas: 0 });
+    await cluster.power(next, 'off');
+    await follow(cluster, `node rm node${next}`);
+    await cluster.deploy('db', [queue]);
+    assert.deepEqual([messagesOf(cluster), recordsOf(cluster)], [[1, ['old']], []]);
+    assert.match(warningOf(cluster), /older/);
+  });
+
+  it('stays recorded when a move brings the newer one to its node', async (t) => {
+    const { cluster, name } = await leave(t, 'drain');
+    await cluster.deploy('db', ['data', queue]);
+    await move(cluster, 'data', 1);
+    assert.deepEqual(
+      [messagesOf(cluster), recordsOf(cluster), warningOf(cluster)],
+      [[1, ['new']], [`node1 ${name}`], ''],
+    );
+  });
+
+  it('is current again if the new task fails while the previous one still runs', async (t) => {
+    const cluster = await DataCluster.start(t);
+    const { sim } = cluster;
+    const update = { order: 'START_FIRST', failureAction: 'FAILURE_ROLLBACK' } as const;
+    await cluster.deploy('db', [queue], { on: 3, update });
+    enqueue(cluster, 'kept');
+    const [{ id, serviceId } = assert.fail()] = cluster.agent(3).running();
+    sim.fate = (task) => (task.nodeId === 'node1' ? 'FAILED' : 'RUNNING');
+    await sim.update(serviceId, () => specOf('db', [queue], { on: 1, update }));
+    await cluster.settle();
+    assert.equal(cluster.agent(3).running()[0]?.id, id);
+    assert.match(recordsOf(cluster).join(), /^node1 \S+$/);
+    sim.fate = () => 'RUNNING';
+    await cluster.deploy('db', [queue]);
+    assert.deepEqual(messagesOf(cluster), [3, ['kept']]);
+  });
+
+  it('gets its record when the cluster reaches format version 6', async (t) => {
+    const { cluster, name } = await leave(t, 'drain', 'mixed');
+    assert.deepEqual(recordsOf(cluster), []);
+    await cluster.upgrade();
+    await cluster.settle();
+    assert.deepEqual(recordsOf(cluster), [`node1 ${name}`]);
+  });
+
+  it('has no record if it is disposable', async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [queue], { labels: { 'tallship.disposable': '/queue' } });
+    await cluster.setAvailability(queueOf(cluster).node, 'DRAIN');
+    assert.deepEqual([cluster.nodesOf('db').length, recordsOf(cluster)], [1, []]);
+  });
+
+  it('is named by the removal of its dead node', async (t) => {
+    const { cluster, name } = await leave(t, 'power cut');
+    await cluster.power(1, 'off');
+    assert.ok((await follow(cluster, 'node rm node1')).includes(name));
+  });
+});
