@@ -6,6 +6,7 @@ import { ancestorsOf, isFinal, isHostPath, normalizeSource, type Node } from '..
 import type { View } from '../../store/index.ts';
 import { needsAnonymous } from './anonymous.ts';
 import { entryOn, localSource } from './node-inventory.ts';
+import { leftBehindOn } from './slot-holders.ts';
 
 export interface Mounter {
   /** The service's ID. Empty for a service that has yet to be created. */
@@ -16,6 +17,8 @@ export interface Mounter {
   readonly isPast?: boolean;
   /** Set for an unfinished task: its node. */
   readonly nodeId?: string;
+  /** Set for an unfinished task: its slot. */
+  readonly slot?: number;
 }
 
 /**
@@ -55,11 +58,12 @@ function tasksOn(view: View, nodeId: string): Mounter[] {
   return view
     .tasksOfNode(nodeId)
     .filter(({ status }) => !isFinal(status.state))
-    .map(({ serviceId: id, serviceName: name, labels, spec: task }) => ({
+    .map(({ serviceId: id, serviceName: name, labels, spec: task, slot }) => ({
       id,
       spec: { name, labels, task },
       reason: `service ${name} uses it`,
       nodeId,
+      slot,
     }));
 }
 
@@ -98,11 +102,13 @@ export class Mounters {
     const keys = [`below ${local}`, ...paths.map((path) => `mounts ${path}`)];
     const slot = slotMount && { ...slotMount, service: view.get('SERVICE', slotMount.serviceId)?.spec.name };
     const mount = view.get('VOLUME', source)?.anonymous ?? anonymous ?? slot;
-    const ofSlot = mount && this.#byKey.get(`service ${mount.service}`);
+    const ofService = (mount && this.#byKey.get(`service ${mount.service}`)) ?? [];
+    // No spec leads back to a volume that its slot has left, so only the slot's task on this node can mount it.
+    const ofSlot = leftBehindOn(view, node, source) ? ofService.filter((one) => one.slot === mount?.slot) : ofService;
     return [
       ...keys.flatMap((key) => this.#byKey.get(key) ?? []),
       ...this.#templates.flatMap(({ pattern, mounter }) => (keys.some((key) => pattern.test(key)) ? mounter : [])),
-      ...(ofSlot ?? []).filter(({ spec }) => needsAnonymous(spec, mount?.target ?? '')),
+      ...ofSlot.filter(({ spec }) => needsAnonymous(spec, mount?.target ?? '')),
     ].filter(({ nodeId = node.id }) => nodeId === node.id);
   }
 
