@@ -4,6 +4,7 @@ import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
 import { isJob } from '../../../proto/model/index.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
 import { leftDataOf, slotVolumesOn } from '../../volumes/inventory/data-inventory.ts';
+import { leftBehindOn } from '../../volumes/inventory/slot-holders.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { nameOf, need, suggest, suggestOn, tsctl, type Check } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
@@ -48,6 +49,10 @@ export const dataLeftBehind: Check = {
     const advice = isReachable
       ? 'save the earlier files if you need them'
       : `save the earlier files once ${host} is back`;
+    const removal =
+      isReachable && leftBehindOn(view, node, source)
+        ? `; \`${tsctl('--node', host, 'volume', 'rm', '--leftover', source)}\` deletes the earlier files`
+        : '';
     const backup = newestFirst(view.list('BACKUP_RUN')).find((run) => backupTimesOf(source, [run]).length > 0);
     const restore =
       backup === undefined || repositoryHostOf(view)?.node?.status.state === 'DOWN'
@@ -56,7 +61,7 @@ export const dataLeftBehind: Check = {
     const description = {
       object: `${name}@${host}`,
       title: `service ${name} has left data on ${host}`,
-      cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}${restore}`,
+      cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}${restore}${removal}`,
       remedy: isReachable
         ? suggestOn(host, 'volume backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
         : suggest('service ps', name),

@@ -40,6 +40,7 @@ export function newestHoldersOf(view: View, slot: Slot, nodes: readonly Node[]):
       ...volumesOfSlot(view, node, slot).map((one) => leftBehindOn(view, node, one.source)?.keptAtMs ?? Infinity),
     );
   const holders = nodes.filter((node) => holdsSlot(view, node, slot) && !isBehind(node));
+  if (holders.length <= 1) return holders;
   const newestMs = Math.max(...holders.map(leftAtMs));
   return holders.filter((node) => leftAtMs(node) === newestMs);
 }

@@ -1,8 +1,12 @@
 /** What becomes of an anonymous volume whose slot has started on another node without it. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { retainedVolumes } from '../../../manager/volumes/index.ts';
 import { newestFirst } from '../../../manager/volumes/tasks.ts';
 import { enqueue, messagesOf, move, queue, queueOf } from './anonymous-queue.ts';
+import { suggestion } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { follow } from './follow-advice.ts';
 
@@ -33,6 +37,10 @@ function recordsOf({ sim }: DataCluster): string[] {
     .list('KEPT_COPY')
     .filter(({ form }) => form === 'KEPT_LEFT_BEHIND')
     .map(({ hostname, location }) => `${hostname} ${location}`);
+}
+
+function serviceIdOf({ sim }: DataCluster): string {
+  return sim.store.view().byName('SERVICE', 'db')?.id ?? assert.fail();
 }
 
 function warningOf({ sim }: DataCluster): string {
@@ -132,6 +140,23 @@ describe('an anonymous volume that its slot has left', { concurrency: 4 }, () =>
     await cluster.deploy('db', [queue], { labels: { 'tallship.disposable': '/queue' } });
     await cluster.setAvailability(queueOf(cluster).node, 'DRAIN');
     assert.deepEqual([cluster.nodesOf('db').length, recordsOf(cluster)], [1, []]);
+  });
+
+  it('is a leftover that a prune keeps, and that the command of its risk deletes', async (t) => {
+    const { cluster, name } = await leave(t, 'power cut');
+    const { store, clock } = cluster.sim;
+    // Another replica runs beside the leftover, and does not mount it.
+    await cluster.deploy('db', [queue], { replicas: 3 });
+    assert.ok(cluster.nodesOf('db').includes(1));
+    const notified = await Notified.start(t, store, clock, cluster.sim);
+    await clock.advance(60_000);
+    const leftovers = listVolumeCopies(store.view()).filter(({ leftover }) => leftover?.operation);
+    assert.partialDeepStrictEqual([leftovers.length, leftovers], [1, [{ source: name, hostname: 'node1' }]]);
+    assert.equal(retainedVolumes(store.view(), 'node1', [{ name, serviceIds: [serviceIdOf(cluster)] }]).length, 1);
+    const riskOf = (): string | undefined => notified.risks().find(({ kind }) => kind === 'data-left-behind')?.cause;
+    await follow(cluster, `${suggestion(riskOf() ?? '', '--node node1 volume rm')} --yes`);
+    await clock.advance(60_000);
+    assert.deepEqual([cluster.agent(1).disk.rows.get(name), riskOf(), notified.problems()], [undefined, undefined, []]);
   });
 
   it('is named by the removal of its dead node', async (t) => {
