@@ -68,6 +68,7 @@ class VolumeTracker implements DataRules {
     if (kind === 'TASK') return this.#observeTask(object, previous, isRemoved);
     if (kind === 'SERVICE') return this.#observeService(object, previous);
     if (kind === 'REPLICATION') return this.#observeReplication(object, previous);
+    if (kind === 'VOLUME' && !isRemoved) this.#left.volumeChanged(object, previous);
     if (kind === 'NODE') this.#observeNode(object, isRemoved ? undefined : previous);
     else if (kind === 'NODE_STORAGE') this.#observeStorage(object.id, object, isRemoved ? undefined : previous);
     else if (kind === 'VOLUME' || kind === 'VOLUME_SETTINGS') this.#dirtySources.add(object.id);

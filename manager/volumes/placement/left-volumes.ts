@@ -2,9 +2,10 @@
  * Records the anonymous volumes that slots have left behind. The rule is that a slot has left its volumes on all nodes but that of its
  * newest live task. The records outlast the tasks, which a scaling removes.
  */
-import type { Node, Task } from '../../../proto/model/index.ts';
+import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
+import type { Node, Task, Volume } from '../../../proto/model/index.ts';
 import { clusterVersion, storageOf, type Transaction, type View, type Write } from '../../store/index.ts';
-import { anonymousMountsOf } from '../inventory/anonymous.ts';
+import { anonymousVolumesOf } from '../inventory/anonymous.ts';
 import { explainExcluded } from '../inventory/data-inventory.ts';
 import { currentNodes, holdsSlot } from '../inventory/node-inventory.ts';
 import { leftBehindOn, volumesOfSlot, type Slot } from '../inventory/slot-holders.ts';
@@ -13,31 +14,46 @@ import { dataOfVolume, forget, keep, recordOn } from '../kept/table.ts';
 import { isLive, newestFirst } from '../tasks.ts';
 import { currentCopies, isStaleOn, type Volumes } from '../volumes.ts';
 
-/** The volumes that the task's slot has left on the node, and that the task would use again there. */
-export function regainedVolumesOf(view: View, task: Task, node: Node): string[] {
-  const left = volumesOfSlot(view, node, task).filter(({ source }) => leftBehindOn(view, node, source));
-  // A volume that has moved or failed over to the node takes the place of the one that was left there.
-  const pinned = left.length === 0 ? [] : anonymousMountsOf(task, view).map(({ mount }) => mount.target);
-  return left.filter(({ slotMount }) => !pinned.includes(slotMount?.target ?? '')).map(({ source }) => source);
+/** Whether the task would start on volumes that its slot has left on the node, and that no user has chosen. */
+export function returnsToOlder(view: View, task: Task, node: Node): boolean {
+  return regainedOn(view, task, node).some(({ source }) => leftBehindOn(view, node, source));
 }
 
-/** The writes that make the records agree with the task being on `node`. */
-export function recordSlotOn(task: Task, node: Node, { view, nodes }: Pick<Volumes, 'view' | 'nodes'>): Write[] {
-  const service = view.get('SERVICE', task.serviceId);
-  if (service === undefined || service.removing || clusterVersion(view) < 6) return [];
+/** The volumes that the slot has left on the node, except those whose place a move or a failover has given to another. */
+function regainedOn(view: View, slot: Slot & Pick<Task, 'serviceName'>, node: Node): StorageEntry[] {
+  const isDisplaced = ({ source, slotMount }: StorageEntry): boolean =>
+    anonymousVolumesOf(slot, view).some(
+      ({ id, anonymous, ownerNodeId }) =>
+        id !== source && ownerNodeId === node.id && anonymous?.target === slotMount?.target,
+    );
+  return volumesOfSlot(view, node, slot).filter(
+    (entry) => recordOn(view, node, entry.source)?.form === 'KEPT_LEFT_BEHIND' && !isDisplaced(entry),
+  );
+}
+
+/** The writes that make the records agree with the slot being on `node`. */
+export function recordSlotOn({ serviceId, slot }: Slot, node: Node, { view, nodes }: Volumes): Write[] {
+  const service = view.get('SERVICE', serviceId);
+  if (service === undefined || service.removing || slot === 0 || clusterVersion(view) < 6) return [];
+  const own = { serviceId, serviceName: service.spec.name, slot };
   const leave = (former: Node): Write[] =>
-    volumesOfSlot(view, former, task).flatMap(({ source, slotMount: { target } = { target: '' } }) => {
+    volumesOfSlot(view, former, own).flatMap(({ source, slotMount }) => {
+      const { target = '' } = { ...slotMount };
       if (isTracked(view, former, source) || explainExcluded(service, source, target) !== '') return [];
-      const of = dataOfVolume(source, { anonymous: { service: task.serviceName, slot: task.slot, target } });
+      const of = dataOfVolume(source, { anonymous: { service: own.serviceName, slot, target } });
       const place = { nodeId: former.id, hostname: former.description.hostname, location: source };
       return (tx: Transaction): void => {
-        const operation = operationOf(tx, 'CAUSE_RESCHEDULING', `${service.id} ${former.id}`);
+        const operation = operationOf(tx, 'CAUSE_RESCHEDULING', `${serviceId} ${former.id}`);
         keep(tx, { ...place, form: 'KEPT_LEFT_BEHIND', of, operation, keptAtMs: tx.nowMs, writesPassedOn: false });
       };
     });
+  const regain =
+    ({ source }: StorageEntry): Write =>
+    (tx) =>
+      forget(tx, node.id, source);
   return [
-    ...regainedVolumesOf(view, task, node).map((source) => (tx: Transaction) => forget(tx, node.id, source)),
-    ...nodes.filter((other) => other.id !== node.id && holdsSlot(view, other, task)).flatMap(leave),
+    ...regainedOn(view, own, node).map(regain),
+    ...nodes.filter((other) => other.id !== node.id && holdsSlot(view, other, own)).flatMap(leave),
   ];
 }
 
@@ -49,12 +65,13 @@ function isTracked(view: View, node: Node, source: string): boolean {
 }
 
 /**
- * Applies the rule where no assignment does: when a slot's new task ends while the previous one still runs, and when a node reports a
- * volume late, as after it has joined the cluster again.
+ * Applies the rule where no assignment does: when a slot's new task ends while the previous one still runs, when a node reports a volume
+ * late, and when a restore or a move leads a slot without a task to a node.
  */
 export class LeftVolumes {
   /** As `<service id>.<slot>`. */
   readonly #dirtySlots = new Set<string>();
+  readonly #arrivals: Volume[] = [];
   #version = 0;
 
   taskEnded({ serviceId, slot }: Slot): void {
@@ -65,17 +82,28 @@ export class LeftVolumes {
     for (const key of new Set(slots).difference(new Set(previous))) this.#dirtySlots.add(key);
   }
 
+  volumeChanged(volume: Volume, previous: Volume | undefined): void {
+    if (volume.anonymous && volume.ownerNodeId !== (previous?.ownerNodeId ?? '')) this.#arrivals.push(volume);
+  }
+
   takeWrites(volumes: Volumes): Write[] {
     const { view } = volumes;
     if (this.#version !== clusterVersion(view))
       for (const node of currentNodes(view)) this.slotsReported(storageOf(view, node).anonymousSlots, []);
     this.#version = clusterVersion(view);
-    const writes = [...this.#dirtySlots].flatMap((key) => {
-      const [serviceId = '', slot] = key.split('.');
-      const tasks = slot === '0' ? [] : view.tasksOfSlot(serviceId, { slot: Number(slot), nodeId: '' });
+    const ownerIds = new Map(
+      this.#arrivals.splice(0).map(({ anonymous, ownerNodeId }) => {
+        const service = view.byName('SERVICE', anonymous?.service ?? '');
+        return [`${service?.id}.${anonymous?.slot}`, ownerNodeId];
+      }),
+    );
+    const writes = [...this.#dirtySlots.union(ownerIds)].flatMap((key) => {
+      const [serviceId = '', number] = key.split('.');
+      const slot = Number(number);
+      const tasks = view.tasksOfSlot(serviceId, { slot, nodeId: '' });
       const [task] = newestFirst(tasks.filter((one) => isLive(one) && one.nodeId !== ''));
-      const node = task && view.get('NODE', task.nodeId);
-      return task === undefined || node === undefined ? [] : recordSlotOn(task, node, volumes);
+      const node = view.get('NODE', task?.nodeId ?? ownerIds.get(key) ?? '');
+      return node === undefined ? [] : recordSlotOn({ serviceId, slot }, node, volumes);
     });
     this.#dirtySlots.clear();
     return writes;

@@ -18,7 +18,7 @@ import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from '../invento
 import { followersOf, isLive } from '../tasks.ts';
 import { marksFor } from '../recovery/marks.ts';
 import { rollbackOf } from './data-faults.ts';
-import { recordSlotOn, regainedVolumesOf } from './left-volumes.ts';
+import { recordSlotOn, returnsToOlder } from './left-volumes.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only-binds.ts';
 import { fenceAssignment } from '../replication/fence.ts';
@@ -122,7 +122,7 @@ function reserve(task: Task, node: Node, context: DataContext, assigned: Assigne
   if (home !== undefined && home.id !== node.id) {
     warnings.push(`moved to ${node.description.hostname}; its anonymous volumes stay on ${home.description.hostname}`);
   }
-  if (regainedVolumesOf(volumes.view, task, node).length > 0)
+  if (returnsToOlder(volumes.view, task, node))
     warnings.push(`it uses the older anonymous volumes that it had left on ${node.description.hostname}`);
   const warning = warnings.join('; ');
   const records = recordSlotOn(task, node, volumes);

@@ -9,6 +9,7 @@ import { enqueue, messagesOf, move, queue, queueOf } from './anonymous-queue.ts'
 import { suggestion } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { follow } from './follow-advice.ts';
+import { RestoreCluster } from './restore-cluster.ts';
 
 interface Left {
   readonly cluster: DataCluster;
@@ -18,9 +19,12 @@ interface Left {
   readonly next: number;
 }
 
-/** The slot leaves node 1, which is ready and active again afterwards. */
 async function leave(t: TestContext, how: 'power cut' | 'drain', managers?: 'mixed'): Promise<Left> {
-  const cluster = await DataCluster.start(t, managers);
+  return leaveIn(await DataCluster.start(t, managers), how);
+}
+
+/** The slot leaves node 1, which is ready and active again afterwards. */
+async function leaveIn(cluster: DataCluster, how: 'power cut' | 'drain'): Promise<Left> {
   await cluster.deploy('db', [queue], { on: 1 });
   await cluster.deploy('db', [queue]);
   enqueue(cluster, 'old');
@@ -126,6 +130,25 @@ describe('an anonymous volume that its slot has left', { concurrency: 4 }, () =>
     await cluster.deploy('db', [queue]);
     assert.deepEqual(messagesOf(cluster), [3, ['kept']]);
   });
+
+  for (const replicas of [1, 0])
+    it(`is current again after the undo of a restore, with ${replicas} replicas`, async (t) => {
+      const backups = await RestoreCluster.start(t);
+      const cluster = backups.data;
+      await cluster.deploy('db', [queue]);
+      enqueue(cluster, 'saved');
+      await backups.backUp();
+      enqueue(cluster, 'later');
+      const first = queueOf(cluster);
+      const { id } = await backups.restore({ source: first.name });
+      for (const availability of ['DRAIN', 'ACTIVE'] as const) await cluster.setAvailability(first.node, availability);
+      const second = queueOf(cluster);
+      await cluster.deploy('db', [queue], { replicas });
+      await backups.restore({ undo: id }, 20_000);
+      assert.deepEqual(recordsOf(cluster), [`node${second.node} ${second.name}`]);
+      for (const count of [0, 1]) await cluster.deploy('db', [queue], { replicas: count });
+      assert.deepEqual([messagesOf(cluster), warningOf(cluster)], [[first.node, ['later']], '']);
+    });
 
   it('gets its record when the cluster reaches format version 6', async (t) => {
     const { cluster, name } = await leave(t, 'drain', 'mixed');
