@@ -2,13 +2,20 @@
 export { backUp, merge, restore, withData } from './archive.ts';
 export { checkpointPrefix } from './checkpoints.ts';
 export { LeadsOutError, type DataPaths, type OpenData } from './data-paths.ts';
-export { singleFileName, type Measurement, type StorageDriver, type Tree } from './driver.ts';
+export {
+  isSameFileSystem,
+  singleFileName,
+  type FileSystem,
+  type Measurement,
+  type StorageDriver,
+  type Tree,
+} from './driver.ts';
 export { backupUserPrefix } from './mounts.ts';
 export { BtrfsPool } from './pool/btrfs-pool.ts';
 export type { Pool } from './pool/port.ts';
 export { ignoreHostLabel } from './host-attributes.ts';
 export { copyLocally, measureChanges } from './rsync.ts';
-export { SpaceGuard } from './space.ts';
+export { SpaceGuard, type Room } from './space.ts';
 export { openVolumeStore } from './store.ts';
 export { inodeOf, Swap, type Journal, type SwapPaths, type SwapState } from './swap.ts';
 export { anonymousLabel, markKept, writeVolume } from './volume-file.ts';

@@ -4,6 +4,7 @@ import type { DeletedVolume } from '../../proto/model/data/deleted-volume.ts';
 import type { DataPaths } from './data-paths.ts';
 import type { StorageDriver } from './driver.ts';
 import type { Pool } from './pool/port.ts';
+import type { Room } from './space.ts';
 import type { SwapPaths } from './swap.ts';
 
 export interface Volume {
@@ -50,7 +51,7 @@ export interface DeletedVolumes {
   waive(serviceId: string): Promise<void>;
 }
 
-/** The copies that deploys have made for checkpoints. Their names sort by age. */
+/** The copies that deploys have made for checkpoints. Their names sort by age, and those of one checkpoint differ in a last `-NUMBER`. */
 export interface CheckpointStore {
   list(): string[];
   /** Calls the listener when a copy is added or removed. Returns the function that unsubscribes. */
@@ -59,8 +60,11 @@ export interface CheckpointStore {
   pathOf(name: string): string;
   /** Gives a name to a complete copy at a path from `stagingOf`. */
   add(name: string, staged: string): Promise<void>;
-  /** Calls `work` with the path of a copy's data, and keeps the copy from being removed meanwhile. */
+  /** Calls `work` with the path of a copy's data, and keeps the copy from being removed, and its checkpoint from being evicted, meanwhile. */
   read<T>(name: string, work: (path: string) => Promise<T>): Promise<T>;
+  /** Keeps all copies of the named copies' checkpoints from being evicted, until `release(holder)` or the end of the agent. */
+  hold(holder: string, names: readonly string[]): void;
+  release(holder: string): void;
   /** Deletes a copy, if it exists. Returns false if the copy stays, because it is being read. */
   remove(name: string): Promise<boolean>;
 }
@@ -101,6 +105,7 @@ export interface VolumeStore {
   readonly pool: Pool | undefined;
   readonly trash: DeletedVolumes;
   readonly checkpoints: CheckpointStore;
+  readonly room: Room;
   /** Creates the volume if it is missing. Throws `conflict` if it has other options; a request without options accepts any. */
   ensure(request: VolumeRequest): Promise<Volume>;
   /** Returns a volume. Throws `notFound` for an unknown name. */
