@@ -11,6 +11,8 @@ import { fitsElsewhere, tryPlacement } from '../../scheduler/index.ts';
 import { previewTransaction, storageOf, type Store, type View } from '../../store/index.ts';
 import { applyMoveRequest, unfinishedTasks } from '../../volumes/index.ts';
 import { dataOf, disposesOf } from '../../volumes/inventory/data-inventory.ts';
+import { entryOn } from '../../volumes/inventory/node-inventory.ts';
+import { leftBehindOn } from '../../volumes/inventory/slot-holders.ts';
 import { keptOn } from '../../volumes/kept/index.ts';
 import { managersMin, wantsFailover } from '../../volumes/replication/fence.ts';
 import { isStaleOn } from '../../volumes/volumes.ts';
@@ -21,7 +23,16 @@ export function departuresService(store: Store): Implementation<'Departures'> {
 }
 
 export function departureOf(view: View, node: Node): Departure {
-  const data = departingData(node.id, listVolumeCopies(view));
+  // `unpinned` has the volumes that slots have left behind. Released commands remove a dead host in spite of those.
+  const isLeft = ({ nodeId, source, status }: VolumeCopy): boolean =>
+    nodeId === node.id &&
+    status !== 'unpinned' &&
+    leftBehindOn(view, node, source) !== undefined &&
+    entryOn(view, node, source)?.slotMount !== undefined;
+  const data = departingData(
+    node.id,
+    listVolumeCopies(view).filter((copy) => !isLeft(copy)),
+  );
   const repository = repositoryHostOf(view);
   const voters = view.managers().filter(({ manager }) => manager?.voter);
   const unpinned = unpinnedOn(view, node).filter(({ source }) =>

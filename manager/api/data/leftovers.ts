@@ -143,6 +143,11 @@ interface Candidate {
 function detailsOf(view: View, candidate: Candidate): Leftover | undefined {
   const { copy, node, entry, kept } = candidate;
   if (kept.form === 'KEPT_STALE') return staleDetailsOf(view, candidate);
+  if (kept.form === 'KEPT_LEFT_BEHIND') {
+    // A node sets the volume aside when its slot returns with a newer one.
+    const kind = entry.keptFrom === undefined ? 'stale' : 'set-aside';
+    return { kind, origin: `left behind by ${nameOf(view, node, kept.of)}`, warnings: [onlyCopyWarning] };
+  }
   const warnings = waysBack(view, candidate);
   if (kept.form === 'KEPT_SET_ASIDE') {
     const origin = `${describeCause(kept)} ${nameOf(view, node, kept.of)}`;

@@ -19,6 +19,7 @@ import type { Node, Service, Task, Volume, VolumeUser } from '../../../proto/mod
 import { storageOf, type View } from '../../store/index.ts';
 import { mountsAnonymous, needsAnonymous } from './anonymous.ts';
 import { entryOn } from './node-inventory.ts';
+import { hasNewerElsewhere } from './slot-holders.ts';
 import { newestFirst } from '../tasks.ts';
 import { mountsOfTask, pinningMountsOf, servicesWith, slotsOf } from './users.ts';
 import { isStaleOn } from '../volumes.ts';
@@ -195,11 +196,13 @@ export function isScaledAway(service: Service, slot: number, view: View): boolea
 }
 
 function explainUnused(slot: number, nodeId: string, service: Service, view: View): string {
+  const hasLeft = (id: string): boolean => hasNewerElsewhere(view, { serviceId: service.id, slot }, id);
+  if (hasLeft(nodeId)) return leftBehind;
   if (isScaledAway(service, slot, view)) {
     const scale = command('service', 'scale', `${service.spec.name}=${Math.max(slot, service.spec.replicas + 1)}`);
     return `its replica was scaled away; ${scale} uses it again`;
   }
-  const [latest] = newestFirst(tasksOf(service, slot, view).filter((one) => one.nodeId !== ''));
+  const [latest] = newestFirst(tasksOf(service, slot, view).filter((one) => one.nodeId !== '' && !hasLeft(one.nodeId)));
   // To find the slot's node, prefer the node that the volume records tie the slot to over that of its latest task, because a move updates
   // those records even while the slot has no task.
   const homeId = claimedNodeOf(service, slot, view) ?? latest?.nodeId ?? nodeId;

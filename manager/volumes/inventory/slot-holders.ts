@@ -8,7 +8,7 @@ import type { Node, Task } from '../../../proto/model/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { recordOn } from '../kept/table.ts';
 import { isStaleOn } from '../volumes.ts';
-import { holdsSlot } from './node-inventory.ts';
+import { currentNodes, holdsSlot } from './node-inventory.ts';
 
 export type Slot = Pick<Task, 'serviceId' | 'slot'>;
 
@@ -43,4 +43,12 @@ export function newestHoldersOf(view: View, slot: Slot, nodes: readonly Node[]):
   if (holders.length <= 1) return holders;
   const newestMs = Math.max(...holders.map(leftAtMs));
   return holders.filter((node) => leftAtMs(node) === newestMs);
+}
+
+/** Whether the slot has left its anonymous volumes on the node, and another node has newer ones. */
+export function hasNewerElsewhere(view: View, slot: Slot, nodeId: string): boolean {
+  const node = view.get('NODE', nodeId);
+  if (node === undefined || !volumesOfSlot(view, node, slot).some(({ source }) => leftBehindOn(view, node, source)))
+    return false;
+  return newestHoldersOf(view, slot, currentNodes(view)).every(({ id }) => id !== nodeId);
 }

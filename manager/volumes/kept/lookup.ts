@@ -16,6 +16,7 @@ const nouns: Readonly<Record<Exclude<KeptCause, 'CAUSE_UNKNOWN'>, string>> = {
   CAUSE_MOVE: 'move',
   CAUSE_FAILOVER: 'failover',
   CAUSE_CHOICE: 'choice of another copy',
+  CAUSE_RESCHEDULING: 'restart on another node',
 };
 
 /** What a node's volume or directory is, provided that no service uses it. */

@@ -5,6 +5,7 @@ import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { describeSource, isBindSource, type Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { stateOn, successorOf } from '../inventory/node-inventory.ts';
+import { leftBehindOn } from '../inventory/slot-holders.ts';
 import { isStaleOn } from '../volumes.ts';
 import type { Kept } from './table.ts';
 
@@ -39,6 +40,8 @@ export function explainLoss(view: View, copy: Kept): string | undefined {
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
   if (form === 'KEPT_CHECKPOINT' && !listsCheckpoint(node, location)) return `${hostname} has deleted it`;
+  if (leftBehindOn(view, node, data.source))
+    return `it is on ${hostname}, and the task has moved to another node without ${describeCopy({ data })}`;
   const volume = view.get('VOLUME', data.source);
   const hasMoved = data.slot === 0 && ![node.id, '', undefined].includes(volume?.ownerNodeId);
   const absence = form === 'KEPT_CHECKPOINT' ? undefined : explainAbsence(view, node, location);

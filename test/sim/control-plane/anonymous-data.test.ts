@@ -368,9 +368,10 @@ test('a volume that a drain left behind is a leftover once its task returns with
   assert.deepEqual(messagesOf(cluster), [node, ['new']]);
   const entries = cluster.sim.store.view().get('NODE_STORAGE', `node${node}`)?.entries;
   assert.equal(entries?.find(({ source }) => source === name)?.isSetAside, true);
-  assert.deepEqual(listVolumeCopies(cluster.sim.store.view()).find(({ source }) => source === name)?.leftover, {
+  const { leftover } = { ...listVolumeCopies(cluster.sim.store.view()).find(({ source }) => source === name) };
+  assert.partialDeepStrictEqual(leftover, {
     kind: 'set-aside',
-    origin: 'kept from db:/queue',
+    origin: 'left behind by db:/queue',
     warnings: ['it may have the only copy of some writes'],
   });
 });

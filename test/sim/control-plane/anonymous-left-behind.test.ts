@@ -1,11 +1,13 @@
 /** What becomes of an anonymous volume whose slot has started on another node without it. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { departureOf } from '../../../manager/api/cluster/departure.ts';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { retainedVolumes } from '../../../manager/volumes/index.ts';
 import { newestFirst } from '../../../manager/volumes/tasks.ts';
 import { enqueue, messagesOf, move, queue, queueOf } from './anonymous-queue.ts';
+import { app, CheckpointCluster } from './checkpoint-cluster.ts';
 import { suggestion } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { follow } from './follow-advice.ts';
@@ -174,12 +176,47 @@ describe('an anonymous volume that its slot has left', { concurrency: 4 }, () =>
     const notified = await Notified.start(t, store, clock, cluster.sim);
     await clock.advance(60_000);
     const leftovers = listVolumeCopies(store.view()).filter(({ leftover }) => leftover?.operation);
-    assert.partialDeepStrictEqual([leftovers.length, leftovers], [1, [{ source: name, hostname: 'node1' }]]);
+    assert.partialDeepStrictEqual([leftovers.length, leftovers], [1, [{ source: name, leftover: { kind: 'stale' } }]]);
     assert.equal(retainedVolumes(store.view(), 'node1', [{ name, serviceIds: [serviceIdOf(cluster)] }]).length, 1);
     const riskOf = (): string | undefined => notified.risks().find(({ kind }) => kind === 'data-left-behind')?.cause;
     await follow(cluster, `${suggestion(riskOf() ?? '', '--node node1 volume rm')} --yes`);
     await clock.advance(60_000);
     assert.deepEqual([cluster.agent(1).disk.rows.get(name), riskOf(), notified.problems()], [undefined, undefined, []]);
+  });
+
+  it('is neither backed up nor restored to while its service is scaled to 0', async (t) => {
+    const backups = await RestoreCluster.start(t);
+    const { cluster, next } = await leaveIn(backups.data, 'drain');
+    const { name } = queueOf(cluster);
+    await backups.backUp();
+    enqueue(cluster, 'later');
+    await cluster.deploy('db', [queue], { replicas: 0 });
+    await backups.restore({ source: name });
+    const saved = (await backups.backUp()).items.filter(
+      ({ kind, skipped }) => kind === 'BACKUP_DATA' && skipped === '',
+    );
+    await cluster.deploy('db', [queue]);
+    assert.deepEqual([saved.map(({ name }) => name), messagesOf(cluster)], [[name], [next, ['new']]]);
+  });
+
+  it('is not what a rollback with data restores', async (t) => {
+    const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+    const cluster = new DataCluster(shop.sim);
+    for (const image of ['queue:1', 'queue:2']) await shop.deploy(app(image, ['/queue']));
+    const { node } = queueOf(cluster, 'shop_app');
+    for (const availability of ['DRAIN', 'ACTIVE'] as const) await cluster.setAvailability(node, availability);
+    assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /has no checkpoint/);
+    await shop.run(`node update --availability drain node${3 - node}`);
+    await cluster.settle();
+    await shop.run('stack rollback --with-data');
+  });
+
+  it('does not keep its dead host from being removed', async (t) => {
+    const { cluster, name } = await leave(t, 'power cut');
+    await cluster.power(1, 'off');
+    const view = cluster.sim.store.view();
+    const { onlyCopies, spareSources, unpinned } = departureOf(view, view.get('NODE', 'node1') ?? assert.fail());
+    assert.deepEqual([onlyCopies, spareSources, unpinned.map(({ source }) => source)], [[], [], [name]]);
   });
 
   it('is named by the removal of its dead node', async (t) => {
