@@ -29,6 +29,7 @@ import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startIssuer } from './certificates/index.ts';
 import {
+  replacementsOf,
   restoreVolumes,
   startCheckpointer,
   startCloner,
@@ -158,7 +159,11 @@ export function startLeading({
   const running = [
     requests,
     backups,
-    startRestorer({ ...restoring, deploy: (request) => submitDeployment(store, raft, request, 'backup restore') }),
+    startRestorer({
+      ...restoring,
+      replacements: replacementsOf(restoring.writer),
+      deploy: (request) => submitDeployment(store, raft, request, 'backup restore'),
+    }),
     startRehearser({
       ...common('backups'),
       restores,

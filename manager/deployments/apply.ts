@@ -168,6 +168,12 @@ export class DeploymentUpdate {
     }
   }
 
+  /** Completes STEP_PREPARE_DATA, and drops the line that said what it waited for. */
+  endPreparation(): void {
+    this.#setStatus({ progress: [] });
+    this.#next();
+  }
+
   /** Completes STEP_REPLACE_DATA, and writes the specs that belong to the new data. Their services stay stopped until their turn. */
   replaceData(items: readonly RestoreItem[]): void {
     const { steps, status, pausedIds } = this.#deployment;

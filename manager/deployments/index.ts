@@ -1,7 +1,6 @@
 export { changesFor, DeploymentUpdate, expectationOf } from './apply.ts';
 export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
-export { graphOf } from './data/affected.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
 export {
   revisionBeforeFailures,
@@ -15,25 +14,17 @@ export {
   revisionThatLeft,
   summaryOf as checkpointSummaryOf,
 } from './data/revision-data.ts';
-export {
-  dataChangeOf,
-  needsOwnRevision,
-  predatesRestore,
-  rollbackWithData,
-  versionConflictOf,
-} from './data/replaced.ts';
-export { writersAmong } from './data/restored-files.ts';
+export { needsOwnRevision, rollbackWithData, versionConflictOf } from './data/replaced.ts';
+export { replacementsOf } from './data/replacements.ts';
 export { copyConflictOf } from './data/rollback-checks.ts';
 export { returnedSources } from './data/plan.ts';
 export { recordMounts, restoreVolumes } from './data/unmounted.ts';
 export { unreadableDatabases } from './data/upgrade.ts';
 export { stopped } from './handover.ts';
 export { awaitedJob } from './job-wait.ts';
-export { completedJobsOf, disposableSources, holdersOfResult, isOneTimeJob, writtenSources } from './job-results.ts';
 export { describeVerifiedLate, isVerifiedLate, lateRevisionOf } from './late.ts';
 export { lifecycleSteps } from './lifecycle.ts';
 export { startDeployer } from './loop.ts';
-export { errorOf } from './plan.ts';
 export { assess, isOpen, statusOf } from './progress.ts';
 export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
 export { adaptedStack, lastRelease, namesIn } from './stored-stack.ts';

@@ -116,8 +116,8 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
   }
   const job = awaitedJob(view, deployment);
   if (job !== undefined) return waitForJob(deployment, job, moment);
-  // The checkpointer and the restorer end these steps, which have no timeout.
-  if (step.action === 'STEP_CHECKPOINT' || step.action === 'STEP_REPLACE_DATA')
+  // The checkpointer and the restorer end these steps.
+  if (['STEP_CHECKPOINT', 'STEP_PREPARE_DATA', 'STEP_REPLACE_DATA'].includes(step.action))
     return { type: 'wait', untilMs: moment.nowMs + defaultTimeoutMs, stable: { key: '', sinceMs: moment.nowMs } };
   return { type: 'perform', step };
 }

@@ -32,7 +32,6 @@ import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../stor
 import { preparationFor } from '../volumes/index.ts';
 import { operationIdOf } from '../volumes/kept/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
-import { dataChangeOf } from './data/replaced.ts';
 import { holdsOldPort } from './handover.ts';
 import { awaitedJob, explainJobHold, progressOfJob } from './job-wait.ts';
 import { isPaused } from './lifecycle.ts';
@@ -107,13 +106,17 @@ export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
 
 /** What the current step does with data, if it keeps a checkpoint or replaces data. */
 function describeDataWork(view: View, deployment: Deployment): string | undefined {
-  const change = dataChangeOf(deployment);
-  if (change === undefined)
-    return deployment.steps[0]?.action === 'STEP_CHECKPOINT' ? 'keeping a checkpoint' : undefined;
-  if (view.get('RESTORE', operationIdOf(deployment))?.status.phase === 'RESTORE_STOPPED') return 'replacing the data';
-  if (change.upgrades.length > 0)
-    return `dumping and loading ${change.upgrades.map(({ to }) => to.spec.name).join(', ')}`;
-  return isRollback(deployment) ? 'reading the checkpoint' : 'copying the data';
+  const { action, dataChange } = { ...deployment.steps[0] };
+  if (action === 'STEP_CHECKPOINT') return 'keeping a checkpoint';
+  if (action !== 'STEP_PREPARE_DATA' && dataChange === undefined) return undefined;
+  const restore = view.get('RESTORE', operationIdOf(deployment));
+  // Until the restore has its turn, the stored progress says what it waits for.
+  if (restore === undefined) return undefined;
+  if (restore.status.phase === 'RESTORE_STOPPED') return 'replacing the data';
+  if (isRollback(deployment)) return 'reading the checkpoint';
+  if (dataChange === undefined) return 'checking the disk space';
+  const names = dataChange.upgrades.map(({ to }) => to.spec.name);
+  return names.length > 0 ? `dumping and loading ${names.join(', ')}` : 'copying the data';
 }
 
 function assessOne(view: View, deployment: Deployment, condition: WaitCondition): Assessment {

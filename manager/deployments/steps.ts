@@ -124,6 +124,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const steps = [
     ...cloneSteps(view, stack, desired),
     ...networkSteps(view, plan.networks),
+    ...dataPlan.preparation,
     ...dataPlan.steps,
     ...(options.detach && isUpgraded ? detachedSteps(view, writes, handovers) : writes),
     ...startSteps(pausedOthers.filter(({ id }) => !prunedIds.includes(id))),
@@ -263,6 +264,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
   const verifyServers = { ...verifyStep(servers, judged, optionalServices), settleMs: 0 };
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),
+    ...dataPlan.preparation,
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     ...dataPlan.steps,
     ...restoreExcept(batches.flatMap((batch) => batch.names)),
@@ -338,6 +340,7 @@ function changeInputsOf(view: View, stack: string, { action, services, networks,
     case 'STEP_DELETE_FILES':
     case 'STEP_CLONE_DATA':
     case 'STEP_CHECKPOINT':
+    case 'STEP_PREPARE_DATA':
     case 'STEP_REPLACE_DATA':
       return [];
   }

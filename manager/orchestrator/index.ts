@@ -5,6 +5,7 @@ export { acceptRelease, replacesTasks, retainSettings, runsOldTask, withdrawsSet
 export { beginRecovery, mayRecover } from './recovery.ts';
 export { rollBack } from './apply.ts';
 export { hasCompleted, markCompleted } from './completed-job.ts';
+export { completedJobsOf, disposableSources, holdersOfResult, isOneTimeJob, writtenSources } from './job-results.ts';
 export { isWatchingRequests } from './rollout.ts';
 export { slowStartDeadline } from './slow-start.ts';
 export { declareReplicas, scaleService } from './scale.ts';

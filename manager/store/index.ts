@@ -11,6 +11,7 @@ export { claimedSlots } from './claimed-slots.ts';
 export { memberServices, requireTurns, takeTurn, turnOf } from './member-groups.ts';
 export { nodeForAgent, projectsDirectories, putInventory, putStorageRequest, storageOf } from './node-storage.ts';
 export type * from './placement-ports.ts';
+export { graphOf, reachedBy, runsOnce, type StackGraph } from './stack-graph.ts';
 export { retainedContainers } from './stack-revisions.ts';
 export { previewTransaction, viewAfter } from './preview-transaction.ts';
 export { claimKeyOf, holderOf, keepsSlots, outgrows, sharedRoom, SlotClaims, type SlotClaim } from './slot-claims.ts';

@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import type { Task } from '../../proto/model/index.ts';
 import { operationAdvice } from '../../proto/model/data/operations.ts';
-import { holdsCopy, isBeingRestored } from '../../proto/model/backups/restore.ts';
+import { holdsCopy, isBeingRestored, type Restore } from '../../proto/model/backups/restore.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { describeData } from './inventory/node-inventory.ts';
@@ -61,6 +61,12 @@ export function replicationHoldOn(source: string, view: View): Hold | undefined 
 /** The error message for a command that is refused because another operation has exclusive use of the volume. */
 export function explainHold({ operation, id, reason }: Hold): string {
   return `${reason}; ${operationAdvice(id, { canCancel: operation === 'move' || operation === 'restore' })}`;
+}
+
+/** Why no other restore can begin while this one is underway. */
+export function explainTurn({ id, status }: Restore): string {
+  const advice = operationAdvice(id, { canCancel: !status.isSwitched });
+  return `${status.subject} is being restored; ${advice}; only one restore runs at a time, in all stacks`;
 }
 
 export function requireNoHold(source: string, view: View, ownRestoreId = ''): void {

@@ -14,6 +14,7 @@ export { changeWarnings, DataPreview } from './changes/data-preview.ts';
 export { anonymousHolders, remoteVolumes, retainedVolumes } from './inventory/prune-retention.ts';
 export { finishCopies, handOverVolumes, isStandbyOf } from './shutdown.ts';
 export { existingEntries, existingEntryOf, stacksOfCopy, stacksOfVolume, withStacks } from './stack-ownership.ts';
+export type { Replacement, Replacements } from './replacement.ts';
 export { unfinishedTasks } from './tasks.ts';
 export { markRolledBack } from './recovery/rolled-back-host.ts';
 export { trackVolumes } from './tracker.ts';

@@ -59,7 +59,7 @@ export async function copyOrigin(
 }
 
 /** Opens the item's subpath in the captured data. A container may have replaced it with a link. */
-function openSubpath({ volumes }: CaptureParts, reference: ItemReference, root: string): OpenData {
+export function openSubpath({ volumes }: CaptureParts, reference: ItemReference, root: string): OpenData {
   const { from, fromSubpath = '' } = reference.item;
   try {
     return volumes.data.open(join(root, fromSubpath), 'content', root);

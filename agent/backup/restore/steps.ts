@@ -6,7 +6,7 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { emptyKeptName, parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
-import { loaderPrefix } from '../../../proto/model/backups/restore.ts';
+import { loaderPrefix, readsLiveData } from '../../../proto/model/backups/restore.ts';
 import type {
   CommandAction,
   ItemAction,
@@ -38,6 +38,7 @@ import {
   spaceToExtract,
   type LoadRuntime,
 } from './read.ts';
+import { StagingRoom } from './room.ts';
 
 export interface RestoreStepsOptions extends CaptureParts {
   readonly runDirectory: string;
@@ -54,12 +55,14 @@ type ReadStep = Extract<RestoreStep, { repository: unknown }>;
 export class RestoreSteps {
   readonly #options: RestoreStepsOptions;
   readonly #driver: StorageDriver;
+  readonly #room: StagingRoom;
   readonly #lock = new KeyedLock();
   readonly #running = new Map<string, AbortController>();
 
   constructor(options: RestoreStepsOptions) {
     this.#options = options;
     this.#driver = options.volumes.driver;
+    this.#room = new StagingRoom(options);
   }
 
   /**
@@ -208,13 +211,28 @@ export class RestoreSteps {
     return oldDataOf(this.#options.stateDirectory, step, place);
   }
 
-  async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
-    const { origin, from, data } = step.item;
-    const isNew = (origin === 'ORIGIN_COPY' || origin === 'ORIGIN_UPGRADE') && from !== data.source;
-    // The leader knows only the directories that tasks have mounted.
+  /** Throws if the item is to fill a new mount that has data. The leader knows only the directories that tasks have mounted. */
+  #requireVacant(step: ItemReference, place: Place): void {
+    const isNew = readsLiveData(step.item) && step.item.from !== step.item.data.source;
     if (isNew && !existsSync(this.#journalPath(step)) && this.#hasContent(place.path, step))
       throw refusal(step, 'already has data');
-    if (origin === 'ORIGIN_UPGRADE') return this.#reported(await copyOrigin(this.#options, step, place, signal));
+  }
+
+  async #prepare(step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
+    await this.#clear(step, place);
+    if (step.item.data.isFile) writeFileSync(place.incoming, '');
+    else this.#driver.create(place.incoming, 0o755);
+    if (!readsLiveData(step.item)) return;
+    this.#requireVacant(step, place);
+    await this.#driver.remove(this.#oldDataOf(step, place));
+    await this.#room.claim(step, place, signal);
+  }
+
+  async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
+    this.#requireVacant(step, place);
+    this.#room.release(step);
+    if (step.item.origin === 'ORIGIN_UPGRADE')
+      return this.#reported(await copyOrigin(this.#options, step, place, signal));
     if (existsSync(this.#journalPath(step))) return {};
     await this.#clear(step, place);
     await copyOrigin(this.#options, step, place, signal);
@@ -236,11 +254,8 @@ export class RestoreSteps {
       if (step.type === 'swap') return { kept: await this.#swap(step, place) };
       if (step.type === 'clone') return this.#clone(step, place, signal);
       if (step.type === 'seal') await this.#seal(step, place);
-      else if (step.type === 'clear') {
-        await this.#clear(step, place);
-        if (step.item.data.isFile) writeFileSync(place.incoming, '');
-        else this.#driver.create(place.incoming, 0o755);
-      } else await this.#cleanUp(step, place);
+      else if (step.type === 'clear') await this.#prepare(step, place, signal);
+      else await this.#cleanUp(step, place);
       return this.#reported(place.incoming);
     };
     return withPlace(step, this.#options.volumes, work).catch(async (error: unknown) => {
@@ -293,6 +308,7 @@ export class RestoreSteps {
 
   async #cleanUp(step: ItemReference & { readonly type: ItemAction }, place: Place): Promise<void> {
     const journal = this.#journalPath(step);
+    this.#room.release(step);
     if (step.type === 'revert' && this.#hasSwapped(step)) {
       this.#requireUnused(step, place);
       await place.revert(this.#journal(step));

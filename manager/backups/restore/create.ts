@@ -8,7 +8,7 @@ import type { Stack } from '../../../proto/gen/tallship/v1/Stack.ts';
 import type { StartGroup } from '../../../proto/gen/tallship/v1/StartGroup.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import type { StackWriter } from '../../deployments/index.ts';
+import type { Service } from '../../../proto/model/index.ts';
 import { overlaid, valueIn, variablesOfFile } from '../../../proto/model/stacks/stored-variables.ts';
 import { updateStack } from '../../deployments/index.ts';
 import { markCompleted } from '../../orchestrator/index.ts';
@@ -16,7 +16,10 @@ import type { Transaction, View } from '../../store/index.ts';
 import { stackOf, type Objects } from './objects.ts';
 import type { SavedState } from './repository.ts';
 
-export type Writer = Pick<StackWriter, 'change'>;
+export interface Writer {
+  /** Applies the changes as the control API does, and returns the services that they name in their updated state. */
+  change(tx: Transaction, changes: readonly Change[]): Service[];
+}
 
 export function changeOf(action: NonNullable<ChangeInput['action']>, object: ObjectInput): Change {
   return decode('Change', encode('Change', { action, object }));

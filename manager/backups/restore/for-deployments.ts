@@ -1,13 +1,11 @@
-/** Carries out a deployment's STEP_REPLACE_DATA as a restore. The deployment has stopped the services, and starts them again. */
+/** Replaces data for a deployment, as a restore. The deployment stops the services once the restore is prepared, and starts them again. */
 import type { Clock } from '../../../proto/base/index.ts';
-import { describeSource, isWanted, occupiesNode, type Deployment } from '../../../proto/model/index.ts';
-import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
-import { isRollback } from '../../../proto/model/stacks/deployment.ts';
+import { describeSource } from '../../../proto/model/index.ts';
+import { isUnderway, readsLiveData, type Restore, type RestoreItem } from '../../../proto/model/backups/restore.ts';
 import { AppError, decode, encode, toAppError } from '../../../proto/rpc/index.ts';
-import { dataChangeOf, DeploymentUpdate, predatesRestore, type StackWriter, errorOf } from '../../deployments/index.ts';
 import type { Store, Transaction, View } from '../../store/index.ts';
 import type { Job } from '../../store/jobs.ts';
-import { operationIdOf } from '../../volumes/kept/index.ts';
+import type { Replacement, Replacements } from '../../volumes/index.ts';
 import { isStaleOn } from '../../volumes/volumes.ts';
 import { recordRestore } from './record.ts';
 import { isUp } from './state.ts';
@@ -16,34 +14,24 @@ import { endRestore } from './transitions.ts';
 interface Ports {
   readonly store: Store;
   readonly clock: Clock;
-  readonly writer: StackWriter;
+  readonly replacements: Replacements;
 }
 
-/** How long the step waits for another operation to release the data, such as the restore of a deployment that this one superseded. */
-const busyMsMax = 60_000;
-
-/** The deployment that waits for this restore, unless it has ended. */
-function deploymentOf(source: Pick<View, 'get'>, { id, deploymentId = '' }: Restore): Deployment | undefined {
-  const deployment = source.get('DEPLOYMENT', deploymentId);
-  return deployment && dataChangeOf(deployment) && operationIdOf(deployment) === id ? deployment : undefined;
-}
-
-/** The jobs that begin a step's restore, report its failure to the deployment, and end it if the deployment has ended. */
-export function deploymentJobsOf(view: View, options: Ports): [string, Job][] {
-  const { store } = options;
-  const waiting = view
-    .lookup('DEPLOYMENT', 'running')
-    .filter((one) => dataChangeOf(one) !== undefined && !predatesRestore(view, one));
+/** The jobs that begin a deployment's restore, report its failure to the deployment, and end it if the deployment has ended. */
+export function deploymentJobsOf(view: View, ports: Ports): [string, Job][] {
+  const { store, replacements } = ports;
+  const requests = replacements.list(view);
   const abandoned = view
     .list('RESTORE')
     .filter((one) => one.deploymentId !== undefined && isUnderway(one) && !one.status.isSwitched)
-    .filter((one) => deploymentOf(view, one) === undefined);
+    .filter((one) => !requests.some(({ id }) => id === one.id));
   return [
-    ...waiting.flatMap((deployment): [string, Job][] => {
-      const id = operationIdOf(deployment);
+    ...requests.flatMap((request): [string, Job][] => {
+      const { id, actor } = request;
       const restore = view.get('RESTORE', id);
-      if (restore === undefined) return [[`${id} begin`, () => begin(options, deployment)]];
-      return isUnderway(restore) ? [] : [[`${id} report`, () => fail(options, deployment, restore.status.error)]];
+      if (restore === undefined) return [[`${id} begin`, () => begin(ports, request)]];
+      if (isUnderway(restore)) return [];
+      return [[`${id} report`, () => store.update((tx) => replacements.fail(tx, id, restore.status.error), actor)]];
     }),
     ...abandoned.map(({ id }): [string, Job] => [
       `${id} abandon`,
@@ -52,66 +40,49 @@ export function deploymentJobsOf(view: View, options: Ports): [string, Job][] {
   ];
 }
 
-async function begin(options: Ports, deployment: Deployment): Promise<void> {
-  const { store, clock } = options;
-  const { subject = '', items = [], upgrades = [] } = { ...dataChangeOf(deployment) };
-  const id = operationIdOf(deployment);
+/** Tries to take the turn, by recording the restore. From then on, no other restore begins, and no other operation takes its data. */
+async function begin({ store, clock, replacements }: Ports, request: Replacement): Promise<void> {
+  const { id, deploymentId, actor, change, waitsUntilMs } = request;
+  const { subject, items, upgrades } = change;
   const readyNodeIds = [...new Set(items.map(({ nodeId }) => nodeId))];
-  const content = { id, deploymentId: deployment.id, readyNodeIds, status: { id, subject, items }, work: { upgrades } };
+  const content = { id, deploymentId, readyNodeIds, status: { id, subject, items }, work: { upgrades } };
   const restore = decode('Restore', encode('Restore', content));
   try {
     await store.update((tx) => {
-      if (deploymentOf(tx, restore) === undefined) return;
+      if (!replacements.list(tx.view).some((one) => one.id === id)) return;
       requireOrigins(tx.view, restore);
       recordRestore(tx, restore);
-    }, deployment.status.actor);
+    }, actor);
   } catch (error) {
     const { code, message } = toAppError(error);
     if (code !== 'failedPrecondition') throw error;
-    if (clock.now() >= deployment.stepStartedAtMs + busyMsMax) await fail(options, deployment, message);
+    const isHopeless = clock.now() >= waitsUntilMs || items.some((item) => explainMove(store.view(), item));
+    await store.update((tx) => replacements[isHopeless ? 'fail' : 'explainWait'](tx, id, message), actor);
   }
 }
 
-async function fail({ store, writer }: Ports, { id, requestId, status }: Deployment, reason: string): Promise<void> {
-  await store.update((tx) => {
-    const deployment = tx.get('DEPLOYMENT', id);
-    const change = deployment?.requestId === requestId ? dataChangeOf(deployment) : undefined;
-    if (deployment === undefined || change === undefined) return;
-    const verb = isRollback(deployment) ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
-    const message = `cannot ${verb} ${change.subject}: ${reason}; no data was replaced`;
-    const error = errorOf('failedPrecondition', message);
-    new DeploymentUpdate(tx, writer, deployment).apply({ type: 'report', results: [], warnings: [], error });
-  }, status.actor);
+/** Says so if the item's node no longer has the current copy of the data that the item is made from, or that it replaces. */
+function explainMove(view: View, item: RestoreItem): string | undefined {
+  const { data, from, nodeId, hostname } = item;
+  const source = readsLiveData(item) ? from : data.source;
+  const volume = view.get('VOLUME', source);
+  const hasOtherOwner = data.slot === 0 && ![nodeId, '', undefined].includes(volume?.ownerNodeId);
+  return isStaleOn(volume, nodeId) || hasOtherOwner
+    ? `${describeSource(source, volume?.anonymous)} has moved from ${hostname}`
+    : undefined;
 }
 
-/** Throws unless each item's node still has the current copy of the data that the item is made from, or that it replaces. */
 function requireOrigins(view: View, { status }: Restore): void {
-  for (const { data, origin, from, nodeId, hostname } of status.items) {
-    const source = origin === 'ORIGIN_COPY' || origin === 'ORIGIN_UPGRADE' ? from : data.source;
-    const volume = view.get('VOLUME', source);
-    if (!isUp(view.get('NODE', nodeId))) throw new AppError('failedPrecondition', `${hostname} is down`);
-    if (isStaleOn(volume, nodeId) || (data.slot === 0 && ![nodeId, '', undefined].includes(volume?.ownerNodeId)))
-      throw new AppError(
-        'failedPrecondition',
-        `${describeSource(source, volume?.anonymous)} has moved from ${hostname}`,
-      );
+  for (const item of status.items) {
+    const obstacle = isUp(view.get('NODE', item.nodeId)) ? explainMove(view, item) : `${item.hostname} is down`;
+    if (obstacle !== undefined) throw new AppError('failedPrecondition', obstacle);
   }
 }
 
-/**
- * Completes the deployment's step, in the transaction that makes the restored data current. So no task can meet the data of one version
- * with the spec of another. Throws if the deployment has ended, or if the data may have been written to since it was read.
- */
-export function completeStep(tx: Transaction, id: string, writer: StackWriter): void {
+/** Completes the request of the restore's deployment, if it has one. Throws if the data may have been written to since it was read. */
+export function completeReplacement(tx: Transaction, id: string, replacements: Replacements): void {
   const restore = tx.get('RESTORE', id);
   if (restore?.deploymentId === undefined) return;
-  const deployment = deploymentOf(tx, restore);
-  if (deployment === undefined) throw new AppError('failedPrecondition', 'its deployment has ended');
   requireOrigins(tx.view, restore);
-  const started = deployment.pausedIds
-    .flatMap((serviceId) => tx.view.tasksOfService(serviceId))
-    .find((task) => isWanted(task) && occupiesNode(task));
-  if (started !== undefined)
-    throw new AppError('failedPrecondition', `service ${started.serviceName} was started meanwhile`);
-  new DeploymentUpdate(tx, writer, deployment).replaceData(restore.status.items);
+  replacements.complete(tx, id, restore.status.items);
 }

@@ -6,13 +6,12 @@ import { describeSource, isEqual, type Service, type Task } from '../../../proto
 import {
   completedJobsOf,
   disposableSources,
-  graphOf,
+  hasCompleted,
   holdersOfResult,
   isOneTimeJob,
   writtenSources,
-} from '../../deployments/index.ts';
-import { hasCompleted } from '../../orchestrator/index.ts';
-import { clusterVersion, type View } from '../../store/index.ts';
+} from '../../orchestrator/index.ts';
+import { clusterVersion, graphOf, type View } from '../../store/index.ts';
 import { dependenciesIn, savedServices, stackOf } from './objects.ts';
 import type { SavedState } from './repository.ts';
 

@@ -1,9 +1,8 @@
 /** Stores a new restore, if no other operation is in its way. */
-import { operationAdvice } from '../../../proto/model/data/operations.ts';
-import { isUnderway, itemsAround, type Restore } from '../../../proto/model/backups/restore.ts';
+import { heldSourcesOf, isUnderway, itemsAround, type Restore } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { requireNoHold } from '../../volumes/hold.ts';
+import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { restoresOf } from './state.ts';
 import { recordAnonymous, sourcesAround } from './transitions.ts';
 
@@ -12,15 +11,13 @@ const restoresMax = 20;
 
 export function requireNone(view: View): void {
   const running = view.list('RESTORE').find(isUnderway);
-  if (running === undefined) return;
-  const { subject, isSwitched } = running.status;
-  const advice = operationAdvice(running.id, { canCancel: !isSwitched });
-  throw new AppError('failedPrecondition', `${subject} is being restored; ${advice}; only one restore runs at a time`);
+  if (running !== undefined) throw new AppError('failedPrecondition', explainTurn(running));
 }
 
 export function requireFree(restore: Restore, view: View): void {
   requireNone(view);
-  for (const source of sourcesAround(restore, view)) requireNoHold(source, view);
+  for (const source of [...sourcesAround(restore, view), ...restore.status.items.flatMap(heldSourcesOf)])
+    requireNoHold(source, view);
   for (const other of view.list('RESTORE')) {
     const busy = restore.status.items.find(
       ({ nodeId, data }) => other.unclean.includes(nodeId) && itemsAround(other, data.source).length > 0,
@@ -48,5 +45,5 @@ export function recordRestore(tx: Transaction, restore: Restore): void {
   recordAnonymous(tx, restore);
   // Touch the cluster and the volumes, so that this transaction conflicts with a concurrent restore or volume move.
   tx.touch('CLUSTER', view.cluster()?.id ?? '');
-  for (const { data } of restore.status.items) tx.touch('VOLUME', data.source);
+  for (const source of restore.status.items.flatMap(heldSourcesOf)) tx.touch('VOLUME', source);
 }

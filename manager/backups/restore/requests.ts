@@ -3,12 +3,12 @@ import { command } from '../../../proto/base/text/command-line.ts';
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { backupConfigId, describeDamage, isDamaged, type BackupItem } from '../../../proto/model/backups/backups.ts';
 import { contentOf } from '../../../proto/model/images/content.ts';
-import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
+import { describeSource, isBindSource, isHostPath, normalizeSource, type Service } from '../../../proto/model/index.ts';
+import { exactImageOf, isSameMajor } from '../../../proto/model/data/database-upgrades.ts';
 import { promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import type { Restore, RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
-import { writersAmong } from '../../deployments/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { explainAbsence } from '../../volumes/kept/index.ts';
 import { requireNoOtherWriter, type LatestReports } from '../../volumes/recovery/other-writer.ts';
@@ -231,6 +231,17 @@ function startsEmpty({ services, sources }: BackupItem, request: StartRestoreReq
   return (
     services.every((name) => view.byName('SERVICE', name) === undefined) &&
     sources.every(({ source }) => isAbsent(source))
+  );
+}
+
+/** The value of `Restore.writers` for a backup that has these services. */
+function writersAmong(view: View, saved: readonly Service[]): Record<string, string> {
+  if (clusterVersion(view) < 5) return {};
+  return Object.fromEntries(
+    saved.flatMap(({ spec: { name, task } }) => {
+      const image = exactImageOf({ task });
+      return isSameMajor(image, exactImageOf(view.byName('SERVICE', name)?.spec ?? { task })) ? [] : [[name, image]];
+    }),
   );
 }
 

@@ -5,6 +5,7 @@ import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/Sub
 import { isFinal, isWanted, sourceOnNode, type Task } from '../../../proto/model/index.ts';
 import {
   isCloned,
+  readsLiveData,
   type ItemAction,
   type ItemReference,
   type Restore,
@@ -13,13 +14,13 @@ import {
 } from '../../../proto/model/backups/restore.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
-import type { StackWriter } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { describeTask, retrySteps, runStep, stepLimitsMs, untilStopped, untilStored } from '../../store/jobs.ts';
+import type { Replacement, Replacements } from '../../volumes/index.ts';
 import { stateOn } from '../../volumes/inventory/node-inventory.ts';
 import { isDown } from '../../volumes/move/state.ts';
-import { changeOf, createServices, deploymentsOf } from './create.ts';
-import { completeStep } from './for-deployments.ts';
+import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
+import { completeReplacement } from './for-deployments.ts';
 import { loadersOf, loaderSpec, loaderTask, type LoaderRequest, type LoaderRole, type Staged } from './loader.ts';
 import { RepositoryReader, type ReaderPorts } from './repository.ts';
 import { jobBlockingSwap, suffixOf, usersOf } from './state.ts';
@@ -28,7 +29,8 @@ import { dumpAndLoad } from './upgrade.ts';
 
 export interface RestorerOptions extends ReaderPorts {
   readonly log: Log;
-  readonly writer: StackWriter;
+  readonly writer: Writer;
+  readonly replacements: Replacements;
   /** Submits a deployment. It must be idempotent, because a restore may repeat the call. */
   readonly deploy: (request: SubmitDeploymentRequest) => Promise<unknown>;
 }
@@ -93,11 +95,33 @@ export class RestoreRun {
 
   async run(): Promise<void> {
     if (this.#restore.status.phase === 'RESTORE_STAGING') {
+      if (this.#restore.deploymentId !== undefined) await this.#prepare();
       await this.#stage();
       await this.#stopUsers();
     }
     if (this.#restore.status.phase === 'RESTORE_STOPPED') await this.#swap();
     await this.#create();
+  }
+
+  /**
+   * Does all that is possible while a deployment's services still run, and then waits until the deployment has stopped them. Data that does
+   * not change is staged. For live data, the nodes check that it fits into the space that is then left.
+   */
+  async #prepare(): Promise<void> {
+    const { store, clock, replacements } = this.#options;
+    const requestIn = (view: View): Replacement | undefined =>
+      replacements.list(view).find(({ id }) => id === this.#id);
+    const request = requestIn(store.view());
+    if (request?.stage === 'preparing') {
+      const { items } = this.#restore.status;
+      await this.#onEachNode(
+        items.filter((item) => !readsLiveData(item)),
+        (item) => this.#stageItem(item),
+      );
+      await this.#onEachNode(items.filter(readsLiveData), (item) => this.#call('clear', item));
+      await store.update((tx) => replacements.proceed(tx, underway(tx, this.#id).id), request.actor);
+    }
+    await untilStored((view) => requestIn(view)?.stage === 'stopped', { store, clock, signal: this.#signal });
   }
 
   /** Begins the swap once no job is in its way. */
@@ -118,14 +142,7 @@ export class RestoreRun {
 
   async #stage(): Promise<void> {
     const { status, work } = this.#restore;
-    await this.#onEachNode(status.items, async (item) => {
-      if (item.origin === 'ORIGIN_KEPT') await this.#call('seal', item);
-      if (isCloned(item)) await this.#call('clone', item);
-      if (item.origin !== 'ORIGIN_FILES') return;
-      await this.#retrying(() =>
-        this.#reader.run(item.nodeId, { type: 'download', ...referenceOf(this.#restore, item) }),
-      ).catch((error: unknown) => this.#failOn(item.data.source, error));
-    });
+    await this.#onEachNode(status.items, (item) => this.#stageItem(item));
     for (const upgrade of work?.upgrades ?? []) await this.#retrying(() => this.#upgrade(upgrade));
     // Add the images and project files as late as possible, because the cluster deletes content that no service has used for an hour.
     for (const dump of work?.dumps ?? []) {
@@ -133,6 +150,15 @@ export class RestoreRun {
       await this.#retrying(() => this.#load(dump)).catch((error: unknown) => this.#failOn(dump.spec.name, error));
     }
     await this.#addContent();
+  }
+
+  async #stageItem(item: RestoreItem): Promise<void> {
+    if (item.origin === 'ORIGIN_KEPT') await this.#call('seal', item);
+    if (isCloned(item)) await this.#call('clone', item);
+    if (item.origin !== 'ORIGIN_FILES') return;
+    await this.#retrying(() =>
+      this.#reader.run(item.nodeId, { type: 'download', ...referenceOf(this.#restore, item) }),
+    ).catch((error: unknown) => this.#failOn(item.data.source, error));
   }
 
   /**
@@ -271,7 +297,7 @@ export class RestoreRun {
     const swapped = items.map((item) => ({ ...item, kept: kept.get(item) ?? '' }));
     await store.update((tx) => {
       switchCopies(tx, this.#id, swapped);
-      completeStep(tx, this.#id, this.#options.writer);
+      completeReplacement(tx, this.#id, this.#options.replacements);
       // Restore the saved volume settings. They replace the labels that the volumes were created with, which the nodes have just reported.
       for (const { id, labels, declared } of this.#restore.work?.volumeSettings ?? [])
         tx.put('VOLUME_SETTINGS', { id, labels, declared });
@@ -304,7 +330,7 @@ export class RestoreRun {
    * Processes the items of each node in sequence, and different nodes in parallel. The first failure ends the restore, which cancels the
    * remaining work.
    */
-  async #onEachNode(items: readonly RestoreItem[], work: (item: RestoreItem) => Promise<void>): Promise<void> {
+  async #onEachNode(items: readonly RestoreItem[], work: (item: RestoreItem) => Promise<unknown>): Promise<void> {
     const byNode = [...Map.groupBy(items, ({ nodeId }) => nodeId).values()];
     await Promise.all(
       byNode.map(async (own) => {

@@ -9,6 +9,7 @@ import type { Steps } from '../../../proto/model/data/steps.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import { completedJobsOf } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import {
   retrySteps,
@@ -25,7 +26,6 @@ import { describeCopy, listsCheckpoint } from '../../volumes/kept/index.ts';
 import { DeploymentUpdate } from '../apply.ts';
 import { awaitedJob } from '../job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
-import { completedJobsOf } from '../job-results.ts';
 import { errorOf } from '../plan.ts';
 import { cleanupJobsOf } from './checkpoint-cleanup.ts';
 import { addCheckpoint } from './checkpoints.ts';

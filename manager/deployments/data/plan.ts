@@ -7,20 +7,19 @@ import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/Deploym
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isUnderway } from '../../../proto/model/backups/restore.ts';
+import { heldSourcesOf, isUnderway } from '../../../proto/model/backups/restore.ts';
 import { asksForUpgrade, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
-import { operationAdvice } from '../../../proto/model/data/operations.ts';
 import { filesOf } from '../../../proto/model/data/other-files.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { clusterVersion, type View } from '../../store/index.ts';
-import { requireNoHold } from '../../volumes/hold.ts';
+import { clusterVersion, graphOf, runsOnce, type View } from '../../store/index.ts';
+import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, undoAdviceFor } from './replaced.ts';
-import { affectedBy, graphOf, runsOnce, stopOrder, usersOf } from './affected.ts';
+import { affectedBy, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedObstacle } from './changed-mounts.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
@@ -39,6 +38,8 @@ import {
 } from './upgrade.ts';
 
 export interface DataPlan {
+  /** The steps that come before any service stops. */
+  readonly preparation: readonly DeploymentStepInput[];
   /** The steps that come before any spec is written. */
   readonly steps: readonly DeploymentStepInput[];
   /** The services that those steps stop, in groups, in the order in which they start again. */
@@ -52,7 +53,15 @@ export interface DataPlan {
   readonly advice: ReadonlyMap<string, string>;
 }
 
-export const noDataPlan: DataPlan = { steps: [], paused: [], lines: [], warnings: [], carried: [], advice: new Map() };
+export const noDataPlan: DataPlan = {
+  preparation: [],
+  steps: [],
+  paused: [],
+  lines: [],
+  warnings: [],
+  carried: [],
+  advice: new Map(),
+};
 
 /**
  * `written` are the specs that the deploy creates or changes, and `builds` the images that a dry run has not built. Throws if an upgrade or
@@ -186,9 +195,10 @@ export function planDeployData(
       ),
     ),
   ]);
-  const steps = items.length === 0 ? checkpoint : replaceSteps(view, order, change, checkpoint);
   return {
-    steps,
+    ...(items.length === 0
+      ? { preparation: [], steps: checkpoint }
+      : replaceSteps(view, stack, order, change, checkpoint)),
     paused: order.toReversed(),
     lines: [...new Set(lines)],
     warnings: [...new Set(warnings)],
@@ -232,7 +242,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   };
   return {
     ...noDataPlan,
-    steps: replaceSteps(view, order, change, []),
+    ...replaceSteps(view, stack, order, change, []),
     paused: order.toReversed(),
     warnings: warningsOf(view, target, data),
   };
@@ -274,23 +284,24 @@ function leftItem({ data, nodeId }: LocalCopy): CheckpointItem {
  */
 function replaceSteps(
   view: View,
+  stack: string,
   order: readonly Service[][],
   dataChange: DataChange,
   checkpoint: readonly DeploymentStepInput[],
-): DeploymentStepInput[] {
-  const running = view.list('RESTORE').find((one) => isUnderway(one) && one.deploymentId === undefined);
-  if (running !== undefined) {
-    const advice = operationAdvice(running.id, { canCancel: !running.status.isSwitched });
-    throw new AppError(
-      'failedPrecondition',
-      `${running.status.subject} is being restored; ${advice}; only one restore runs at a time, in all stacks`,
-    );
-  }
-  const own = view.list('RESTORE').find(isUnderway)?.id;
-  for (const { data } of dataChange.items) requireNoHold(data.source, view, own);
+): Pick<DataPlan, 'preparation' | 'steps'> {
+  const running = view.list('RESTORE').find(isUnderway);
+  // The restore of the stack's own deployment is not in the way, because the new deployment ends that one.
+  const isOwn = view.get('DEPLOYMENT', running?.deploymentId ?? '')?.status.stack === stack;
+  // Refuse rather than wait for an operation on the same data, whose result the user has not seen.
+  for (const source of dataChange.items.flatMap(heldSourcesOf)) requireNoHold(source, view, isOwn ? running?.id : '');
+  const canWait = clusterVersion(view) >= 6;
+  if (running !== undefined && !isOwn && !canWait) throw new AppError('failedPrecondition', explainTurn(running));
   const stops = order.flatMap((group): DeploymentStepInput[] => [
     { action: 'STEP_STOP', ids: group.map(({ id }) => id) },
     { action: 'STEP_WAIT', conditions: group.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_STOPPED' })) },
   ]);
-  return [...stops, ...checkpoint, { action: 'STEP_REPLACE_DATA', dataChange, epoch: epochOf(view) }];
+  return {
+    preparation: canWait ? [{ action: 'STEP_PREPARE_DATA' }] : [],
+    steps: [...stops, ...checkpoint, { action: 'STEP_REPLACE_DATA', dataChange, epoch: epochOf(view) }],
+  };
 }

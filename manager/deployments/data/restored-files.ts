@@ -1,21 +1,9 @@
 /** Remembers that a restore has given a service files that another major version wrote. */
-import { exactImageOf, isSameMajor } from '../../../proto/model/data/database-upgrades.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { clusterVersion, type View } from '../../store/index.ts';
+import type { View } from '../../store/index.ts';
 import { localCopiesOf } from './local-copies.ts';
-
-/** The value of `Restore.writers` for a backup that has these services. */
-export function writersAmong(view: View, saved: readonly Service[]): Record<string, string> {
-  if (clusterVersion(view) < 5) return {};
-  return Object.fromEntries(
-    saved.flatMap(({ spec: { name, task } }) => {
-      const image = exactImageOf({ task });
-      return isSameMajor(image, exactImageOf(view.byName('SERVICE', name)?.spec ?? { task })) ? [] : [[name, image]];
-    }),
-  );
-}
 
 /** The image that wrote a service's files, if they come from a backup of another major version and no release has worked on them since. */
 export function restoredWriterOf(view: View, service: Service): string | undefined {

@@ -39,8 +39,9 @@ export type ReadAction =
   | Step<'load', 'snapshotId' | 'taskId' | 'command'>;
 
 /**
- * The steps on one item of a restore. Each is idempotent. `clear` creates an empty staging area for a dump, and `seal` marks the staged
- * data as complete. `clone` stages a copy of data that the node has; for an upgrade, it adds the old data to the cleared staging area.
+ * The steps on one item of a restore. Each is idempotent. `clear` creates an empty staging area, and checks that the item's live data
+ * would fit into it. `seal` marks the staged data as complete.
+ * `clone` stages a copy of data that the node has; for an upgrade, it adds the old data to the cleared staging area.
  */
 export type ItemAction = 'clear' | 'clone' | 'seal' | 'swap' | 'revert' | 'finish';
 
@@ -65,6 +66,18 @@ export function isCloned({ origin }: Pick<RestoreItem, 'origin'>): boolean {
   return origin === 'ORIGIN_CHECKPOINT' || origin === 'ORIGIN_COPY' || origin === 'ORIGIN_KEPT_COPY';
 }
 
+/** Whether the item is made from data that services may be writing to, so that it can be staged only after they have stopped. */
+export function readsLiveData({ origin, from, data }: Pick<RestoreItem, 'origin' | 'from' | 'data'>): boolean {
+  return (
+    origin === 'ORIGIN_COPY' || origin === 'ORIGIN_UPGRADE' || (origin === 'ORIGIN_KEPT_COPY' && from === data.source)
+  );
+}
+
+/** The volumes and directories that must stay where they are for an item: the one that it replaces, and the one that it is made from. */
+export function heldSourcesOf(item: RestoreItem): string[] {
+  return [item.data.source, ...(readsLiveData(item) ? [item.from] : [])];
+}
+
 export function isUnderway({ status: { phase } }: Pick<Restore, 'status'>): boolean {
   return phase !== 'RESTORE_DONE' && phase !== 'RESTORE_FAILED';
 }
@@ -84,11 +97,14 @@ export function holdsCopy(restore: Restore, source: string, nodeId: string): boo
 }
 
 /**
- * Whether a restore may still change a copy of this volume or host path. While it may, nothing else may move, promote or replicate that
+ * Whether a restore may still change or read a copy of this volume or host path. While it may, nothing else may move, promote or replicate that
  * data.
  */
 export function isBeingRestored(restores: readonly Restore[], source: string): boolean {
-  return restores.some((one) => isUnderway(one) && !one.status.isSwitched && itemsAround(one, source).length > 0);
+  return restores
+    .filter((one) => isUnderway(one) && !one.status.isSwitched)
+    .flatMap(({ status }) => status.items.flatMap(heldSourcesOf))
+    .some((held) => isWithin(source, held) || isWithin(held, source));
 }
 
 /** The name prefix of the temporary service that loads a dump, and of that service's volumes. */

@@ -4,6 +4,7 @@ import type { TestContext } from 'node:test';
 import { stackWriter } from '../../../manager/api/index.ts';
 import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
 import { startRestorer } from '../../../manager/backups/restore/index.ts';
+import { replacementsOf } from '../../../manager/deployments/index.ts';
 import { createLog } from '../../../proto/base/index.ts';
 import { restoreProtocol } from '../../../proto/model/backups/restore.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
@@ -71,6 +72,7 @@ export class CheckpointCluster {
             ? relay.steps(restoreProtocol)
             : withoutCommands(relay.steps(restoreProtocol), () => sim.agents),
           writer: stackWriter(raft),
+          replacements: replacementsOf(stackWriter(raft)),
           deploy: (request) => submitDeployment(store, raft, request, 'user'),
         }),
       ],

@@ -3,6 +3,7 @@ import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
 import { stackWriter } from '../../../manager/api/index.ts';
 import { planData } from '../../../manager/backups/plan.ts';
 import { RestoreRequests, startRestorer } from '../../../manager/backups/restore/index.ts';
+import { replacementsOf } from '../../../manager/deployments/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { createLog, sleep, untilAborted, type Running } from '../../../proto/base/index.ts';
 import { backupConfigId, backupItem, type BackupItem } from '../../../proto/model/backups/backups.ts';
@@ -54,6 +55,7 @@ export class SimulatedBackups {
       log: createLog({ component: 'restores', level: process.env['SIM_LOG'] ?? 'fatal' }),
       steps: { run, pair: async (call, _server, signal) => [await run(call, signal), {}] },
       writer: stackWriter(raft),
+      replacements: replacementsOf(stackWriter(raft)),
       deploy: (request) => submitDeployment(store, raft, request, 'user'),
     };
     this.requests = new RestoreRequests(this.#options);

@@ -6,6 +6,7 @@ import { createControl, stackWriter } from '../../../manager/api/index.ts';
 import { restoresService } from '../../../manager/api/backups/restores.ts';
 import { planData } from '../../../manager/backups/plan.ts';
 import { RestoreRequests, startRestorer } from '../../../manager/backups/restore/index.ts';
+import { replacementsOf } from '../../../manager/deployments/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { noLogs } from '../../../manager/testing/no-logs.ts';
 import { createLog, newId, sleep, type Running } from '../../../proto/base/index.ts';
@@ -90,6 +91,7 @@ export class RestoreCluster {
       log: createLog({ component: 'restores', level: 'fatal' }),
       steps: { run, pair: async (call, _server, signal) => [await run(call, signal), {}] },
       writer: stackWriter(raft),
+      replacements: replacementsOf(stackWriter(raft)),
       deploy: (request) => submitDeployment(store, raft, request, 'test'),
     };
     this.requests = new RestoreRequests({

@@ -61,6 +61,10 @@ export const StepAction = {
    * Replaces the data of stopped services. The transaction that makes the new data current also writes the specs that belong to it.
    */
   STEP_REPLACE_DATA: 'STEP_REPLACE_DATA',
+  /**
+   * Secures the turn and the disk space of the later STEP_REPLACE_DATA, while the services still run.
+   */
+  STEP_PREPARE_DATA: 'STEP_PREPARE_DATA',
 } as const;
 
 export type StepActionInput =
@@ -139,5 +143,10 @@ export type StepActionInput =
    */
   | 'STEP_REPLACE_DATA'
   | 38
+  /**
+   * Secures the turn and the disk space of the later STEP_REPLACE_DATA, while the services still run.
+   */
+  | 'STEP_PREPARE_DATA'
+  | 39
 
 export type StepAction = typeof StepAction[keyof typeof StepAction]

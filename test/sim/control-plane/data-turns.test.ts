@@ -1,0 +1,161 @@
+/** A command that replaces data has its turn and its room before it stops a service. */
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { cancelRestore } from '../../../manager/backups/restore/transitions.ts';
+import { holdOn } from '../../../manager/volumes/hold.ts';
+import { statusOf } from '../../../manager/deployments/index.ts';
+import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { isUnderway } from '../../../proto/model/backups/restore.ts';
+import { app, CheckpointCluster, start } from './checkpoint-cluster.ts';
+import { Stack } from './stack.ts';
+
+const gibibyte = 2 ** 30;
+const postgres = (tag: number): object => ({
+  db: { image: `postgres:${tag}`, volumes: ['data:/var/lib/postgresql/data'] },
+});
+
+function tasksOf({ host }: CheckpointCluster, stack = 'shop'): string[] {
+  return host.running().flatMap(({ id, serviceName }) => (serviceName.startsWith(`${stack}_`) ? id : []));
+}
+
+/** Gives every volume 10 GiB, on a disk with `free` GiB, of which 2 must stay free. */
+function limitSpace(t: TestContext, { host }: CheckpointCluster, free: number): void {
+  const { driver } = host.disk;
+  const usage = { bytes: 10 * gibibyte, inodes: 1, isEmpty: false, isSpecial: false };
+  const disk = { device: 1, bsize: gibibyte, blocks: 100, bavail: free, files: 1e6, ffree: 9e5 };
+  t.mock.method(driver, 'spaceOf', () => disk);
+  t.mock.method(driver, 'measure', async () => usage);
+}
+
+/** Starts the stacks `shop` and `blog`, each with a checkpoint. No copy gets under way until `release` is called. */
+async function startTwo(
+  t: TestContext,
+  formatVersion = 6,
+): Promise<{ cluster: CheckpointCluster; release: () => void }> {
+  const cluster = await CheckpointCluster.start(t);
+  await cluster.sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  await cluster.deploy(app('app:1'));
+  cluster.write('shop_data', 'a');
+  for (const image of ['app:1', 'app:2']) await cluster.deploy(app(image), '-p blog');
+  await cluster.deploy(app('app:2'));
+  const { driver } = cluster.host.disk;
+  const [measure, gate] = [driver.measure.bind(driver), Promise.withResolvers<void>()];
+  t.mock.method(driver, 'measure', (...args: Parameters<typeof measure>) => gate.promise.then(() => measure(...args)));
+  return { cluster, release: gate.resolve };
+}
+
+const rollback = (stack: string, timeoutMs = 0): SubmitDeploymentRequestInput => ({
+  stack,
+  rollbackTo: 1,
+  withData: true,
+  options: { timeoutMs },
+});
+
+function lastOf({ sim }: CheckpointCluster, stack: string): ReturnType<typeof statusOf> {
+  const view = sim.store.view();
+  return statusOf(view, view.lookup('DEPLOYMENT', 'stack', stack).at(-1) ?? assert.fail());
+}
+
+describe('two rollbacks with data', { concurrency: 4 }, () => {
+  it('take turns if they are submitted together, and keep their services running meanwhile', async (t) => {
+    const { cluster, release } = await startTwo(t);
+    const { sim } = cluster;
+    const before = [tasksOf(cluster), tasksOf(cluster, 'blog')];
+    await Promise.all(['shop', 'blog'].map((name) => new Stack(sim).submit(rollback(name))));
+    await sim.clock.advance(90_000);
+    assert.deepEqual([tasksOf(cluster), tasksOf(cluster, 'blog')], before);
+    const [running, other] = sim.store.view().list('RESTORE').filter(isUnderway);
+    const waits = ['shop', 'blog'].flatMap((name) => lastOf(cluster, name).progress.map(({ warning }) => warning));
+    assert.equal(other, undefined);
+    assert.equal(waits.filter((one) => one.includes(running?.id.slice(0, 12) ?? assert.fail())).length, 1);
+    await sim.abdicate();
+    sim.lead();
+    release();
+    await sim.clock.advance(60_000);
+    for (const name of ['shop', 'blog']) assert.equal(lastOf(cluster, name).state, 'DEPLOYMENT_SUCCEEDED');
+    assert.deepEqual([cluster.read('shop_data'), cluster.read('blog_data')], ['1 a', '1']);
+  });
+
+  it('stop nothing if one is cancelled and the other times out', async (t) => {
+    const { cluster } = await startTwo(t);
+    const { sim } = cluster;
+    const before = [tasksOf(cluster), tasksOf(cluster, 'blog')];
+    await new Stack(sim).submit(rollback('blog'));
+    await sim.clock.advance(2000);
+    await new Stack(sim).submit(rollback('shop', 20_000));
+    await sim.clock.advance(25_000);
+    await sim.store.update((tx) => cancelRestore(tx, tx.view.list('RESTORE')[0]?.id ?? ''));
+    await sim.clock.advance(5000);
+    for (const name of ['shop', 'blog']) assert.equal(lastOf(cluster, name).state, 'DEPLOYMENT_FAILED');
+    assert.deepEqual([tasksOf(cluster), tasksOf(cluster, 'blog')], before);
+  });
+});
+
+describe('too little space stops no service', { concurrency: 4 }, () => {
+  const expectRefusal = async (shop: CheckpointCluster, command: () => Promise<string>): Promise<void> => {
+    const before = tasksOf(shop);
+    assert.match(await command(), /not enough space/);
+    await shop.sim.clock.advance(5000);
+    assert.deepEqual(
+      [
+        tasksOf(shop),
+        shop.sim.store
+          .view()
+          .list('RESTORE')
+          .flatMap(({ unclean }) => unclean),
+      ],
+      [before, []],
+    );
+  };
+
+  it('for a rollback', async (t) => {
+    const shop = await start(t, app('app:1'));
+    await shop.deploy(app('app:2'));
+    limitSpace(t, shop, 11);
+    await expectRefusal(shop, () => shop.run('stack rollback --with-data', { code: 7 }));
+  });
+
+  it('for two copies of which each would fit', async (t) => {
+    const shop = await start(t, app('app:1', ['data:/data', 'files:/files']));
+    limitSpace(t, shop, 21);
+    await expectRefusal(shop, () => shop.deploy(app('app:1', ['/srv/a:/data', '/srv/b:/files']), '--copy-data', 1));
+  });
+
+  it('for an upgrade whose old files would fit, but not the new ones beside them', async (t) => {
+    const shop = await start(t, postgres(15));
+    limitSpace(t, shop, 21);
+    await expectRefusal(shop, () => shop.deploy(postgres(17), '--upgrade-data', 1));
+  });
+});
+
+describe('a copy to another mount', { concurrency: 4 }, () => {
+  it('holds its original from before the stop', async (t) => {
+    const shop = await start(t, app('app:1'));
+    const { store } = shop.sim;
+    const holds = new Set<string | undefined>();
+    const { driver } = shop.host.disk;
+    const measure = driver.measure.bind(driver);
+    t.mock.method(driver, 'measure', (...args: Parameters<typeof measure>) => {
+      holds.add(holdOn('shop_data', store.view())?.operation);
+      return measure(...args);
+    });
+    await shop.deploy(app('app:1', ['files:/data']), '--copy-data');
+    assert.deepEqual([[...holds], shop.read('shop_files')], [['restore'], '1 a']);
+  });
+});
+
+describe('a cluster before format version 6', { concurrency: 4 }, () => {
+  it('refuses a rollback with data while another has the turn, which then finishes', async (t) => {
+    const { cluster, release } = await startTwo(t, 5);
+    const { sim } = cluster;
+    await new Stack(sim).submit(rollback('blog'));
+    await sim.clock.advance(5000);
+    const before = tasksOf(cluster);
+    await assert.rejects(new Stack(sim).submit(rollback('shop')), { code: 'failedPrecondition' });
+    await sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 6 }));
+    release();
+    await sim.clock.advance(30_000);
+    assert.deepEqual([lastOf(cluster, 'blog').state, cluster.read('blog_data')], ['DEPLOYMENT_SUCCEEDED', '1']);
+    assert.deepEqual(tasksOf(cluster), before);
+  });
+});
