@@ -11,11 +11,12 @@ import {
   type Image,
 } from '../../proto/model/services/rollback-hazard.ts';
 import { isVerified, lastWorking } from '../../proto/model/stacks/revisions.ts';
-import type { View } from '../store/index.ts';
+import { graphOf, reachedBy, type View } from '../store/index.ts';
+import { mounts } from '../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, operationIdOf } from '../volumes/kept/index.ts';
 import { localCopiesOf } from './data/local-copies.ts';
 import { rollbackWithData } from './data/replaced.ts';
-import { hasCheckpoint } from './data/revision-data.ts';
+import { dataOfRevision } from './data/revision-data.ts';
 
 const imageIn = ({ services }: Revision, name: string): Image | undefined =>
   services.find((spec) => spec.name === name)?.task.container;
@@ -55,8 +56,12 @@ export function dataChanger(view: View, deployment: Deployment, target: Revision
  */
 export function needsCheckpoint(view: View, deployment: Deployment, target: Revision): boolean {
   const { status, hasReplacedData = false } = deployment;
-  if (!hasCheckpoint(view, target)) return false;
+  const data = dataOfRevision(view, target);
+  if (!('saved' in data)) return false;
   if (status.rollback !== undefined) return hasReplacedData !== (target.summary.revision === status.rollback.revision);
+  const graph = graphOf(view, status.stack);
+  const usesSavedData = ({ spec }: Service): boolean =>
+    reachedBy(spec, graph).some((other) => data.saved.some((one) => mounts(view, other.spec, one.data)));
   // A service that has rolled itself back has its old spec again, but its failed tasks still show which image has run.
   const hasRunNewImage = view.lookup('SERVICE', 'stack', status.stack).some((service) => {
     const failed = view
@@ -64,7 +69,12 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
       .findLast(({ spec }) => !isSameImage(spec.container, imageIn(target, service.spec.name) ?? noImage));
     const tried = failed !== undefined &&
       failed.createdAtMs >= deployment.createdAtMs && { ...service, spec: { ...service.spec, task: failed.spec } };
-    return tried !== false && mayHaveChangedData(view, tried, imageIn(target, service.spec.name));
+    if (tried === false) return false;
+    const oldImage = imageIn(target, service.spec.name);
+    return (
+      mayHaveChangedData(view, tried, oldImage) ||
+      (usesSavedData(service) && hasRunOtherImage(tried, view.tasksOfService(service.id), oldImage))
+    );
   });
   return hasReplacedData || hasRunNewImage || dataChanger(view, deployment, target) !== undefined;
 }

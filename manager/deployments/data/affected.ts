@@ -1,7 +1,7 @@
 /** Decides whose data a deploy may change, and which services must stop while data is replaced. */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { engineOf } from '../../../proto/model/data/database-upgrades.ts';
 import { mountsOf, type Service } from '../../../proto/model/index.ts';
-import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { isSameImage } from '../../../proto/model/services/rollback-hazard.ts';
 import { reachedBy, runsOnce, type StackGraph, type View } from '../../store/index.ts';
 import { dataOf } from '../../volumes/inventory/data-inventory.ts';
@@ -9,52 +9,58 @@ import { localCopiesOf, sharedDataOf } from './local-copies.ts';
 
 export { graphOf, reachedBy } from '../../store/index.ts';
 
-export interface Affected {
-  /** The services whose data the checkpoint covers. */
-  readonly names: readonly string[];
-  /** The services whose data would be covered, but whose label forbids it. */
-  readonly excluded: readonly string[];
-  /** The sources that would be covered, but that are on a network file system. */
-  readonly shared: readonly string[];
-  readonly isRequired: boolean;
+/**
+ * How a deploy may change a service's data:
+ * - `direct`: through a job, or through a new image for a service that has data itself.
+ * - `client`: through a new image for a service without data, which may migrate its database when it starts.
+ * - `possible`: through a new image for a service that shows no dependency, and may have its database's address in a file.
+ */
+export type Reach = 'direct' | 'client' | 'possible';
+
+/** A spec of a deploy that may change data. */
+export interface Cause {
+  readonly spec: ServiceSpec;
+  /** The services whose data it may change. Each has local data, or writes to a network file system. */
+  readonly holders: readonly { readonly service: Service; readonly reach: Reach }[];
 }
 
 export function hasOtherImage(first: ServiceSpec, second: ServiceSpec): boolean {
   return !isSameImage(first.task.container, second.task.container);
 }
 
-/**
- * The services whose data the `written` specs may change. A job, and a service with data that gets another image, may also migrate the
- * databases that it uses. A service without data counts only if its label says so, or every deploy would copy the database.
- */
-export function affectedBy(view: View, graph: StackGraph, written: readonly ServiceSpec[]): Affected {
-  const specs = new Map([...graph.services.map(({ spec }) => spec), ...written].map((spec) => [spec.name, spec]));
-  const modeOf = (name: string): string => readLabel(specs.get(name)?.labels ?? {}, label.checkpoint);
-  const hasData = (service: Service): boolean => localCopiesOf(view, [service]).length > 0;
-  const causes = written.flatMap((spec) => {
+/** The jobs and the services with a new image among the `written` specs. Those in `rebuilt` count as having a new image. */
+export function causesAmong(
+  view: View,
+  graph: StackGraph,
+  written: readonly ServiceSpec[],
+  rebuilt: readonly ServiceSpec[],
+): Cause[] {
+  const withData = new Set(
+    graph.services.filter((one) => localCopiesOf(view, [one]).length + sharedDataOf(view, one).length > 0),
+  );
+  const holding = (services: readonly Service[], reach: Reach): Cause['holders'] =>
+    services.filter((one) => withData.has(one)).map((service) => ({ service, reach }));
+  return [...new Set([...written, ...rebuilt])].flatMap((spec) => {
     const sources = mountsOf({ id: '', spec }, 1).flatMap(({ source, mount }) => (mount.readOnly ? [] : source));
     const stored = graph.services.filter((one) => one.spec.name === spec.name);
     // A service under a new name may take over the data of another.
     const own = stored.length > 0 ? stored : usersOf(view, graph, (source) => sources.includes(source));
-    const isNewImage = own.every((one) => hasOtherImage(one.spec, spec));
     const isOnce = runsOnce(spec, graph);
-    const writes = own.some((one) => hasData(one) || sharedDataOf(view, one).length > 0);
-    if (!isOnce && !(isNewImage && (modeOf(spec.name) === 'always' || writes))) return [];
+    if (!isOnce && !rebuilt.includes(spec) && own.some((one) => !hasOtherImage(one.spec, spec))) return [];
     const reached = reachedBy(spec, graph);
     // A job that shows no dependency may still use any service of its stack.
-    const others = isOnce && reached.length === 0 ? graph.services : reached;
-    const holders = [...own, ...others].filter(hasData).map((one) => one.spec.name);
-    return { name: spec.name, holders, shared: [...own, ...others].flatMap((one) => sharedDataOf(view, one)) };
+    if (isOnce)
+      return { spec, holders: holding([...own, ...(reached.length > 0 ? reached : graph.services)], 'direct') };
+    const hasData = own.some((one) => withData.has(one));
+    const known = holding([...own, ...reached], hasData ? 'direct' : 'client');
+    if (reached.some((one) => withData.has(one)) || engineOf(spec) !== undefined) return { spec, holders: known };
+    // A service does not use its own clients. If it has data itself, it is unlikely to use that of another application.
+    const mayUse = (other: Service): boolean =>
+      !own.includes(other) &&
+      (!hasData || engineOf(other.spec) !== undefined) &&
+      !reachedBy(other.spec, graph).some((one) => own.includes(one));
+    return { spec, holders: [...known, ...holding([...withData].filter(mayUse), 'possible')] };
   });
-  const holdersOf = (some: typeof causes): string[] => [...new Set(some.flatMap(({ holders }) => holders))];
-  const wanted = causes.filter(({ name }) => modeOf(name) !== 'never');
-  const names = holdersOf(wanted).filter((name) => modeOf(name) !== 'never');
-  return {
-    names,
-    shared: [...new Set(wanted.flatMap(({ shared }) => shared).map(({ source }) => source))],
-    excluded: holdersOf(causes).filter((name) => !names.includes(name)),
-    isRequired: [...wanted.map(({ name }) => name), ...names].some((name) => modeOf(name) === 'always'),
-  };
 }
 
 /** The services that mount one of the sources. */

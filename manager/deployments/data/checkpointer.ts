@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import type { Running } from '../../../proto/base/index.ts';
 import type { DeploymentStep } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
 import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labels.ts';
-import { cheapCheckpoint, requireCheckpointAdvice } from '../../../proto/model/data/checkpoint-steps.ts';
+import { cheapCheckpoint } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { Steps } from '../../../proto/model/data/steps.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
@@ -41,6 +41,10 @@ type Ports = Pick<CheckpointerOptions, 'store' | 'clock' | 'steps'>;
 /** A copy that a checkpoint is to have, and why it does not, if it does not. */
 interface Outcome extends LocalCopy {
   readonly name: string;
+  /** Whether a label asks for the copy, so that it is taken at any cost, and its failure fails the deploy. */
+  readonly isRequired: boolean;
+  /** Whether the copy is left out only because it costs more than one that is not required may. */
+  readonly isTooCostly?: boolean;
   /** A time on the leader's clock that is no later than the instant of the copy. */
   readonly capturedAtMs?: number;
 }
@@ -70,7 +74,10 @@ function idOf({ id, requestId, createdAtMs }: Deployment): string {
 
 /** The copies that the checkpoint of `steps` covers. Data that a later step sets aside or leaves unused is left out, because that step records it. */
 function copiesOf(view: View, steps: readonly DeploymentStep[], id: string): Outcome[] {
-  const { checkpointed = [] } = { ...steps.find(({ action }) => action === 'STEP_CHECKPOINT') };
+  const step = steps.find(({ action }) => action === 'STEP_CHECKPOINT');
+  if (step === undefined) return [];
+  const { checkpointed, requiredServices, isRequired = false } = step;
+  const required = isRequired && requiredServices.length === 0 ? checkpointed : requiredServices;
   const replaced = steps
     .flatMap(({ dataChange }) => [...(dataChange?.items ?? []), ...(dataChange?.left ?? [])])
     .map(({ data }) => data.source);
@@ -91,9 +98,19 @@ function copiesOf(view: View, steps: readonly DeploymentStep[], id: string): Out
     a.nodeId === b.nodeId && a.uses.some(({ service }) => b.uses.some((other) => other.service === service));
   return copies.map((copy) => ({
     ...copy,
+    isRequired: copy.uses.some(({ service }) => required.includes(service)),
     obstacle:
       copy.obstacle || (copies.find((other) => other.obstacle !== '' && sharesWriter(copy, other))?.obstacle ?? ''),
   }));
+}
+
+/** How long the services that write to a copy may be frozen for it. */
+function freezeTimeoutOf(view: View, { uses, isRequired }: Outcome): number {
+  const limitsMs = uses.map(
+    ({ service }) =>
+      backupLabelsOf(view.byName('SERVICE', service)?.spec.labels ?? {}).freezeTimeoutMs ?? defaultFreezeTimeoutMs,
+  );
+  return isRequired ? Math.max(...limitsMs) : Math.min(cheapCheckpoint.freezeMs, ...limitsMs);
 }
 
 /** Sends a step to each node that has some of the copies, and returns the copies with the nodes' answers. */
@@ -106,7 +123,6 @@ async function askNodes(
 ): Promise<Outcome[]> {
   const { store, clock } = ports;
   const view = store.view();
-  const isRequired = steps.some((step) => step.isRequired === true);
   const all = copiesOf(view, steps, id);
   const byNode = Map.groupBy(
     all.filter(({ obstacle }) => obstacle === ''),
@@ -114,18 +130,16 @@ async function askNodes(
   );
   const answers = [...byNode].map(async ([nodeId, own]) => {
     const node = view.get('NODE', nodeId);
-    const copies = own.map(({ data: { source }, name, uses }) => ({
-      source: node === undefined ? source : localSource(node, source),
-      name,
-      services: [...new Set(uses.map(({ service }) => service))],
+    const copies = own.map((copy) => ({
+      source: node === undefined ? copy.data.source : localSource(node, copy.data.source),
+      name: copy.name,
+      services: [...new Set(copy.uses.map(({ service }) => service))],
+      isRequired: copy.isRequired,
+      freezeTimeoutMs: freezeTimeoutOf(view, copy),
     }));
-    const limitsMs = copies
-      .flatMap(({ services }) => services)
-      .map(
-        (name) =>
-          backupLabelsOf(view.byName('SERVICE', name)?.spec.labels ?? {}).freezeTimeoutMs ?? defaultFreezeTimeoutMs,
-      );
-    const freezeTimeoutMs = isRequired ? Math.max(...limitsMs) : Math.min(cheapCheckpoint.freezeMs, ...limitsMs);
+    // An agent before format version 6 applies these two settings to all of its copies.
+    const isRequired = copies.some((copy) => copy.isRequired);
+    const freezeTimeoutMs = (isRequired ? Math.max : Math.min)(...copies.map((copy) => copy.freezeTimeoutMs));
     const limitMs =
       type === 'check' ? 2 * cheapCheckpoint.measureMs : isRequired ? stepLimitsMs.data : cheapCheckpoint.totalMs;
     let sentAtMs = 0;
@@ -146,6 +160,7 @@ async function askNodes(
     return own.map((copy) => ({
       ...copy,
       obstacle: reply.obstacles?.[copy.name] ?? '',
+      isTooCostly: reply.tooCostly?.includes(copy.name) === true,
       capturedAtMs: sentAtMs + (reply.capturedAfterMs ?? 0),
     }));
   });
@@ -174,34 +189,37 @@ export async function describeCheckpoint(
   const outcomes = await askNodes(ports, 'check', steps, 'plan', signal);
   const kept = outcomes.filter(({ obstacle }) => obstacle === '');
   const gaps = describeGaps(outcomes);
-  if (gaps.length > 0 && steps.some((step) => step.isRequired === true)) throw refusal(gaps);
+  const refusal = refusalOf(outcomes);
+  if (refusal !== undefined) throw refusal;
   return [...(kept.length === 0 ? [] : [`  + checkpoint of ${describeAll(kept)}`]), ...gaps.map((gap) => `  ! ${gap}`)];
 }
 
-function refusal(gaps: readonly string[]): AppError {
-  const reasons = gaps.map((gap) => gap.replace(`; ${requireCheckpointAdvice}`, '')).join('; ');
-  return new AppError(
-    'failedPrecondition',
-    `${reasons}; no service is changed, because of ${label.checkpoint.key}=always`,
-  );
+/** The error for the required copies that are left out, if there are any. */
+function refusalOf(outcomes: readonly Outcome[]): AppError | undefined {
+  const gaps = describeGaps(outcomes.filter(({ isRequired }) => isRequired));
+  const message = `${gaps.join('; ')}; no service is changed, because of ${label.checkpoint.key}=always`;
+  return gaps.length === 0 ? undefined : new AppError('failedPrecondition', message);
 }
 
 async function keep(options: CheckpointerOptions, deployment: Deployment, signal: AbortSignal): Promise<void> {
   const { store, clock, writer } = options;
   const { steps, status } = deployment;
   const id = idOf(deployment);
-  const outcomes = await askNodes(options, 'keep', steps, id, signal);
-  const kept = outcomes.filter(({ obstacle }) => obstacle === '');
+  const answers = await askNodes(options, 'keep', steps, id, signal);
   // Wait until the nodes list the copies, or the checkpoint would count as deleted.
-  const isListed = (view: View): boolean =>
-    kept.every(({ nodeId, name }) => listsCheckpoint(view.get('NODE', nodeId), name));
-  await untilStored(isListed, { store, clock, signal, timeoutMs: inventoryTimeoutMs });
+  const isSettled = (view: View, { nodeId, name, obstacle }: Outcome): boolean =>
+    obstacle !== '' || listsCheckpoint(view.get('NODE', nodeId), name);
+  const ports = { store, clock, signal, timeoutMs: inventoryTimeoutMs };
+  await untilStored((view) => answers.every((one) => isSettled(view, one)), ports);
+  const outcomes = answers.map((one) =>
+    isSettled(store.view(), one) ? one : { ...one, obstacle: `${one.hostname} does not report the copy` },
+  );
+  const kept = outcomes.filter(({ obstacle }) => obstacle === '');
   await store.update((tx) => {
     signal.throwIfAborted();
     const current = tx.get('DEPLOYMENT', deployment.id);
     if (current?.requestId !== deployment.requestId || current.steps[0]?.action !== 'STEP_CHECKPOINT') return;
-    const gaps = describeGaps(outcomes);
-    const failure = gaps.length > 0 && steps[0]?.isRequired === true ? refusal(gaps) : undefined;
+    const failure = refusalOf(outcomes);
     if (failure === undefined && outcomes.length > 0) {
       const items = outcomes.map(({ data, nodeId, name, obstacle }) => ({
         data,
@@ -217,12 +235,13 @@ async function keep(options: CheckpointerOptions, deployment: Deployment, signal
         upgradedImages: {},
         copiedSources: [],
         completedJobs: completedJobsOf(tx.view, status.stack),
+        ...(steps[0]?.isPrecaution && { isPrecaution: true }),
       });
     }
     // A copy that would have cost too much is no fault, so it gets no warning. It is still reported, because the plan may have promised it.
-    const { results = [], warnings = [] } = Object.groupBy(failure === undefined ? gaps : [], (gap) =>
-      gap.endsWith(requireCheckpointAdvice) ? 'results' : 'warnings',
-    );
+    const reported = failure === undefined ? outcomes : [];
+    const results = describeGaps(reported.filter(({ isTooCostly }) => isTooCostly));
+    const warnings = describeGaps(reported.filter(({ isTooCostly }) => !isTooCostly));
     const error = failure && errorOf(failure.code, failure.message);
     new DeploymentUpdate(tx, writer, current).apply({ type: 'report', results, warnings, error });
   }, status.actor);

@@ -19,8 +19,9 @@ import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, undoAdviceFor } from './replaced.ts';
-import { affectedBy, stopOrder, usersOf } from './affected.ts';
-import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedObstacle } from './changed-mounts.ts';
+import { causesAmong, stopOrder, usersOf } from './affected.ts';
+import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
+import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
 import { dataOfRevision, needsCopy, warningsOf, type Saved } from './revision-data.ts';
@@ -76,14 +77,17 @@ export function planDeployData(
 ): DataPlan {
   const { upgradedServices: named, copiesData = false, services: specs, preview } = desired;
   const upgradesData = asksForUpgrade(desired);
+  const graph = graphOf(view, stack, desired.dependencies);
   if (clusterVersion(view) < 5) {
     const isRequired = written.some(({ labels }) => readLabel(labels, label.checkpoint) === 'always');
-    if (!upgradesData && !copiesData && !isRequired) return noDataPlan;
-    throw new AppError('unsupported', 'the managers are too old to keep, upgrade or copy data; upgrade all of them');
+    const tooOld = 'the managers are too old to keep, upgrade or copy data; upgrade all of them';
+    if (upgradesData || copiesData || isRequired) throw new AppError('unsupported', tooOld);
+    const isAtRisk = causesAmong(view, graph, written, []).some(({ holders }) => holders.length > 0);
+    return { ...noDataPlan, lines: isAtRisk ? [`  ! no checkpoint: ${tooOld}`] : [] };
   }
-  const unbuilt = unbuiltDatabases(view, specs, builds);
-  if (written.length + unbuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
-  const graph = graphOf(view, stack, desired.dependencies);
+  const rebuilt = specs.filter((spec) => isBuiltBy(builds, spec));
+  const unbuilt = unbuiltDatabases(view, rebuilt);
+  if (written.length + rebuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
   const candidates = outdatedDatabases(view, stack, upgradesData ? specs : written, named);
   const upgraded = candidates.filter((one) => isUpgraded(one, desired));
   const unchosen = candidates.filter((one) => !upgraded.includes(one));
@@ -119,21 +123,14 @@ export function planDeployData(
     left: leftBy(view, users, specs).filter(isUnusedOriginal).map(leftItem),
     services: users.filter(({ spec }) => !runsOnce(spec, graph)).map(({ spec }) => spec.name),
   };
-  const { names, excluded, shared, isRequired } = affectedBy(view, graph, written);
-  const unshared = shared.map((source) => `no checkpoint of ${describeSource(source)}: ${sharedObstacle}`);
-  if (isRequired && names.length === 0 && unshared.length > 0)
-    throw new AppError('invalid', `${unshared.join('; ')}; remove the label ${label.checkpoint.key}=always`);
-  // A preview's data is a clone that expires, so it gets a checkpoint only if a label asks for one.
-  const isKept = names.length > 0 && (preview === undefined || isRequired);
-  const checkpoint = isKept
-    ? [{ action: 'STEP_CHECKPOINT' as const, checkpointed: [...names], isRequired, epoch: epochOf(view) }]
-    : [];
+  const checkpoint = planCheckpoint(view, { graph, written, rebuilt, isPreview: preview !== undefined });
   const ifBuilt = (name: string): string =>
     named.includes(name)
       ? 'if the image changes, the service and its clients stop, and the data is dumped and loaded'
       : `if the image has another major version, deploy with --upgrade-service ${name}`;
   const isPlanned = (name: string): boolean => upgraded.some(({ next }) => next.name === name);
   const lines = [
+    ...checkpoint.lines,
     ...unbuilt
       .filter((name) => !isPlanned(name))
       .map((name) => `  ! data of ${name}: a dry run does not build its image; ${ifBuilt(name)}`),
@@ -164,10 +161,6 @@ export function planDeployData(
             .map(({ spec }) => spec.name)
             .join(', ')}`,
         ]),
-    ...unshared.map((text) => `  ! ${text}`),
-    ...(excluded.length === 0
-      ? []
-      : [`  ! no checkpoint of the data of ${excluded.join(', ')}, because of ${label.checkpoint.key}=never`]),
   ];
   const warnings = [
     ...missedLines,
@@ -197,14 +190,19 @@ export function planDeployData(
   ]);
   return {
     ...(items.length === 0
-      ? { preparation: [], steps: checkpoint }
-      : replaceSteps(view, stack, order, change, checkpoint)),
+      ? { preparation: [], steps: checkpoint.steps }
+      : replaceSteps(view, stack, order, change, checkpoint.steps)),
     paused: order.toReversed(),
     lines: [...new Set(lines)],
     warnings: [...new Set(warnings)],
     carried,
     advice,
   };
+}
+
+function isBuiltBy(builds: readonly string[], { task }: ServiceSpec): boolean {
+  const nameOf = (image: string): string => image.replace(/(:latest)?(@.*)?$/, '');
+  return builds.map(nameOf).includes(nameOf(task.container.image));
 }
 
 /** Plans the restore of a revision's checkpoint. Throws if the revision has none. */

@@ -64,13 +64,11 @@ function isDatabase(spec: ServiceSpec): boolean {
   return !['Redis', undefined].includes(engineOf(spec)) || backupLabelsOf(spec.labels).dump !== undefined;
 }
 
-/** The names of the databases with data whose version a dry run cannot know, because their images are among the `builds` that it skips. */
-export function unbuiltDatabases(view: View, specs: readonly ServiceSpec[], builds: readonly string[]): string[] {
-  const nameOf = (image: string): string => image.replace(/(:latest)?(@.*)?$/, '');
-  return specs.flatMap((spec) => {
+/** The names of the databases with data whose version a dry run cannot know, among the specs whose images it does not build. */
+export function unbuiltDatabases(view: View, rebuilt: readonly ServiceSpec[]): string[] {
+  return rebuilt.flatMap((spec) => {
     const service = view.byName('SERVICE', spec.name);
-    const { image } = spec.task.container;
-    const isUnknown = builds.map(nameOf).includes(nameOf(image)) && majorVersionOf(image) === undefined;
+    const isUnknown = majorVersionOf(spec.task.container.image) === undefined;
     return isUnknown && isDatabase(spec) && service && databaseCopies(view, service).length > 0 ? spec.name : [];
   });
 }

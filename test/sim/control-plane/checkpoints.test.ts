@@ -389,20 +389,21 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
 });
 
 describe('a checkpoint', { concurrency: 4 }, () => {
-  it('is not kept for a change of settings, for a service without data, or against the label', async (t) => {
+  it('is not kept for a change of settings, of plain data for a service without data, or against the label', async (t) => {
     const services = (image: string, web: string, more: object = {}): object => ({
       ...app(image, undefined, more),
       web: { image: web, depends_on: ['app'] },
     });
     const shop = await start(t, services('app:1', 'web:1'));
-    assert.doesNotMatch(await shop.deploy(services('app:1', 'web:2', { environment: { A: '1' } })), /checkpoint/);
+    assert.doesNotMatch(await shop.deploy(services('app:1', 'web:1', { environment: { A: '1' } })), /checkpoint/);
+    assert.match(await shop.deploy(services('app:1', 'web:2')), /no checkpoint of the data of shop_app/);
     assert.match(
       await shop.deploy(services('app:2', 'web:2', labelled('never'))),
       /no checkpoint of the data of shop_app/,
     );
     assert.match(
       await shop.run('stack rollback --with-data', { code: 1 }),
-      /revision 2 of stack shop has no checkpoint/,
+      /revision 3 of stack shop has no checkpoint/,
     );
     assert.deepEqual([shop.copies(), shop.images()], [[], ['app:2', 'web:2']]);
   });

@@ -35,6 +35,10 @@ export interface CheckpointInput {
    * The KeptOperation.id of the deployment that has added the checkpoint.
    */
   'operationId'?: (string);
+  /**
+   * True if no service that the deploy has changed was known to use the data.
+   */
+  'isPrecaution'?: (boolean);
 }
 
 /**
@@ -68,4 +72,8 @@ export interface Checkpoint {
    * The KeptOperation.id of the deployment that has added the checkpoint.
    */
   'operationId'?: (string);
+  /**
+   * True if no service that the deploy has changed was known to use the data.
+   */
+  'isPrecaution'?: (boolean);
 }

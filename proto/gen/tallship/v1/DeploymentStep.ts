@@ -49,13 +49,21 @@ export interface DeploymentStepInput {
    */
   'checkpointed'?: (string)[];
   /**
-   * For STEP_CHECKPOINT: true if a label asks for the checkpoint, so that it is taken at any cost, and its failure fails the deploy.
+   * For STEP_CHECKPOINT: true if a label requires some of the copies. Those are taken at any cost, and their failure fails the deploy.
    */
   'isRequired'?: (boolean);
   /**
    * For STEP_APPLY and STEP_RESTORE: the names of the jobs that are written as completed, because the restored data has their result.
    */
   'completedJobs'?: (string)[];
+  /**
+   * With `is_required`: the services whose data is required. If it is empty, that of all `checkpointed` services is.
+   */
+  'requiredServices'?: (string)[];
+  /**
+   * For STEP_CHECKPOINT; see `Checkpoint.is_precaution`.
+   */
+  'isPrecaution'?: (boolean);
 }
 
 export interface DeploymentStep {
@@ -99,11 +107,19 @@ export interface DeploymentStep {
    */
   'checkpointed': (string)[];
   /**
-   * For STEP_CHECKPOINT: true if a label asks for the checkpoint, so that it is taken at any cost, and its failure fails the deploy.
+   * For STEP_CHECKPOINT: true if a label requires some of the copies. Those are taken at any cost, and their failure fails the deploy.
    */
   'isRequired'?: (boolean);
   /**
    * For STEP_APPLY and STEP_RESTORE: the names of the jobs that are written as completed, because the restored data has their result.
    */
   'completedJobs': (string)[];
+  /**
+   * With `is_required`: the services whose data is required. If it is empty, that of all `checkpointed` services is.
+   */
+  'requiredServices': (string)[];
+  /**
+   * For STEP_CHECKPOINT; see `Checkpoint.is_precaution`.
+   */
+  'isPrecaution'?: (boolean);
 }
