@@ -2,18 +2,8 @@ export { changesFor, DeploymentUpdate, expectationOf } from './apply.ts';
 export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
-export {
-  revisionBeforeFailures,
-  revisionsUntilCheckpoint,
-  updateCheckpoints,
-  wasCarriedOver,
-} from './data/checkpoints.ts';
-export {
-  dataOfRevision,
-  earlierFailureWarnings,
-  revisionThatLeft,
-  summaryOf as checkpointSummaryOf,
-} from './data/revision-data.ts';
+export { revisionBeforeFailures, revisionsUntilCheckpoint, updateCheckpoints } from './data/checkpoints.ts';
+export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';
 export { needsOwnRevision, rollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data/replacements.ts';
 export { copyConflictOf } from './data/rollback-checks.ts';
