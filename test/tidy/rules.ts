@@ -69,6 +69,17 @@ export function checkImports(file: SourceFile): string[] {
   return file.imports.filter((one) => one.isLocal).flatMap((one) => checkImport(file.path, one));
 }
 
+/** Backups create and remove stacks through these entry points. For the rest, they meet deployments in `manager/volumes`. */
+const deploymentsForBackups: readonly string[] = ['planRemoval', 'updateStack'];
+
+export function checkBackupImports({ path, text }: SourceFile): string[] {
+  if (!path.startsWith('manager/backups/') || isTest(path)) return [];
+  return [...text.matchAll(/^(?:import|export) ([^;]*?) from '[./]*\/deployments\/[^']*'/gm)]
+    .flatMap(([, names = '']) => names.match(/\w+/g) ?? [])
+    .filter((name) => name !== 'type' && !deploymentsForBackups.includes(name))
+    .map((name) => `${path}: backups must not import ${name} from deployments`);
+}
+
 function checkImport(path: string, one: Import): string[] {
   const from = topDirectory(path);
   const to = topDirectory(one.target);

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import {
+  checkBackupImports,
   checkImports,
   checkPurity,
   findCycles,
@@ -23,6 +24,10 @@ function expectNone(breaches: readonly string[]): void {
 
 test('programs and components import only lower layers', () => {
   expectNone(sources.flatMap(checkImports));
+});
+
+test('backups use deployments only to create and remove stacks', () => {
+  expectNone(sources.flatMap(checkBackupImports));
 });
 
 test('every manager, agent and CLI component belongs to a layer', () => {

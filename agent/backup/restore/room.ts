@@ -1,8 +1,8 @@
-/** Checks that live data will fit into its staging area, before its writers are stopped for the copy. */
-import { noUsage, type DiskUsage } from '../../../proto/base/free-space.ts';
+/** Secures what a restore will need on this node's disk: the checkpoints that it reads, and the space for a copy of live data. */
+import { sumOfUsage, type DiskUsage } from '../../../proto/base/free-space.ts';
 import type { ItemReference } from '../../../proto/model/backups/restore.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
-import { SpaceGuard, withData } from '../../volume/index.ts';
+import { withData } from '../../volume/index.ts';
 import { minimumOf } from '../../worker/disk/space.ts';
 import type { CaptureParts } from '../capture.ts';
 import { openSubpath } from './local-copy.ts';
@@ -22,7 +22,12 @@ export class StagingRoom {
     this.#parts = parts;
   }
 
-  /** Throws unless the item fits into its cleared place. */
+  /** Keeps the item's checkpoint from being evicted for the restore's other items. */
+  hold(reference: ItemReference): void {
+    this.#parts.volumes.checkpoints.hold(keyOf(reference), [reference.item.from]);
+  }
+
+  /** Makes room for the item in its cleared place, or throws. */
   async claim(reference: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
     const { volumes, disk } = this.#parts;
     const { from, fromSubpath = '' } = reference.item;
@@ -32,15 +37,16 @@ export class StagingRoom {
     const space = volumes.driver.spaceOf(place.staging);
     if (space === undefined) return;
     const own = { ...(await this.#needOf(reference, signal)), restoreId: reference.id, device: space.device };
-    const total = [...this.#claims.values(), own]
-      .filter(({ restoreId, device }) => restoreId === own.restoreId && device === own.device)
-      .reduce((sum, { bytes, inodes }) => ({ bytes: sum.bytes + bytes, inodes: sum.inodes + inodes }), noUsage);
-    new SpaceGuard(volumes.driver, place.staging, minimumOf(space, disk?.minFree)).require(total);
+    const all = [...this.#claims.values(), own].filter(
+      ({ restoreId, device }) => restoreId === own.restoreId && device === own.device,
+    );
+    await volumes.room.guard(place.staging, minimumOf(space, disk?.minFree)).secure(sumOfUsage(all));
     this.#claims.set(keyOf(reference), own);
   }
 
   release(reference: ItemReference): void {
     this.#claims.delete(keyOf(reference));
+    this.#parts.volumes.checkpoints.release(keyOf(reference));
   }
 
   async #needOf(reference: ItemReference, signal: AbortSignal): Promise<DiskUsage> {

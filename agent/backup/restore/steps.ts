@@ -18,7 +18,7 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncPath, runOrThrow, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
-import { LeadsOutError, SpaceGuard, type StorageDriver } from '../../volume/index.ts';
+import { LeadsOutError, type StorageDriver } from '../../volume/index.ts';
 import type { NodeStorage } from '../../worker/index.ts';
 import type { CaptureParts } from '../capture.ts';
 import { serveDirectory } from '../directory-server.ts';
@@ -124,13 +124,15 @@ export class RestoreSteps {
   }
 
   async #addContent(restic: Restic, step: ReadStep & { type: 'content' }, signal: AbortSignal): Promise<void> {
-    const { stateDirectory, content, clock } = this.#options;
+    const { stateDirectory, content, clock, volumes } = this.#options;
     // Download into the content store's scratch directory, which is emptied at each start of the agent.
     const scratch = join(stateDirectory, 'content/scratch/restore');
     try {
-      await new SpaceGuard(this.#driver, stateDirectory).watch({ signal }, clock, (guarded) =>
-        readContent(restic, step, { store: content.store, scratch, signal: guarded.signal }),
-      );
+      await volumes.room
+        .guard(stateDirectory)
+        .watch({ signal }, clock, (guarded) =>
+          readContent(restic, step, { store: content.store, scratch, signal: guarded.signal }),
+        );
     } finally {
       await this.#driver.remove(scratch);
     }
@@ -139,8 +141,8 @@ export class RestoreSteps {
   async #download(restic: Restic, step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
     if (existsSync(this.#journalPath(step))) return;
     await this.#clear(step, place);
-    const guard = new SpaceGuard(this.#driver, place.staging);
-    guard.require({ ...noUsage, bytes: await spaceToExtract(restic, step.item.from, step.item.bytes) });
+    const guard = this.#options.volumes.room.guard(place.staging);
+    await guard.secure({ ...noUsage, bytes: await spaceToExtract(restic, step.item.from, step.item.bytes) });
     const entry = await guard.watch({ signal }, this.#options.clock, (guarded) =>
       extract(restic, step.item.from, join(place.staging, 'download'), guarded),
     );
@@ -219,6 +221,7 @@ export class RestoreSteps {
   }
 
   async #prepare(step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
+    if (step.item.origin === 'ORIGIN_CHECKPOINT') return this.#room.hold(step);
     await this.#clear(step, place);
     if (step.item.data.isFile) writeFileSync(place.incoming, '');
     else this.#driver.create(place.incoming, 0o755);
@@ -230,7 +233,7 @@ export class RestoreSteps {
 
   async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
     this.#requireVacant(step, place);
-    this.#room.release(step);
+    if (readsLiveData(step.item)) this.#room.release(step);
     if (step.item.origin === 'ORIGIN_UPGRADE')
       return this.#reported(await copyOrigin(this.#options, step, place, signal));
     if (existsSync(this.#journalPath(step))) return {};
@@ -248,6 +251,7 @@ export class RestoreSteps {
   }
 
   async #change(step: ItemReference & { readonly type: ItemAction }, signal: AbortSignal): Promise<RestoreReply> {
+    if (step.type === 'finish' || step.type === 'revert') this.#room.release(step);
     let isPlaced = false;
     const work = async (place: Place): Promise<RestoreReply> => {
       isPlaced = true;
@@ -308,7 +312,6 @@ export class RestoreSteps {
 
   async #cleanUp(step: ItemReference & { readonly type: ItemAction }, place: Place): Promise<void> {
     const journal = this.#journalPath(step);
-    this.#room.release(step);
     if (step.type === 'revert' && this.#hasSwapped(step)) {
       this.#requireUnused(step, place);
       await place.revert(this.#journal(step));

@@ -105,7 +105,7 @@ export class RestoreRun {
 
   /**
    * Does all that is possible while a deployment's services still run, and then waits until the deployment has stopped them. Data that does
-   * not change is staged. For live data, the nodes check that it fits into the space that is then left.
+   * not change is staged. For live data, the nodes make room in the space that is then left.
    */
   async #prepare(): Promise<void> {
     const { store, clock, replacements } = this.#options;
@@ -114,6 +114,8 @@ export class RestoreRun {
     const request = requestIn(store.view());
     if (request?.stage === 'preparing') {
       const { items } = this.#restore.status;
+      const checkpoints = items.filter(({ origin }) => origin === 'ORIGIN_CHECKPOINT');
+      await this.#onEachNode(checkpoints, (item) => this.#call('clear', item));
       await this.#onEachNode(
         items.filter((item) => !readsLiveData(item)),
         (item) => this.#stageItem(item),

@@ -39,9 +39,9 @@ export type ReadAction =
   | Step<'load', 'snapshotId' | 'taskId' | 'command'>;
 
 /**
- * The steps on one item of a restore. Each is idempotent. `clear` creates an empty staging area, and checks that the item's live data
- * would fit into it. `seal` marks the staged data as complete.
- * `clone` stages a copy of data that the node has; for an upgrade, it adds the old data to the cleared staging area.
+ * The steps on one item of a restore. Each is idempotent. `clear` prepares an item: it protects a checkpoint from eviction, or else creates
+ * an empty staging area, with room for the item's live data. `seal` marks the staged data as complete. `clone` stages a copy of data that
+ * the node has; for an upgrade, it adds the old data to the cleared staging area.
  */
 export type ItemAction = 'clear' | 'clone' | 'seal' | 'swap' | 'revert' | 'finish';
 

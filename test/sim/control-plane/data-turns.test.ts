@@ -115,6 +115,20 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     await expectRefusal(shop, () => shop.run('stack rollback --with-data', { code: 7 }));
   });
 
+  it('for a rollback whose first copy would fit only in place of the checkpoint of its second', async (t) => {
+    const both = (first: string, second: string): object => ({
+      ...app(first),
+      other: { image: second, volumes: ['files:/files'] },
+    });
+    const shop = await start(t, both('app:1', 'app:1'));
+    await shop.deploy(both('app:2', 'app:1'));
+    await shop.deploy(both('app:2', 'app:2'));
+    const copies = shop.copies();
+    limitSpace(t, shop, 11);
+    await expectRefusal(shop, () => shop.run('stack rollback --with-data shop 1', { code: 7 }));
+    assert.deepEqual(shop.copies(), copies);
+  });
+
   it('for two copies of which each would fit', async (t) => {
     const shop = await start(t, app('app:1', ['data:/data', 'files:/files']));
     limitSpace(t, shop, 21);
