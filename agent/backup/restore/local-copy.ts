@@ -1,10 +1,11 @@
 /** Stages the data of a restore that reads no backup: from a checkpoint, or from a volume or directory of this node. */
 import { dirname, join } from 'node:path';
+import type { DiskUsage } from '../../../proto/base/free-space.ts';
 import { defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labels.ts';
 import type { ItemReference } from '../../../proto/model/backups/restore.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
-import { LeadsOutError, type OpenData } from '../../volume/index.ts';
+import { LeadsOutError, withData, type OpenData } from '../../volume/index.ts';
 import { capture, type CaptureParts } from '../capture.ts';
 import { originOf, stageCopy, stageVolume, type Origin } from '../stage-copy.ts';
 import { keyOf, refusal, type Place } from './place.ts';
@@ -58,8 +59,24 @@ export async function copyOrigin(
   });
 }
 
+/** What an item that is made from live data needs in its place. */
+export async function spaceToCopy(
+  parts: CaptureParts,
+  reference: ItemReference,
+  signal: AbortSignal,
+): Promise<DiskUsage> {
+  const { origin, from, fromSubpath = '' } = reference.item;
+  const { bytes, inodes } = await withData(parts.volumes, from, 'content', async ({ path }) => {
+    using part = fromSubpath === '' ? undefined : openSubpath(parts, reference, path);
+    return await parts.volumes.driver.measure(part?.path ?? path, { signal });
+  });
+  // An upgrade has a copy of the old files beside the new database, which is taken to be as large.
+  const copies = origin === 'ORIGIN_UPGRADE' ? 2 : 1;
+  return { bytes: copies * bytes, inodes: copies * inodes };
+}
+
 /** Opens the item's subpath in the captured data. A container may have replaced it with a link. */
-export function openSubpath({ volumes }: CaptureParts, reference: ItemReference, root: string): OpenData {
+function openSubpath({ volumes }: CaptureParts, reference: ItemReference, root: string): OpenData {
   const { from, fromSubpath = '' } = reference.item;
   try {
     return volumes.data.open(join(root, fromSubpath), 'content', root);

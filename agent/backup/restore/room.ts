@@ -2,10 +2,9 @@
 import { sumOfUsage, type DiskUsage } from '../../../proto/base/free-space.ts';
 import type { ItemReference } from '../../../proto/model/backups/restore.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
-import { withData } from '../../volume/index.ts';
 import { minimumOf } from '../../worker/disk/space.ts';
 import type { CaptureParts } from '../capture.ts';
-import { openSubpath } from './local-copy.ts';
+import { spaceToCopy } from './local-copy.ts';
 import { keyOf, type Place } from './place.ts';
 
 interface Claim extends DiskUsage {
@@ -36,7 +35,11 @@ export class StagingRoom {
     if (isSnapshot) return volumes.pool?.reserve(0);
     const space = volumes.driver.spaceOf(place.staging);
     if (space === undefined) return;
-    const own = { ...(await this.#needOf(reference, signal)), restoreId: reference.id, device: space.device };
+    const own = {
+      ...(await spaceToCopy(this.#parts, reference, signal)),
+      restoreId: reference.id,
+      device: space.device,
+    };
     const all = [...this.#claims.values(), own].filter(
       ({ restoreId, device }) => restoreId === own.restoreId && device === own.device,
     );
@@ -47,17 +50,5 @@ export class StagingRoom {
   release(reference: ItemReference): void {
     this.#claims.delete(keyOf(reference));
     this.#parts.volumes.checkpoints.release(keyOf(reference));
-  }
-
-  async #needOf(reference: ItemReference, signal: AbortSignal): Promise<DiskUsage> {
-    const { volumes } = this.#parts;
-    const { origin, from, fromSubpath = '' } = reference.item;
-    const { bytes, inodes } = await withData(volumes, from, 'content', async ({ path }) => {
-      using part = fromSubpath === '' ? undefined : openSubpath(this.#parts, reference, path);
-      return await volumes.driver.measure(part?.path ?? path, { signal });
-    });
-    // An upgrade has a copy of the old files beside the new database, which is taken to be as large.
-    const copies = origin === 'ORIGIN_UPGRADE' ? 2 : 1;
-    return { bytes: copies * bytes, inodes: copies * inodes };
   }
 }
