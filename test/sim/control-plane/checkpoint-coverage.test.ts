@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { CheckpointSteps } from '../../../agent/backup/checkpoint.ts';
-import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
+import { advised, app, start, type CheckpointCluster } from './checkpoint-cluster.ts';
 
 const labelled = (labels: object): object => ({ deploy: { labels } });
 const always = labelled({ 'tallship.checkpoint': 'always' });
