@@ -3,7 +3,7 @@
 
 export const KeptCause = {
   /**
-   * The copy predates its record, and nothing else tells.
+   * Nothing tells, as for a copy from before format version 6, or one that a node reports after a restore of the cluster.
    */
   CAUSE_UNKNOWN: 'CAUSE_UNKNOWN',
   CAUSE_DEPLOY: 'CAUSE_DEPLOY',
@@ -25,7 +25,7 @@ export const KeptCause = {
 
 export type KeptCauseInput =
   /**
-   * The copy predates its record, and nothing else tells.
+   * Nothing tells, as for a copy from before format version 6, or one that a node reports after a restore of the cluster.
    */
   | 'CAUSE_UNKNOWN'
   | 0
