@@ -6,7 +6,7 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { emptyKeptName, parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
-import { loaderPrefix } from '../../../proto/model/backups/restore.ts';
+import { loaderPrefix, readsLiveData } from '../../../proto/model/backups/restore.ts';
 import type {
   CommandAction,
   ItemAction,
@@ -18,7 +18,7 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncPath, runOrThrow, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
-import { LeadsOutError, SpaceGuard, type StorageDriver } from '../../volume/index.ts';
+import { LeadsOutError, type StorageDriver } from '../../volume/index.ts';
 import type { NodeStorage } from '../../worker/index.ts';
 import type { CaptureParts } from '../capture.ts';
 import { serveDirectory } from '../directory-server.ts';
@@ -38,6 +38,7 @@ import {
   spaceToExtract,
   type LoadRuntime,
 } from './read.ts';
+import { StagingRoom } from './room.ts';
 
 export interface RestoreStepsOptions extends CaptureParts {
   readonly runDirectory: string;
@@ -54,12 +55,14 @@ type ReadStep = Extract<RestoreStep, { repository: unknown }>;
 export class RestoreSteps {
   readonly #options: RestoreStepsOptions;
   readonly #driver: StorageDriver;
+  readonly #room: StagingRoom;
   readonly #lock = new KeyedLock();
   readonly #running = new Map<string, AbortController>();
 
   constructor(options: RestoreStepsOptions) {
     this.#options = options;
     this.#driver = options.volumes.driver;
+    this.#room = new StagingRoom(options);
   }
 
   /**
@@ -121,13 +124,15 @@ export class RestoreSteps {
   }
 
   async #addContent(restic: Restic, step: ReadStep & { type: 'content' }, signal: AbortSignal): Promise<void> {
-    const { stateDirectory, content, clock } = this.#options;
+    const { stateDirectory, content, clock, volumes } = this.#options;
     // Download into the content store's scratch directory, which is emptied at each start of the agent.
     const scratch = join(stateDirectory, 'content/scratch/restore');
     try {
-      await new SpaceGuard(this.#driver, stateDirectory).watch({ signal }, clock, (guarded) =>
-        readContent(restic, step, { store: content.store, scratch, signal: guarded.signal }),
-      );
+      await volumes.room
+        .guard(stateDirectory)
+        .watch({ signal }, clock, (guarded) =>
+          readContent(restic, step, { store: content.store, scratch, signal: guarded.signal }),
+        );
     } finally {
       await this.#driver.remove(scratch);
     }
@@ -136,8 +141,8 @@ export class RestoreSteps {
   async #download(restic: Restic, step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
     if (existsSync(this.#journalPath(step))) return;
     await this.#clear(step, place);
-    const guard = new SpaceGuard(this.#driver, place.staging);
-    guard.require({ ...noUsage, bytes: await spaceToExtract(restic, step.item.from, step.item.bytes) });
+    const guard = this.#options.volumes.room.guard(place.staging);
+    await guard.secure({ ...noUsage, bytes: await spaceToExtract(restic, step.item.from, step.item.bytes) });
     const entry = await guard.watch({ signal }, this.#options.clock, (guarded) =>
       extract(restic, step.item.from, join(place.staging, 'download'), guarded),
     );
@@ -208,13 +213,29 @@ export class RestoreSteps {
     return oldDataOf(this.#options.stateDirectory, step, place);
   }
 
-  async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
-    const { origin, from, data } = step.item;
-    const isNew = (origin === 'ORIGIN_COPY' || origin === 'ORIGIN_UPGRADE') && from !== data.source;
-    // The leader knows only the directories that tasks have mounted.
+  /** Throws if the item is to fill a new mount that has data. The leader knows only the directories that tasks have mounted. */
+  #requireVacant(step: ItemReference, place: Place): void {
+    const isNew = readsLiveData(step.item) && step.item.from !== step.item.data.source;
     if (isNew && !existsSync(this.#journalPath(step)) && this.#hasContent(place.path, step))
       throw refusal(step, 'already has data');
-    if (origin === 'ORIGIN_UPGRADE') return this.#reported(await copyOrigin(this.#options, step, place, signal));
+  }
+
+  async #prepare(step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
+    if (step.item.origin === 'ORIGIN_CHECKPOINT') return this.#room.hold(step);
+    await this.#clear(step, place);
+    if (step.item.data.isFile) writeFileSync(place.incoming, '');
+    else this.#driver.create(place.incoming, 0o755);
+    if (!readsLiveData(step.item)) return;
+    this.#requireVacant(step, place);
+    await this.#driver.remove(this.#oldDataOf(step, place));
+    await this.#room.claim(step, place, signal);
+  }
+
+  async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
+    this.#requireVacant(step, place);
+    if (readsLiveData(step.item)) this.#room.release(step);
+    if (step.item.origin === 'ORIGIN_UPGRADE')
+      return this.#reported(await copyOrigin(this.#options, step, place, signal));
     if (existsSync(this.#journalPath(step))) return {};
     await this.#clear(step, place);
     await copyOrigin(this.#options, step, place, signal);
@@ -230,17 +251,15 @@ export class RestoreSteps {
   }
 
   async #change(step: ItemReference & { readonly type: ItemAction }, signal: AbortSignal): Promise<RestoreReply> {
+    if (step.type === 'finish' || step.type === 'revert') this.#room.release(step);
     let isPlaced = false;
     const work = async (place: Place): Promise<RestoreReply> => {
       isPlaced = true;
       if (step.type === 'swap') return { kept: await this.#swap(step, place) };
       if (step.type === 'clone') return this.#clone(step, place, signal);
       if (step.type === 'seal') await this.#seal(step, place);
-      else if (step.type === 'clear') {
-        await this.#clear(step, place);
-        if (step.item.data.isFile) writeFileSync(place.incoming, '');
-        else this.#driver.create(place.incoming, 0o755);
-      } else await this.#cleanUp(step, place);
+      else if (step.type === 'clear') await this.#prepare(step, place, signal);
+      else await this.#cleanUp(step, place);
       return this.#reported(place.incoming);
     };
     return withPlace(step, this.#options.volumes, work).catch(async (error: unknown) => {

@@ -7,21 +7,21 @@ import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/Deploym
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isUnderway } from '../../../proto/model/backups/restore.ts';
+import { heldSourcesOf, isUnderway } from '../../../proto/model/backups/restore.ts';
 import { asksForUpgrade, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
-import { operationAdvice } from '../../../proto/model/data/operations.ts';
 import { filesOf } from '../../../proto/model/data/other-files.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { clusterVersion, type View } from '../../store/index.ts';
-import { requireNoHold } from '../../volumes/hold.ts';
+import { clusterVersion, graphOf, runsOnce, type View } from '../../store/index.ts';
+import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, undoAdviceFor } from './replaced.ts';
-import { affectedBy, graphOf, runsOnce, stopOrder, usersOf } from './affected.ts';
-import { changedMounts, describeChange, planCopies, refuseSharedChanges, sharedObstacle } from './changed-mounts.ts';
+import { causesAmong, stopOrder, usersOf } from './affected.ts';
+import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
+import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
 import { dataOfRevision, needsCopy, warningsOf, type Saved } from './revision-data.ts';
@@ -39,6 +39,8 @@ import {
 } from './upgrade.ts';
 
 export interface DataPlan {
+  /** The steps that come before any service stops. */
+  readonly preparation: readonly DeploymentStepInput[];
   /** The steps that come before any spec is written. */
   readonly steps: readonly DeploymentStepInput[];
   /** The services that those steps stop, in groups, in the order in which they start again. */
@@ -52,7 +54,15 @@ export interface DataPlan {
   readonly advice: ReadonlyMap<string, string>;
 }
 
-export const noDataPlan: DataPlan = { steps: [], paused: [], lines: [], warnings: [], carried: [], advice: new Map() };
+export const noDataPlan: DataPlan = {
+  preparation: [],
+  steps: [],
+  paused: [],
+  lines: [],
+  warnings: [],
+  carried: [],
+  advice: new Map(),
+};
 
 /**
  * `written` are the specs that the deploy creates or changes, and `builds` the images that a dry run has not built. Throws if an upgrade or
@@ -67,14 +77,17 @@ export function planDeployData(
 ): DataPlan {
   const { upgradedServices: named, copiesData = false, services: specs, preview } = desired;
   const upgradesData = asksForUpgrade(desired);
+  const graph = graphOf(view, stack, desired.dependencies);
   if (clusterVersion(view) < 5) {
     const isRequired = written.some(({ labels }) => readLabel(labels, label.checkpoint) === 'always');
-    if (!upgradesData && !copiesData && !isRequired) return noDataPlan;
-    throw new AppError('unsupported', 'the managers are too old to keep, upgrade or copy data; upgrade all of them');
+    const tooOld = 'the managers are too old to keep, upgrade or copy data; upgrade all of them';
+    if (upgradesData || copiesData || isRequired) throw new AppError('unsupported', tooOld);
+    const isAtRisk = causesAmong(view, graph, written, []).some(({ holders }) => holders.length > 0);
+    return { ...noDataPlan, lines: isAtRisk ? [`  ! no checkpoint: ${tooOld}`] : [] };
   }
-  const unbuilt = unbuiltDatabases(view, specs, builds);
-  if (written.length + unbuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
-  const graph = graphOf(view, stack, desired.dependencies);
+  const rebuilt = specs.filter((spec) => isBuiltBy(builds, spec));
+  const unbuilt = unbuiltDatabases(view, rebuilt);
+  if (written.length + rebuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
   const candidates = outdatedDatabases(view, stack, upgradesData ? specs : written, named);
   const upgraded = candidates.filter((one) => isUpgraded(one, desired));
   const unchosen = candidates.filter((one) => !upgraded.includes(one));
@@ -110,21 +123,14 @@ export function planDeployData(
     left: leftBy(view, users, specs).filter(isUnusedOriginal).map(leftItem),
     services: users.filter(({ spec }) => !runsOnce(spec, graph)).map(({ spec }) => spec.name),
   };
-  const { names, excluded, shared, isRequired } = affectedBy(view, graph, written);
-  const unshared = shared.map((source) => `no checkpoint of ${describeSource(source)}: ${sharedObstacle}`);
-  if (isRequired && names.length === 0 && unshared.length > 0)
-    throw new AppError('invalid', `${unshared.join('; ')}; remove the label ${label.checkpoint.key}=always`);
-  // A preview's data is a clone that expires, so it gets a checkpoint only if a label asks for one.
-  const isKept = names.length > 0 && (preview === undefined || isRequired);
-  const checkpoint = isKept
-    ? [{ action: 'STEP_CHECKPOINT' as const, checkpointed: [...names], isRequired, epoch: epochOf(view) }]
-    : [];
+  const checkpoint = planCheckpoint(view, { graph, written, rebuilt, isPreview: preview !== undefined });
   const ifBuilt = (name: string): string =>
     named.includes(name)
       ? 'if the image changes, the service and its clients stop, and the data is dumped and loaded'
       : `if the image has another major version, deploy with --upgrade-service ${name}`;
   const isPlanned = (name: string): boolean => upgraded.some(({ next }) => next.name === name);
   const lines = [
+    ...checkpoint.lines,
     ...unbuilt
       .filter((name) => !isPlanned(name))
       .map((name) => `  ! data of ${name}: a dry run does not build its image; ${ifBuilt(name)}`),
@@ -155,10 +161,6 @@ export function planDeployData(
             .map(({ spec }) => spec.name)
             .join(', ')}`,
         ]),
-    ...unshared.map((text) => `  ! ${text}`),
-    ...(excluded.length === 0
-      ? []
-      : [`  ! no checkpoint of the data of ${excluded.join(', ')}, because of ${label.checkpoint.key}=never`]),
   ];
   const warnings = [
     ...missedLines,
@@ -186,15 +188,21 @@ export function planDeployData(
       ),
     ),
   ]);
-  const steps = items.length === 0 ? checkpoint : replaceSteps(view, order, change, checkpoint);
   return {
-    steps,
+    ...(items.length === 0
+      ? { preparation: [], steps: checkpoint.steps }
+      : replaceSteps(view, stack, order, change, checkpoint.steps)),
     paused: order.toReversed(),
     lines: [...new Set(lines)],
     warnings: [...new Set(warnings)],
     carried,
     advice,
   };
+}
+
+function isBuiltBy(builds: readonly string[], { task }: ServiceSpec): boolean {
+  const nameOf = (image: string): string => image.replace(/(:latest)?(@.*)?$/, '');
+  return builds.map(nameOf).includes(nameOf(task.container.image));
 }
 
 /** Plans the restore of a revision's checkpoint. Throws if the revision has none. */
@@ -232,7 +240,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   };
   return {
     ...noDataPlan,
-    steps: replaceSteps(view, order, change, []),
+    ...replaceSteps(view, stack, order, change, []),
     paused: order.toReversed(),
     warnings: warningsOf(view, target, data),
   };
@@ -274,23 +282,24 @@ function leftItem({ data, nodeId }: LocalCopy): CheckpointItem {
  */
 function replaceSteps(
   view: View,
+  stack: string,
   order: readonly Service[][],
   dataChange: DataChange,
   checkpoint: readonly DeploymentStepInput[],
-): DeploymentStepInput[] {
-  const running = view.list('RESTORE').find((one) => isUnderway(one) && one.deploymentId === undefined);
-  if (running !== undefined) {
-    const advice = operationAdvice(running.id, { canCancel: !running.status.isSwitched });
-    throw new AppError(
-      'failedPrecondition',
-      `${running.status.subject} is being restored; ${advice}; only one restore runs at a time, in all stacks`,
-    );
-  }
-  const own = view.list('RESTORE').find(isUnderway)?.id;
-  for (const { data } of dataChange.items) requireNoHold(data.source, view, own);
+): Pick<DataPlan, 'preparation' | 'steps'> {
+  const running = view.list('RESTORE').find(isUnderway);
+  // The restore of the stack's own deployment is not in the way, because the new deployment ends that one.
+  const isOwn = view.get('DEPLOYMENT', running?.deploymentId ?? '')?.status.stack === stack;
+  // Refuse rather than wait for an operation on the same data, whose result the user has not seen.
+  for (const source of dataChange.items.flatMap(heldSourcesOf)) requireNoHold(source, view, isOwn ? running?.id : '');
+  const canWait = clusterVersion(view) >= 6;
+  if (running !== undefined && !isOwn && !canWait) throw new AppError('failedPrecondition', explainTurn(running));
   const stops = order.flatMap((group): DeploymentStepInput[] => [
     { action: 'STEP_STOP', ids: group.map(({ id }) => id) },
     { action: 'STEP_WAIT', conditions: group.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_STOPPED' })) },
   ]);
-  return [...stops, ...checkpoint, { action: 'STEP_REPLACE_DATA', dataChange, epoch: epochOf(view) }];
+  return {
+    preparation: canWait ? [{ action: 'STEP_PREPARE_DATA' }] : [],
+    steps: [...stops, ...checkpoint, { action: 'STEP_REPLACE_DATA', dataChange, epoch: epochOf(view) }],
+  };
 }
