@@ -153,6 +153,7 @@ export class DeploymentUpdate {
       failedServices: [],
       recorded: '',
       targetRevision: revision,
+      ...(withData && clusterVersion(view) >= 6 && { isWithData: true }),
       hasRouteDown: false,
     });
     this.#setStatus(rollingBack(this.#deployment, revision));

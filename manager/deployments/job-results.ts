@@ -7,8 +7,6 @@ import { graphOf, type StackGraph, type View } from '../store/index.ts';
 import { mounts } from '../volumes/inventory/spec-mounts.ts';
 import { dataOfRevision } from './data/revision-data.ts';
 
-export { completedJobsOf } from '../orchestrator/index.ts';
-
 /** The jobs of a revision that had completed on the data that a rollback restores. A job that fills a disposable volume must run again. */
 export function completedOnCheckpoint(view: View, target: Revision, added: StackGraph['dependencies']): string[] {
   const data = dataOfRevision(view, target);

@@ -7,8 +7,6 @@ import { reachedBy, runsOnce, type StackGraph, type View } from '../../store/ind
 import { dataOf } from '../../volumes/inventory/data-inventory.ts';
 import { localCopiesOf, sharedDataOf } from './local-copies.ts';
 
-export { graphOf, reachedBy } from '../../store/index.ts';
-
 /**
  * How a deploy may change a service's data:
  * - `direct`: through a job, or through a new image for a service that has data itself.

@@ -52,14 +52,16 @@ function choose(spec: ServiceSpec, uses: readonly Use[], hasSnapshot: boolean, i
   const omitted = (reason: string): Choice => ({ type: 'omitted', reason, isAtRisk });
   if (modeOf(spec) === 'never') return omitted(`, because of ${label.checkpoint.key}=never`);
   if (!isAtRisk) return omitted(': no changed service is known to use it; if one does, declare that with depends_on');
-  const isKnown = uses.some(({ reach }) => reach !== 'possible');
-  if (uses.some((use) => modeOf(use.spec) === 'always') || (isKnown && modeOf(spec) === 'always'))
-    return { type: 'required' };
+  const known = uses.filter(({ reach }) => reach !== 'possible');
+  const isAsked = (some: readonly Use[]): boolean => some.some((use) => modeOf(use.spec) === 'always');
+  if (isAsked(known) || (modeOf(spec) === 'always' && (known.length > 0 || isAsked(uses)))) return { type: 'required' };
+  // A label fails no deploy for the data of a service that its own service may not use at all.
+  if (isAsked(uses)) return { type: 'wanted' };
   const advice = `label ${[...new Set(uses.map((use) => use.spec.name))].join(' or ')} with ${always}`;
   // A preview's data is a clone that expires.
   if (isPreview) return omitted(`: a preview keeps none; to keep one, ${advice}`);
   if (uses.some(({ reach }) => reach === 'direct')) return { type: 'wanted' };
-  if (hasSnapshot) return { type: isKnown ? 'wanted' : 'precaution' };
+  if (hasSnapshot) return { type: known.length > 0 ? 'wanted' : 'precaution' };
   return omitted(`: it is not replicated, so it would have to be copied; to copy it, ${advice}`);
 }
 

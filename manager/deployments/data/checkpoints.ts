@@ -117,7 +117,9 @@ function withinLimits(view: View, stack: string, all: readonly Checkpoint[]): Ch
     const first = copied.find((one) => one.revision >= target);
     return copied.findLast((one) => one.revision === first?.revision);
   });
-  const kept = [...copied.slice(-copiedMax), ...waysBack];
+  // Count precautions apart, so that releases which may not use the data at all push out no other checkpoint.
+  const newest = [...Map.groupBy(copied, (one) => one.isPrecaution).values()].flatMap((some) => some.slice(-copiedMax));
+  const kept = [...newest, ...waysBack];
   return all
     .filter((one, at) => kept.includes(one) || at >= all.length - recordsMax)
     .map((one) => (kept.includes(one) ? one : withoutCopies(one, 'newer checkpoints replaced it')));

@@ -10,10 +10,10 @@ import { exactImageOf, isSameMajor, returnsTo, upgradeFlagFor } from '../../../p
 import { leftoverAdvice, leftoverIdOf, parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isBindSource, type Deployment } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { completedJobsOf } from '../../orchestrator/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '../../volumes/kept/index.ts';
-import { completedJobsOf } from '../job-results.ts';
 import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';

@@ -10,7 +10,7 @@ import { isWithin } from '../../../proto/model/images/content.ts';
 import { isJob, mountsOf, optionsOf } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import type { View } from '../../store/index.ts';
+import { graphOf, reachedBy, type View } from '../../store/index.ts';
 import { successorOf } from '../../volumes/inventory/node-inventory.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { Users } from '../../volumes/inventory/users.ts';
@@ -25,7 +25,7 @@ import {
   type Kept,
 } from '../../volumes/kept/index.ts';
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
-import { graphOf, hasOtherImage, reachedBy, stopOrder, usersOf } from './affected.ts';
+import { hasOtherImage, stopOrder, usersOf } from './affected.ts';
 import { hostnameOf, localCopiesOf } from './local-copies.ts';
 
 /** What a checkpoint says about a volume or directory on a node. */

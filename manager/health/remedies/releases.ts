@@ -116,7 +116,10 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   if (isOutdated || state === 'DEPLOYMENT_SUPERSEDED') return [];
   const plain = suggest('stack rollback', stack, String(wayBack?.revision));
   // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
-  const retry = isFailedRollback(deployment) && { remedy: plain, purpose: 'retry the rollback' };
+  // If the data is not back yet, a plain rollback would start the old version on the new data.
+  const lacksData = deployment.isWithData === true && deployment.hasReplacedData !== true;
+  const repeat = lacksData ? suggest('stack rollback --with-data', stack, String(deployment.targetRevision)) : plain;
+  const retry = isFailedRollback(deployment) && { remedy: repeat, purpose: 'retry the rollback' };
   if (retry && rollback?.restored && causeKind === 'pull-failed')
     return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];
   const target = retry ? undefined : view.get('REVISION', `${stack}/${wayBack?.revision}`);
@@ -133,7 +136,7 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   const deferred = obstacle !== undefined && { hint: `a later release may have changed the data, but ${obstacle}` };
   if (deferred) return [{ remedy: inspect, ...deferred }, ...(retry ? [retry] : [])];
   // An entry shows only the first remedy, and a retry fails again until the cause is repaired.
-  if (retry) return [{ remedy: inspect, hint: `to ${retry.purpose}, run \`${commandOf(plain)}\`` }, retry];
+  if (retry) return [{ remedy: inspect, hint: `to ${retry.purpose}, run \`${commandOf(repeat)}\`` }, retry];
   if (target === undefined) return withoutWorkingRevision(view, deployment);
   const hazard = dataChanger(view, deployment, target);
   if (hazard === undefined) return [{ remedy: plain, purpose: 'roll back' }];

@@ -72,6 +72,18 @@ describe('a new image for a service without data', { concurrency: 4 }, () => {
     assert.equal(shop.sim.store.view().get('STACK', 'shop')?.checkpoints.at(-1)?.isPrecaution, true);
   });
 
+  it('pushes out no other checkpoint with its precautions', async (t) => {
+    const services = (web: number, site: number): object => ({
+      db,
+      web: { image: `web:${web}`, ...usesDb },
+      site: { image: `site:${site}` },
+    });
+    const shop = await startReplicated(t, services(1, 1));
+    for (const site of [1, 2, 3, 4, 5]) await shop.deploy(services(2, site));
+    assert.equal(shop.copies().length, 4);
+    await shop.run('stack rollback --with-data shop 1');
+  });
+
   it('gets the checkpoint that its plan has advised, even if it shows no dependency', async (t) => {
     const shop = await start(t, { db, web: { image: 'web:1' } });
     assert.match(await shop.deploy({ db, web: { image: 'web:2' } }), /shop_web with tallship.checkpoint=always/);
@@ -100,6 +112,15 @@ describe('a label applies to its own service', { concurrency: 4 }, () => {
     const said = await shop.deploy({ ...app('app:2', undefined, always), ...media('media:2') });
     assert.match(said, /warning: no checkpoint of volume shop_files/);
     assert.deepEqual(covered(shop), ['shop_data']);
+  });
+
+  it('nor data that its service only may use', async (t) => {
+    const shop = await start(t, { db, web: { image: 'web:1' } });
+    breakVolume(t, shop, 'shop_data');
+    assert.match(
+      await shop.deploy({ db, web: { image: 'web:2', ...always } }),
+      /warning: no checkpoint of volume shop_data/,
+    );
   });
 
   it('but `always` requires the data that its service uses', async (t) => {

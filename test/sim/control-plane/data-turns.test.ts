@@ -6,7 +6,7 @@ import { holdOn } from '../../../manager/volumes/hold.ts';
 import { statusOf } from '../../../manager/deployments/index.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
-import { app, CheckpointCluster, start } from './checkpoint-cluster.ts';
+import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
 import { Stack } from './stack.ts';
 
 const gibibyte = 2 ** 30;
@@ -172,4 +172,20 @@ describe('a cluster before format version 6', { concurrency: 4 }, () => {
     assert.deepEqual([lastOf(cluster, 'blog').state, cluster.read('blog_data')], ['DEPLOYMENT_SUCCEEDED', '1']);
     assert.deepEqual(tasksOf(cluster), before);
   });
+});
+
+it('a rollback with data that fails before it has replaced any is retried with its data', async (t) => {
+  const shop = await start(t, app('app:1'));
+  await shop.deploy(app('app:2'));
+  const { driver } = shop.host.disk;
+  const full = t.mock.method(driver, 'measure', async () => {
+    shop.host.powerOff();
+    throw new Error('the power is off');
+  });
+  const said = await shop.run('stack rollback --with-data', { code: 7 });
+  full.mock.restore();
+  shop.host.powerOn();
+  await shop.sim.clock.advance(30_000);
+  await shop.run(advised(said, 'to retry the rollback'));
+  assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:1'], '1 a']);
 });

@@ -79,6 +79,10 @@ export interface DeploymentInput {
    * True once STEP_REPLACE_DATA has made the new data current.
    */
   'hasReplacedData'?: (boolean);
+  /**
+   * True for a rollback with data.
+   */
+  'isWithData'?: (boolean);
 }
 
 /**
@@ -151,4 +155,8 @@ export interface Deployment {
    * True once STEP_REPLACE_DATA has made the new data current.
    */
   'hasReplacedData'?: (boolean);
+  /**
+   * True for a rollback with data.
+   */
+  'isWithData'?: (boolean);
 }
