@@ -10,6 +10,8 @@ export interface ReplicaOptions {
   readonly stateDirectory: string;
   readonly volumes: VolumeStore;
   readonly runtime: Pick<Runtime, 'remove'> & { list(): readonly VolumeContainer[] };
+  /** Whether the transfer of a checkpoint needs the snapshot at this path. */
+  readonly isInUse?: (path: string) => boolean;
 }
 
 export interface VolumeContainer extends Pick<Container, 'id' | 'name' | 'status'> {
@@ -192,12 +194,17 @@ export class Replica {
     return this.update({ snapshots: [...this.record.snapshots.filter(({ id }) => id !== snapshot.id), snapshot] });
   }
 
-  /** Deletes unfinished snapshots, and the snapshots that are not in `keep`. It needs no free space on the host. */
+  /**
+   * Deletes unfinished snapshots, and the snapshots that are not in `keep`. One that is in use is left to a later sweep. It needs no free
+   * space on the host.
+   */
   async sweep(keep: readonly string[] = this.record.snapshots.map(({ id }) => id)): Promise<void> {
     const { driver } = this.volumes;
     if (!driver.exists(this.snapshotDirectory)) return;
-    for (const id of driver.list(this.snapshotDirectory).filter((one) => !keep.includes(one)))
-      await this.pool.remove(join(this.snapshotDirectory, id));
+    for (const id of driver.list(this.snapshotDirectory).filter((one) => !keep.includes(one))) {
+      const path = join(this.snapshotDirectory, id);
+      if (this.#options.isInUse?.(path) !== true) await this.pool.remove(path);
+    }
   }
 
   /**

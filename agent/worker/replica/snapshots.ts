@@ -3,7 +3,8 @@ import { finished } from 'node:stream/promises';
 import type { Clock } from '../../../proto/base/index.ts';
 import type { TransferStep } from '../../../proto/model/data/replication-steps.ts';
 import type { ByteStreams } from '../../host/index.ts';
-import { SpaceGuard } from '../../volume/index.ts';
+import { SpaceGuard, type Pool } from '../../volume/index.ts';
+import { connect } from './convert.ts';
 import type { Replica } from './replica.ts';
 
 export type Freeze = (containerIds: readonly string[], work: () => Promise<void>) => Promise<void>;
@@ -132,7 +133,6 @@ export async function send(replica: Replica, step: TransferStep, { write, signal
 export async function receive(replica: Replica, step: TransferStep, streams: ByteStreams, clock: Clock): Promise<void> {
   const { pool, volumes, snapshotDirectory } = replica;
   const { snapshot: id, parent } = step;
-  const path = replica.pathOf(id);
   if (replica.has(id))
     return streams.input && finished(streams.input.resume(), { signal: streams.signal, writable: false });
   await replica.sweep();
@@ -141,9 +141,7 @@ export async function receive(replica: Replica, step: TransferStep, streams: Byt
   await replica.prepare(id);
   try {
     const guard = new SpaceGuard(volumes.driver, snapshotDirectory);
-    await guard.watch(streams, clock, (guarded) => pool.receive(snapshotDirectory, guarded));
-    // Check the received flag, because a truncated stream leaves a writable subvolume that looks complete.
-    if (pool.inspect(path)?.isReceived !== true) throw replica.refusal(`did not receive all of snapshot ${id}`);
+    await guard.watch(streams, clock, (guarded) => receiveStream(replica, step, guarded));
     // Sync before recording the snapshot, because btrfs marks it as received before its data is on disk.
     await pool.sync();
     await replica.add({ id });
@@ -152,4 +150,41 @@ export async function receive(replica: Replica, step: TransferStep, streams: Byt
     // A refused snapshot may have filled the pool. Ignore a failure, which would hide the refusal and only delays the free space.
     await pool.reclaim(streams.signal).catch(() => undefined);
   }
+}
+
+/** Receives a whole snapshot into the replica's directory, or throws. It is neither synced nor recorded. */
+export async function receiveStream(
+  replica: Replica,
+  { snapshot: id, parent }: Pick<TransferStep, 'snapshot' | 'parent'>,
+  streams: ByteStreams,
+): Promise<void> {
+  const { pool, snapshotDirectory } = replica;
+  const isOwn = parent !== undefined && pool.inspect(replica.pathOf(parent))?.isReceived === false;
+  try {
+    if (isOwn) await receiveLocally(pool, replica.pathOf(parent), scratchOf(replica, id), streams.signal);
+    await pool.receive(snapshotDirectory, streams);
+  } finally {
+    if (isOwn) await pool.remove(scratchOf(replica, id));
+  }
+  // Check the received flag, because a truncated stream leaves a writable subvolume that looks complete.
+  if (pool.inspect(replica.pathOf(id))?.isReceived !== true)
+    throw replica.refusal(`did not receive all of snapshot ${id}`);
+}
+
+/** The directory that `receiveStream` may need beside a snapshot. */
+export function scratchOf(replica: Replica, id: string): string {
+  return `${replica.pathOf(id)}.parent`;
+}
+
+/**
+ * Makes a received copy of one of this node's own snapshots, from an empty difference. A stream that goes back to earlier data clones blocks
+ * from its parent, and btrfs-progs 6.2 looks for the source of a clone only among received subvolumes.
+ */
+async function receiveLocally(pool: Pool, path: string, directory: string, signal: AbortSignal): Promise<void> {
+  await pool.makeDirectory(directory, 0o700);
+  await connect(
+    (streams) => pool.send(path, path, streams),
+    (streams) => pool.receive(directory, streams),
+    signal,
+  );
 }

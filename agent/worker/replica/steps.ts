@@ -11,6 +11,7 @@ import type { ByteStreams } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import { Marker } from '../move/marker.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
+import { CheckpointTransfers } from './checkpoints.ts';
 import { Conversion } from './convert.ts';
 import { Replica, replicaNames, type ReplicaOptions } from './replica.ts';
 import { activate, demote, keep } from './roles.ts';
@@ -36,10 +37,12 @@ export class ReplicaSteps {
   readonly #options: ReplicaStepsOptions;
   readonly #lock = new KeyedLock();
   readonly #running = new Map<AbortController, string>();
+  readonly #checkpoints: CheckpointTransfers;
   readonly #unsubscribe: (() => void) | undefined;
 
   constructor(options: ReplicaStepsOptions) {
-    this.#options = options;
+    this.#checkpoints = new CheckpointTransfers(options.clock);
+    this.#options = { ...options, isInUse: (path) => this.#checkpoints.uses(path) };
     this.#unsubscribe = options.volumes.pool?.onFull(() => {
       this.#freeSpace().catch((err: unknown) => options.log.warn({ err }, 'cannot delete snapshots'));
     });
@@ -55,6 +58,8 @@ export class ReplicaSteps {
     const { name, generation } = step.volume;
     const replica = this.#replica(name);
     replica.requireGeneration(generation);
+    if (step.type === 'serve' || step.type === 'load')
+      return this.#checkpoints.run(replica, step, streams).then(() => ({}));
     if (superseding.includes(step.type))
       for (const [other, volume] of this.#running)
         if (volume === name) other.abort(replica.refusal(`is needed for another step (${step.type})`));
@@ -89,7 +94,9 @@ export class ReplicaSteps {
     else if (step.type === 'activate' || step.type === 'demote') return this.#changeRole(replica, step);
     else if (step.type === 'keep') return { kept: await keep(replica, step) };
     else if (step.type === 'drop') {
+      await this.#checkpoints.cancel(replica.refusal('is no longer replicated on this node'), replica.name);
       await new Conversion(replica, clock).discard();
+      for (const name of step.names ?? []) await replica.volumes.checkpoints.remove(name);
       await replica.drop();
     } else throw new AppError('unsupported', `unknown step ${step.type}; upgrade this node`);
     return {};
@@ -142,6 +149,7 @@ export class ReplicaSteps {
    * copies are kept.
    */
   async #freeSpace(): Promise<void> {
+    await this.#checkpoints.cancel(new AppError('exhausted', 'the pool of replicated volumes is almost full'));
     for (const replica of replicaNames(this.#options).map((name) => this.#replica(name))) {
       if (replica.subvolume === undefined) continue;
       await this.#lock.run(replica.name, async () => {

@@ -28,6 +28,12 @@ type Step<Type, Name extends keyof Request> = { readonly type: Type } & Fields<R
 export type TransferStep = Step<'send' | 'receive', 'volume' | 'snapshot' | 'parent'>;
 
 /**
+ * One side of the transfer of the checkpoint `id`. A `serve` step on one node is paired with a `load` step on another. Both nodes must have
+ * `parent`. `snapshot` is a new ID, under which each of them keeps the data during the transfer.
+ */
+export type CheckpointTransferStep = Step<'serve' | 'load', 'volume' | 'id' | 'snapshot' | 'parent'>;
+
+/**
  * The steps that change a node's role for a replicated volume.
  *
  * `activate` makes a snapshot the node's writable volume. Repeating it with the same generation, the number that rises with each change of
@@ -55,14 +61,16 @@ export type ReplicationStep =
   /** Fails unless the volume is unused, and has not changed since the snapshot. */
   | Step<'seal', 'volume' | 'snapshot'>
   | TransferStep
+  | CheckpointTransferStep
   | RoleStep
   /** Deletes all of the volume's snapshots except those in `keep`. */
   | Step<'prune', 'volume' | 'keep'>
   /**
    * Stops replicating the volume on this node: deletes its snapshots and any unfinished copy into the btrfs pool, and forgets its
-   * generation (the count of owner changes). If the node has the writable volume, that volume and its data are not deleted.
+   * generation (the count of owner changes). If the node has the writable volume, that volume and its data are not deleted. `names`
+   * are checkpoints to delete as well.
    */
-  | Step<'drop', 'volume'>;
+  | (Step<'drop', 'volume'> & Partial<Fields<Request, 'names'>>);
 
 export interface ReplicaState extends Fields<ReplicaReport> {
   readonly volume: 'none' | 'plain' | 'pooled';

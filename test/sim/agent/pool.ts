@@ -1,4 +1,4 @@
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { ByteStreams, Subvolume } from '../../../agent/host/index.ts';
 import type { Pool } from '../../../agent/volume/index.ts';
@@ -22,8 +22,8 @@ interface Header {
   readonly parentUuid: string | undefined;
 }
 
-/** Cuts a file to a length, and appends to it. */
-type Change = readonly [name: string, length: number, text: string];
+/** Cuts a file to a length, and appends to it. Without a text, deletes it. */
+type Change = readonly [name: string, length: number, text?: string];
 
 /** btrfs on the simulated disk. A subvolume is a directory, and a snapshot is a copy of it. */
 export class SimulatedPool implements Pool {
@@ -123,6 +123,8 @@ export class SimulatedPool implements Pool {
         [name, middle, text.slice(middle)],
       ];
     });
+    const names = new Set(this.#filesOf(path).map(([name]) => name));
+    for (const name of before.keys()) if (!names.has(name)) changes.push([name, 0]);
     const header = { name: basename(path), uuid: this.#sentUuid(path), parentUuid: parent && this.#sentUuid(parent) };
     const lines = [header, ...changes, null].slice(0, this.cutsNextStream ? -2 : undefined);
     if (this.cutsNextStream) this.#machine.world.tally.add('streams cut');
@@ -134,10 +136,10 @@ export class SimulatedPool implements Pool {
     }
   }
 
-  /** Like `btrfs receive`, it syncs nothing, and takes the end of its input for success. */
   /** The simulated pool frees the space of a subvolume at once. */
   async reclaim(): Promise<void> {}
 
+  /** Like `btrfs receive`, it syncs nothing, and takes the end of its input for success. */
   async receive(directory: string, { input, signal }: ByteStreams): Promise<void> {
     const stop = (): unknown => input?.destroy();
     let header: Header | undefined;
@@ -159,7 +161,7 @@ export class SimulatedPool implements Pool {
   }
 
   #begin(directory: string, header: Header): Header {
-    const paths = this.#disk.list(directory).map((name) => `${directory}/${name.replace(/\/.*/, '')}`);
+    const paths = this.#disk.list(this.snapshotRoot).map((name) => dirname(`${this.snapshotRoot}/${name}`));
     const parent = paths.find((path) => this.holds(path) && this.#sentUuid(path) === header.parentUuid);
     if (header.parentUuid !== undefined && parent === undefined) throw failure('cannot find parent subvolume');
     this.#create(`${directory}/${header.name}`, parent === undefined ? [] : this.#filesOf(parent));
@@ -170,6 +172,7 @@ export class SimulatedPool implements Pool {
     if (change === null)
       return this.#disk.put(`${path}/${directoryMark}`, JSON.stringify({ ...this.#identityOf(path), receivedUuid }));
     const [name, length, text] = change;
+    if (text === undefined) return this.#disk.moveTree(`${path}/${name}`);
     const kept = (this.#disk.read(`${path}/${name}`) ?? '').slice(0, length);
     this.#disk.create(`${path}/${name}`).write(0, Buffer.from(kept + text));
   }

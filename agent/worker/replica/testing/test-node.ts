@@ -1,10 +1,12 @@
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { systemClock, type Clock } from '../../../../proto/base/index.ts';
+import { newId, systemClock, type Clock } from '../../../../proto/base/index.ts';
 import type {
+  CheckpointTransferStep,
   ReplicaState,
   ReplicationReply,
   ReplicationStep,
@@ -102,6 +104,36 @@ export class TestNode {
       (streams) => target.run({ type: 'receive', ...step }, streams),
       signal,
     );
+    return bytes;
+  }
+
+  /** Keeps a checkpoint of the volume, as a deploy does. */
+  async keepCheckpoint(name: string): Promise<void> {
+    const { volumes } = this;
+    const staging = volumes.stagingOf(name);
+    const snapshot = (await volumes.snapshot('data')) ?? assert.fail('the volume is not in the pool');
+    await volumes.pool?.create(staging, { from: dirname(snapshot.path), isReadOnly: false });
+    await snapshot.release();
+    await volumes.checkpoints.add(name, staging);
+  }
+
+  /** Returns the length of the stream. `beforeChunk` may hold the stream back. */
+  async sendCheckpoint(
+    target: TestNode,
+    step: Omit<CheckpointTransferStep, 'type' | 'snapshot'>,
+    beforeChunk?: (signal: AbortSignal) => Promise<unknown>,
+  ): Promise<number> {
+    let bytes = 0;
+    const transfer = { ...step, snapshot: newId() };
+    const serve = (streams: ByteStreams): Promise<unknown> => {
+      const write = async (chunk: Buffer): Promise<void> => {
+        await beforeChunk?.(streams.signal);
+        bytes += chunk.length;
+        await streams.write?.(chunk);
+      };
+      return this.run({ type: 'serve', ...transfer }, { ...streams, write });
+    };
+    await connect(serve, (streams) => target.run({ type: 'load', ...transfer }, streams), signal);
     return bytes;
   }
 
