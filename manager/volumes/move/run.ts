@@ -23,6 +23,7 @@ import {
   type StepPorts,
 } from '../../store/jobs.ts';
 import { awaitInventory, type JobContext } from '../replication/context.ts';
+import { bringCheckpoints } from './checkpoints.ts';
 import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
 import { namesToKeep, recordSetAside } from './set-aside.ts';
 import { activeMove, involves } from './state.ts';
@@ -126,6 +127,7 @@ export class MoveRun {
     await fetchImages(this.#context, this.#move);
     // Send snapshots before copying files. The first snapshots may take hours, and the file copy must be recent when the services stop.
     await catchUp(this.#context, this.#move);
+    if (await bringCheckpoints(this.#context, this.#move, this.#options.log)) await catchUp(this.#context, this.#move);
     await this.#copyLive();
     if (itemsOf(plainDataOf(this.#move)).length > 0) await catchUp(this.#context, this.#move);
   }

@@ -6,6 +6,7 @@ import { toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { operationOf } from '../kept/operations.ts';
 import { keepSetAside } from '../kept/table.ts';
+import { spareCheckpoints } from './checkpoints.ts';
 import { generationOf, inspect, inspectPool, runStep, update, type StepContext } from './context.ts';
 import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withKept, withStandby } from './state.ts';
 
@@ -51,7 +52,7 @@ async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCl
   // If the node lacks the recorded snapshot, use its newest one. After a restore of the cluster, the node may be ahead of the record.
   const newest = replica.snapshots.includes(snapshot) ? snapshot : (replica.snapshots.at(-1) ?? '');
   const steps: Record<typeof action, ReplicationStep> = {
-    CLEANUP_DELETE_SNAPSHOTS: { type: 'drop', volume },
+    CLEANUP_DELETE_SNAPSHOTS: { type: 'drop', volume, names: spareCheckpoints(context.store.view(), name, nodeId) },
     CLEANUP_KEEP_VOLUME: { type: 'demote', volume, snapshot, keepAs },
     CLEANUP_KEEP_SNAPSHOT: { type: 'keep', volume, snapshot: newest, keepAs },
   };

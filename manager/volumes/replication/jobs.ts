@@ -6,6 +6,7 @@ import type { Task } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { untilStopped, type KeyedJob } from '../../store/jobs.ts';
 import { isReady } from '../move/state.ts';
+import { deliveriesOf, keyOf, shareCheckpoints } from './checkpoints.ts';
 import { cleanUp } from './cleanup.ts';
 import { activate, awaitInventory, inspectPool, update, type JobContext } from './context.ts';
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
@@ -92,6 +93,7 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
         }
       : { key: `verify ${name} ${nodeId}`, run: (context) => verify(context, group, nodeId) },
     { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
+    ...(canSync ? checkpointJobsOf(group, name, nodeId) : []),
   ]);
   if (problem === undefined && isClean(ownerId) && needsConversion(group)) {
     const input = records.map(({ conversionFailedAtMs }) => conversionFailedAtMs).join();
@@ -105,6 +107,15 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
     ...jobs,
     { key: `recruit ${name}`, run: (context) => recruit(context, source), input: JSON.stringify([specs, nodes]) },
   ];
+}
+
+/** The job stays while both nodes have all checkpoints, because it must see which ones a node deletes. */
+function checkpointJobsOf(group: Group, name: string, nodeId: string): Job[] {
+  const input = deliveriesOf(group, nodeId)
+    .map((one) => `${keyOf(one)} ${one.isDone}`)
+    .join();
+  const run = shareCheckpoints(group.sources[0] ?? '', nodeId);
+  return input === '' ? [] : [{ key: `checkpoints ${name} ${nodeId}`, run, input }];
 }
 
 async function keepImages(context: JobContext, { sources }: Group, nodeId: string): Promise<number> {

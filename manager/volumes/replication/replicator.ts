@@ -105,9 +105,10 @@ class Replicator {
         ? sources
         : heldBy(object.nodeId).filter((id) => this.#isWaiting(view.get('REPLICATION', id)));
     }
+    if (kind === 'KEPT_COPY') return object.form === 'KEPT_CHECKPOINT' ? [object.of.source] : [];
     if (kind === 'NODE')
       return action === 'updated' && isEqual(traitsOf(object), previous && traitsOf(previous))
-        ? []
+        ? withChangedCheckpoints(object, previous, view)
         : this.#tracked.keys();
     if (kind === 'SERVICE') {
       const isSame =
@@ -181,6 +182,14 @@ function peersOf(source: string, view: View): string[] {
 function groupsOf(sources: ReadonlySet<string>, view: View): Map<string, Group> {
   const groups = [...sources].flatMap((source) => groupOf(source, view) ?? []);
   return new Map(groups.map((group) => [group.sources[0] ?? '', group]));
+}
+
+/** The volumes of the checkpoints that a node has received or deleted. */
+function withChangedCheckpoints(node: Node, previous: Node | undefined, view: View): string[] {
+  const [names, before] = [node.description.storage?.checkpoints, previous?.description.storage?.checkpoints];
+  return [...new Set(names).symmetricDifference(new Set(before))]
+    .flatMap((name) => view.lookup('KEPT_COPY', 'location', name))
+    .map(({ of }) => of.source);
 }
 
 function traitsOf({ status, spec, manager, description: { storage, ...description } }: Node): unknown[] {
