@@ -135,12 +135,11 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
     case 'UNTIL_PORTS_RELEASED':
       return simple(condition, hasReleasedPorts(view, id), ['releasing its ports', 'ports released']);
     case 'UNTIL_STOPPED': {
-      if (!isRelease(deployment)) return assessStop(view, condition);
-      const running = view.tasksOfService(id).find((task) => !hasEnded(task));
       const isPause = deployment.steps.some(({ dataChange }) => dataChange !== undefined);
+      if (!isRelease(deployment) || isPause) return assessStop(view, condition);
+      const running = view.tasksOfService(id).find((task) => !hasEnded(task));
       const isDone = running === undefined && hasReleasedPorts(view, id);
-      const working = isPause ? 'stopping' : 'stopping before its successor starts';
-      return simple(condition, isDone, [working, 'stopped'], whereIs(nodeOf(view, running)));
+      return simple(condition, isDone, ['stopping before its successor starts', 'stopped'], whereIs(nodeOf(view, running)));
     }
     case 'UNTIL_REMOVED': {
       const service = view.get('SERVICE', id);

@@ -69,7 +69,6 @@ test('a rollback with data works after a move to a node that was no standby, and
     tsctl(cluster, ['volume', 'promote', '--force', '--host-is-off', 'shop_data']).then(() => true),
   );
   assert.deepEqual(await read(), second);
-  await lab.powerOn(cluster.lab, 'h3', 'agent');
   await rollBack('1');
   assert.deepEqual(await read(), first);
 });

@@ -10,7 +10,7 @@ import { isWithin } from '../../../proto/model/images/content.ts';
 import { obstacleToCopies } from '../../../proto/model/data/replication-options.ts';
 import type { CopyPass } from '../../../proto/model/data/volume-move.ts';
 import type { ByteStreams } from '../../host/index.ts';
-import { SpaceGuard, type Tree } from '../../volume/index.ts';
+import type { Tree } from '../../volume/index.ts';
 import type { Replica } from './replica.ts';
 
 type End = (streams: ByteStreams) => Promise<unknown>;
@@ -98,7 +98,7 @@ export class Conversion {
         (streams) => driver.invalidate(target, streams),
         signal,
       );
-    const guard = new SpaceGuard(driver, target.root);
+    const guard = this.#replica.volumes.room.guard(target.root);
     await connect(
       (streams) => driver.send(source, streams),
       (streams) => guard.watch(streams, this.#clock, (guarded) => driver.receive(target, pass, guarded)),

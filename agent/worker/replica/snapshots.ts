@@ -3,7 +3,7 @@ import { finished } from 'node:stream/promises';
 import type { Clock } from '../../../proto/base/index.ts';
 import type { TransferStep } from '../../../proto/model/data/replication-steps.ts';
 import type { ByteStreams } from '../../host/index.ts';
-import { SpaceGuard, type Pool } from '../../volume/index.ts';
+import type { Pool } from '../../volume/index.ts';
 import { connect } from './convert.ts';
 import type { Replica } from './replica.ts';
 
@@ -140,7 +140,7 @@ export async function receive(replica: Replica, step: TransferStep, streams: Byt
   if (parent !== undefined) replica.requireSnapshot(parent);
   await replica.prepare(id);
   try {
-    const guard = new SpaceGuard(volumes.driver, snapshotDirectory);
+    const guard = volumes.room.guard(snapshotDirectory);
     await guard.watch(streams, clock, (guarded) => receiveStream(replica, step, guarded));
     // Sync before recording the snapshot, because btrfs marks it as received before its data is on disk.
     await pool.sync();

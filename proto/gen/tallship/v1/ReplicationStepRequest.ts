@@ -6,12 +6,16 @@ import type { VolumeGenerationInput as _tallship_v1_VolumeGenerationInput, Volum
 
 export interface ReplicationStepRequestInput {
   'type'?: (_tallship_v1_NodeStepTypeInput);
+  /**
+   * The volumes to inspect, or for `drop` the checkpoints to delete.
+   */
   'names'?: (string)[];
   'volume'?: (_tallship_v1_VolumeGenerationInput);
   'volumes'?: (_tallship_v1_VolumeGenerationInput)[];
   'isFinal'?: (boolean);
   /**
    * The ID of the snapshot to take. An ID is never used twice, and has at most 64 letters, digits, `-` and `_`.
+   * For `serve` and `load`, the checkpoint's name.
    */
   'id'?: (string);
   'snapshot'?: (string);
@@ -36,12 +40,16 @@ export interface ReplicationStepRequestInput {
 
 export interface ReplicationStepRequest {
   'type': (_tallship_v1_NodeStepType);
+  /**
+   * The volumes to inspect, or for `drop` the checkpoints to delete.
+   */
   'names': (string)[];
   'volume': (_tallship_v1_VolumeGeneration);
   'volumes': (_tallship_v1_VolumeGeneration)[];
   'isFinal'?: (boolean);
   /**
    * The ID of the snapshot to take. An ID is never used twice, and has at most 64 letters, digits, `-` and `_`.
+   * For `serve` and `load`, the checkpoint's name.
    */
   'id': (string);
   'snapshot': (string);
