@@ -6,12 +6,14 @@ import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { RemovalPlan } from '../../proto/gen/tallship/v1/RemovalPlan.ts';
 import type { RemovalRequest } from '../../proto/gen/tallship/v1/RemovalRequest.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { backupConfigId } from '../../proto/model/backups/backups.ts';
+import { isWithin, managedPathOf } from '../../proto/model/images/content.ts';
 import { isBindSource, type Service } from '../../proto/model/index.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { describeRelease, releaseNetwork } from '../../proto/model/network/shared-network.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import type { Transaction, View } from '../store/index.ts';
+import { projectsDirectories, type Transaction, type View } from '../store/index.ts';
 import { announceServices, existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../volumes/index.ts';
 import { currentPreviewOf, markRemoving } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
@@ -133,9 +135,10 @@ export function beginRemoval(
   // A preview's volumes are deleted without confirmation, because all of its data is its own.
   const confirmed = preview ? planRemoval(view, stack, []) : request.confirmed;
   const { networks, secrets, configs } = storedStack(view, stack);
+  const deletesFiles = preview !== undefined || (confirmed !== undefined && hasRehearsalFiles(view, stack, services));
   const binds = services
     .flatMap(({ spec }) => spec.task.container.mounts)
-    .flatMap(({ type, readOnly, source }) => (type === 'BIND' && !readOnly && !preview ? source : []));
+    .flatMap(({ type, readOnly, source }) => (type === 'BIND' && !readOnly && !deletesFiles ? source : []));
   // Store the external volumes and bind sources in the Stack record, because a later removal with `--volumes` has no services left to read
   // them from.
   const external = [
@@ -154,6 +157,7 @@ export function beginRemoval(
     throw new AppError('conflict', `stack ${stack} was deployed meanwhile, so nothing was removed`);
   if (
     !view.get('STACK', stack)?.preview &&
+    !deletesFiles &&
     [services, networks, files, rotated, volumes].every(({ length }) => length === 0)
   )
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
@@ -179,11 +183,20 @@ export function beginRemoval(
     remove(networks),
     remove(files),
     { action: 'STEP_DELETE_VOLUMES', ids: volumes, copies: copies.map(keyOf), epoch },
-    ...(preview ? [{ action: 'STEP_DELETE_FILES', epoch } as const] : []),
+    ...(deletesFiles ? [{ action: 'STEP_DELETE_FILES', epoch } as const] : []),
     remove(rotated),
   ];
   const later = isDetached && !preview ? [] : rest.filter(({ ids }) => ids?.length !== 0);
   return [remove(services), ...later].map(completeStep);
+}
+
+/** Whether the stack is the copy of a rehearsal that has ended, and has project files on a node. They are its own, like a preview's. */
+function hasRehearsalFiles(view: View, stack: string, services: readonly Service[]): boolean {
+  const copy = view.get('BACKUP_CONFIG', backupConfigId)?.rehearsalCopy;
+  if (copy?.name !== stack || copy.error === undefined) return false;
+  const roots = projectsDirectories(view).map((directory) => managedPathOf(directory, stack));
+  const mounts = services.flatMap(({ spec }) => spec.task.container.mounts);
+  return [...mounts, ...listCopies(view)].some(({ source }) => roots.some((root) => isWithin(source, root)));
 }
 
 /** Carries out STEP_REMOVE, and returns its results. Objects that are gone already are no error. */

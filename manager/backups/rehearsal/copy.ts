@@ -4,13 +4,14 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { isSaved, labelOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
 import type { RehearsalCopy } from '../../../proto/model/backups/rehearsal.ts';
 import { isUnderway, type Restore } from '../../../proto/model/backups/restore.ts';
+import { isWithin, managedPathOf } from '../../../proto/model/images/content.ts';
 import { isBindSource, mountsOf } from '../../../proto/model/index.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { planRemoval } from '../../deployments/index.ts';
 import { slowStartDeadline } from '../../orchestrator/index.ts';
-import type { View } from '../../store/index.ts';
+import { projectsDirectories, type View } from '../../store/index.ts';
 import { listCopies } from '../../volumes/index.ts';
 import { deployRequestIdOf } from '../restore/create.ts';
 import type { RestorePlan } from '../restore/plan.ts';
@@ -45,14 +46,17 @@ export function requireUnused(view: View, name: string): void {
  * Adapts the copy to running unattended. Its networks become internal, because it has the credentials of the original's outside databases.
  * Throws if a stack removal would leave some of its data behind.
  */
-export function confined(plan: RestorePlan, name: string): RestorePlan {
+export function confined(plan: RestorePlan, name: string, view: View): RestorePlan {
   const { items, objects, copiedPaths } = plan;
+  const own = projectsDirectories(view).map((directory) => managedPathOf(directory, name));
   const mounted = objects.services.flatMap((spec) => mountsOf({ id: '', spec }, 1));
-  const directory = [...items.map(({ data }) => data), ...mounted].find(({ source }) => isBindSource(source));
+  const directory = [...items.map(({ data }) => data), ...mounted].find(
+    ({ source }) => isBindSource(source) && !own.some((root) => isWithin(source, root)),
+  );
   if (directory !== undefined)
     throw new AppError(
       'failedPrecondition',
-      `it writes to the host's ${copiedPaths[0] ?? directory.source}, and a rehearsal can delete only volumes; choose other stacks with the flag --rehearse-stacks of \`tsctl backup configure\``,
+      `it writes to the host's ${copiedPaths.find((path) => directory.source.startsWith(`${path}-${name}`)) ?? directory.source}, and a rehearsal can delete only volumes and project files; choose other stacks with the flag --rehearse-stacks of \`tsctl backup configure\``,
     );
   const fallback = decode(
     'NetworkSpec',

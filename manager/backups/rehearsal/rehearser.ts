@@ -108,7 +108,7 @@ async function restoreCopy(ports: Ports, { id: rehearsalId, pending: [stack = ''
   try {
     requireSaved(run, stack);
     await whenConnected(
-      () => restores.start(request, actor, signal, { claim, adapt: (plan) => confined(plan, name) }),
+      () => restores.start(request, actor, signal, { claim, adapt: (plan) => confined(plan, name, store.view()) }),
       clock,
       signal,
     );

@@ -124,6 +124,18 @@ test('what cannot be checked does not pass', async (t) => {
   await assertClean();
 });
 
+test('a stack with a project directory is rehearsed, and the copy of that directory is deleted', async (t) => {
+  const { cluster, data, rehearse, assertClean } = await start(t);
+  const dataRoot = '/srv/shop/conf';
+  data.agent(1).disk.rows.set(dataRoot, ['setting']);
+  const mount = { source: dataRoot, project: { key: 'shop/conf', dataRoot } };
+  await data.deploy('shop_web', [mount], { labels, on: 1 });
+  await cluster.backUp();
+  assert.equal(await rehearse(), 'ok');
+  await assertClean();
+  assert.deepEqual(data.agent(1).disk.rows.get(dataRoot), ['setting']);
+});
+
 test('a copy that loses its node fails, and is removed when the node returns', async (t) => {
   const { data, configure, runningCopy, until, status, outcome, assertClean } = await start(t);
   await configure({ startsRehearsal: true });
