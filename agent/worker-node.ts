@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import type { StorageInventory } from '../proto/gen/tallship/v1/StorageInventory.ts';
+import { isBindSource } from '../proto/model/data/data-source.ts';
 import { contentTunnelPrefix } from '../proto/model/images/content.ts';
 import { checkpointProtocol } from '../proto/model/data/checkpoint-steps.ts';
 import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
@@ -47,6 +49,8 @@ import type {
   WorkerOptions,
 } from './worker/index.ts';
 
+type Unchanged = Pick<Content['files']['unchanged'], 'has' | 'examine' | 'subscribe'>;
+
 export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Partial<Pick<SessionPorts, 'acknowledged'>> &
   Omit<
@@ -60,7 +64,7 @@ export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Omit<MoveStepsOptions, 'storage'> & {
     /** The path of the agent's own API socket, to which incoming tunnels are connected. */
     readonly socket: string;
-    readonly content: Pick<Content, 'read'>;
+    readonly content: Pick<Content, 'read'> & { readonly files: { readonly unchanged: Unchanged } };
     readonly network: ClusterNetwork & Pick<WorkerOptions, 'serve'>;
   };
 
@@ -77,6 +81,7 @@ export class WorkerNode {
   readonly monitor: ConditionMonitor;
   readonly steps = new StepServer();
   readonly #options: WorkerNodeOptions;
+  #unsubscribe = (): void => undefined;
   readonly #networks: NetworkSync;
   readonly #replicas: ReplicaSteps;
   readonly #managers: ManagerClients<'Dispatcher'>;
@@ -145,6 +150,7 @@ export class WorkerNode {
     this.#distrust(this.worker.tasks());
     this.storage.start();
     this.foundPaths.start();
+    this.#followUnchanged();
     // Test first, so that a restart of the agent does not make a sick node look healthy.
     await this.monitor.check();
     this.session.start();
@@ -189,6 +195,7 @@ export class WorkerNode {
     this.#replicas.stop();
     await this.worker.clear();
     this.#managers.close();
+    this.#unsubscribe();
     await this.storage.stop();
     await this.#networks.clear();
     const { checkpoints } = this.#options.volumes;
@@ -225,7 +232,7 @@ export class WorkerNode {
     };
     const description = {
       ...hello.description,
-      storage: this.foundPaths.markIn(this.storage.inventory()),
+      storage: this.#inventory(),
       conditions: [...this.monitor.conditions, ...(hello.description?.conditions ?? [])],
     };
     this.#lastDescription = description;
@@ -272,5 +279,19 @@ export class WorkerNode {
     return serveTunnel(client, tunnel, (address) =>
       address === '' || isKeepalive ? dial({ path: socket }) : dialTask(address, this.worker.tasks(), runtime),
     );
+  }
+
+  #followUnchanged(): void {
+    const { unchanged } = this.#options.content.files;
+    this.#unsubscribe = unchanged.subscribe(() => this.session.reportDescription());
+    for (const { source, state } of this.storage.inventory().entries)
+      if (isBindSource(source) && state === 'STORAGE_USED') void unchanged.examine(source);
+  }
+
+  #inventory(): StorageInventory {
+    const { unchanged } = this.#options.content.files;
+    const inventory = this.foundPaths.markIn(this.storage.inventory());
+    const entries = inventory.entries.map((one) => (unchanged.has(one.source) ? { ...one, isUnchanged: true } : one));
+    return { ...inventory, entries };
   }
 }

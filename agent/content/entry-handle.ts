@@ -9,6 +9,7 @@ import {
   lstatSync,
   mkdirSync,
   openSync,
+  readdirSync,
   readFileSync,
   readlinkSync,
   renameSync,
@@ -16,7 +17,9 @@ import {
   rmSync,
   symlinkSync,
   unlinkSync,
+  watch,
   writeFileSync,
+  type FSWatcher,
   type Stats,
 } from 'node:fs';
 import { copyFile, open } from 'node:fs/promises';
@@ -87,6 +90,32 @@ export class EntryHandle implements Disposable {
     if (!stats.isFile() || stats.size !== entry.size) return false;
     await using file = await open(this.#path, O_NOFOLLOW | O_NONBLOCK);
     return (await digestOfStream(file.createReadStream({ end: entry.size }))) === entry.digest;
+  }
+
+  /** The names in a directory. */
+  list(): string[] {
+    return this.#opened((path) => readdirSync(path));
+  }
+
+  /** Watches a file, or a directory and the entries directly in it. `name` is empty for an event of the entry itself. */
+  watch(listener: (name: string, isRenamed: boolean) => void): FSWatcher {
+    // libuv names such an event after the last part of the watched path, which here is the number of a descriptor. An entry in the directory
+    // may have that name too.
+    return this.#opened((path) =>
+      watch(path, { persistent: false }, (type, name) => {
+        if (name === null || /^\d+$/.test(name)) listener('', type === 'rename');
+        if (name !== null && this.stats?.isDirectory() === true) listener(name, type === 'rename');
+      }),
+    );
+  }
+
+  #opened<T>(use: (path: string) => T): T {
+    const descriptor = openSync(this.#path, O_NOFOLLOW | O_NONBLOCK);
+    try {
+      return use(`/proc/self/fd/${descriptor}`);
+    } finally {
+      closeSync(descriptor);
+    }
   }
 
   isDatabaseFile(): boolean {

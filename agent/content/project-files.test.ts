@@ -7,9 +7,11 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -138,7 +140,8 @@ describe('project files on a node (needs root)', () => {
     await sleep(30);
     for (const name of ['edited', 'new']) writeFileSync(join(source, name), '2');
     const checkout = { page: '1', edited: '2', new: '2', settings: 'c', job: 'c' };
-    assert.deepEqual(await files.leftovers(source, entriesOf(checkout)), ['settings', 'job']);
+    const chowned = entriesOf(checkout).map((entry) => ({ ...entry, uid: 5 }));
+    assert.deepEqual(await files.leftovers(source, chowned), ['settings', 'job']);
   });
 
   for (const [kind, before] of Object.entries({ 'moved or restored': { settings: '1' }, forgotten: undefined })) {
@@ -154,6 +157,84 @@ describe('project files on a node (needs root)', () => {
       assert.equal(read(await sync({ ...checkout, settings: 'edited' }), 'settings'), 'edited');
     });
   }
+
+  const site = { page: '1', inner: '/', 'inner/page': '2', link: '->page' };
+  const untilChanged = (): Promise<void> =>
+    new Promise((done) => {
+      // The watchers keep no process alive.
+      const alive = setTimeout(() => assert.fail('the change was not noticed'), 20_000);
+      files.unchanged.subscribe(() => (clearTimeout(alive), done()));
+    });
+  const writes: Record<string, () => void> = {
+    'a new file': () => writeFileSync(join(source, 'inner/new'), ''),
+    'other content of the same size': () => writeFileSync(join(source, 'inner/page'), '3'),
+    'a deleted file': () => rmSync(join(source, 'page')),
+    'a renamed directory': () => renameSync(join(source, 'inner'), join(source, 'other')),
+    'a file in a new directory': () => {
+      mkdirSync(join(source, 'a/b'), { recursive: true });
+      writeFileSync(join(source, 'a/b/c'), 'c');
+    },
+    'another link target': () => {
+      rmSync(join(source, 'link'));
+      symlinkSync('inner', join(source, 'link'));
+    },
+    'a replaced root': () => {
+      renameSync(source, `${source}.old`);
+      mkdirSync(source);
+    },
+  };
+  for (const [what, write] of Object.entries(writes)) {
+    it(`notices ${what} in a directory that was unchanged`, async () => {
+      await sync(site);
+      assert.ok(files.unchanged.has(source));
+      write();
+      await untilChanged();
+      await sync(site);
+      assert.ok(!files.unchanged.has(source));
+    });
+  }
+
+  it('takes no owner, time, mount point or deploy for a change, and watches a directory that appears later', async () => {
+    await sync(site);
+    chownSync(join(source, 'page'), 5, 5);
+    utimesSync(join(source, 'inner/page'), 1, 1);
+    writeFileSync(join(source, 'page'), '1');
+    mkdirSync(join(source, 'mount'));
+    await files.unchanged.examine(source);
+    await sync({ ...site, page: 'edited', added: 'new' });
+    assert.ok(files.unchanged.has(source));
+    writeFileSync(join(source, 'mount/row'), 'c');
+    await untilChanged();
+  });
+
+  it("remembers a write, except in the project's own directory, where the user may take it back", async () => {
+    for (const nodeId of ['', 'here']) {
+      await resolve({ ...site, page: nodeId }, { dataRoot: source });
+      if (nodeId !== '') writeFileSync(join(source, 'page'), '1');
+      await resolve(site, { nodeId, dataRoot: source });
+      writeFileSync(join(source, 'row'), 'c');
+      await files.unchanged.examine(source);
+      rmSync(join(source, 'row'));
+      await files.unchanged.examine(source);
+      assert.equal(files.unchanged.has(source), nodeId === 'here');
+    }
+  });
+
+  it("counts the project's own stale directory as unchanged once its edits are deployed, unless it has leftovers", async () => {
+    await sync(site);
+    await resolve({ ...site, page: 'live' }, { nodeId: 'here', dataRoot: source });
+    writeFileSync(join(source, 'page'), 'edited');
+    for (const leftovers of [['page'], []]) {
+      await files.recordOrigin('shop/site', await storeTree(store, { ...site, page: 'edited' }, [], leftovers));
+      assert.equal(files.unchanged.has(source), leftovers.length === 0);
+    }
+  });
+
+  it('counts a directory as changed if its snapshot holds back one of its files', async () => {
+    await sync(site);
+    await resolve({}, { dataRoot: source, digest: await storeTree(store, { ...site, page: 'c' }, [], ['page']) });
+    assert.ok(!files.unchanged.has(source));
+  });
 
   it('applies an edit from the stale copy to a live bind that was restored on another node', async () => {
     await sync({ page: '1' });

@@ -28,6 +28,7 @@ import { fileNameOf, requireTree } from './manifest.ts';
 import { compareTrees, mergeTree, type MergeRequest, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
 import { isSeedOnly, mergeBase, stateFor, type SyncState } from './sync-state.ts';
+import { UnchangedPaths } from './unchanged-paths.ts';
 
 export interface ProjectFilesOptions {
   readonly stateDirectory: string;
@@ -49,7 +50,7 @@ export interface PreviewOptions extends Pick<TreeManifest, 'deletions' | 'leftov
   readonly root?: string;
 }
 
-type RecordKind = 'sync' | 'origins' | 'used';
+type RecordKind = 'sync' | 'origins' | 'live' | 'used';
 
 const noState: SyncState = { digest: '', base: [] };
 
@@ -57,6 +58,7 @@ const noState: SyncState = { digest: '', base: [] };
 export class ProjectFiles {
   /** The directory for writable copies of project files. The copies may hold data that containers wrote, so they are never deleted. */
   readonly projectsDirectory: string;
+  readonly unchanged: UnchangedPaths;
   readonly #root: string;
   readonly #options: ProjectFilesOptions;
   readonly #lock = new KeyedLock();
@@ -65,12 +67,19 @@ export class ProjectFiles {
     this.#options = options;
     this.#root = join(options.stateDirectory, 'content');
     this.projectsDirectory = join(options.stateDirectory, 'projects');
+    this.unchanged = new UnchangedPaths({
+      exclusively: (path, work) => this.#lock.run(path, work),
+      locate: (path) => this.#locate(path, path),
+      stateOf: (path) => this.#state(path).then((state) => (state === noState ? undefined : state)),
+      save: (path, state) => this.#save(path, state),
+      log: options.log,
+    });
   }
 
   static async open(options: ProjectFilesOptions): Promise<ProjectFiles> {
     const files = new ProjectFiles(options);
     await rm(join(files.#root, 'scratch'), { recursive: true, force: true });
-    const own = ['', 'trees', 'scratch', 'sync', 'origins', 'used'].map((name) => join(files.#root, name));
+    const own = ['', 'trees', 'scratch', 'sync', 'origins', 'live', 'used'].map((name) => join(files.#root, name));
     for (const path of [...own, files.projectsDirectory]) await files.#makePrivate(path);
     return files;
   }
@@ -78,6 +87,13 @@ export class ProjectFiles {
   /** Records the digest of the snapshot that was last deployed from the project's original path on this node. */
   async recordOrigin(key: string, digest: string): Promise<void> {
     if ((await this.#read('origins', key)) !== digest) await writeFileAtomic(this.#recordPath('origins', key), digest);
+    const { store } = this.#options;
+    const path = await this.#read('live', key);
+    if (path === undefined || !store.has(digest) || requireTree(store.manifest(digest)).leftovers?.length !== 0) return;
+    // The path is a stale copy in which containers have left nothing. It differs from its base only by the edits that are now deployed, so a
+    // failover may return to it.
+    await this.#lock.run(path, () => this.#recordBase(path, { digest, seedOnly: false }));
+    await this.unchanged.examine(path);
   }
 
   /**
@@ -100,7 +116,11 @@ export class ProjectFiles {
       }
     };
     for (const container of runtime.list()) record(container);
-    runtime.subscribe(({ action, container }) => action === 'die' && record(container));
+    runtime.subscribe(({ action, container }) => {
+      if (action === 'die') record(container);
+      if (action === 'start' || action === 'die')
+        for (const { source } of container.mounts) this.unchanged.noteContainer(source, action);
+    });
   }
 
   /**
@@ -116,7 +136,10 @@ export class ProjectFiles {
       Math.floor(lstatSync(join(path, name), { throwIfNoEntry: false })?.ctimeMs ?? Infinity);
     // Never list the root directory among the paths that containers left behind, because a mount needs it.
     const entries = wanted[0]?.type === 'directory' ? wanted.slice(1) : wanted;
-    return compareTrees((await this.#state(path)).base, entries).flatMap(({ action, path: name }) =>
+    // Leave out owners and modes, which entrypoints change. Such a file is still the project's, and a node that lacks it needs it.
+    const contentOf = (entry: TreeEntry): TreeEntry => ({ ...entry, mode: 0, uid: 0, gid: 0 });
+    const { base } = await this.#state(path);
+    return compareTrees(base.map(contentOf), entries.map(contentOf)).flatMap(({ action, path: name }) =>
       action !== 'delete' && changedAtMs(name) <= usedAtMs ? name : [],
     );
   }
@@ -135,7 +158,10 @@ export class ProjectFiles {
   }
 
   async importRecords(records: SyncRecords): Promise<void> {
-    for (const [path, text] of Object.entries(records)) await writeFileAtomic(this.#recordPath('sync', path), text);
+    for (const [path, text] of Object.entries(records)) {
+      await this.#lock.run(path, () => writeFileAtomic(this.#recordPath('sync', path), text));
+      this.unchanged.forget(path);
+    }
   }
 
   /** Points the mount of a writable project file at the existing copy that the task was scheduled to use. See `TaskStorage.required`. */
@@ -150,6 +176,12 @@ export class ProjectFiles {
 
   /** Delivers a mount's project files to this node, and returns the host path to bind-mount. */
   async resolve(mount: Mount, context: ResolveContext): Promise<string> {
+    const path = await this.#deliver(mount, context);
+    if (path === mount.project?.dataRoot || isWritableProjectFile(mount)) await this.unchanged.examine(path);
+    return path;
+  }
+
+  async #deliver(mount: Mount, context: ResolveContext): Promise<string> {
     const { project, source } = mount;
     if (project === undefined || project.key === '') return source;
     if (project.digest === '') {
@@ -167,7 +199,10 @@ export class ProjectFiles {
     // Mount the project's original path only if it is a data directory or still holds the files that were deployed with this task. After a
     // rollback, the path holds newer content than the task should see.
     if (isOrigin && (isData || (await this.#read('origins', project.key)) === project.digest)) {
-      if (isData || !mount.readOnly) await this.#recordBase(source, project);
+      if (isData || !mount.readOnly) await this.#lock.run(source, () => this.#recordBase(source, project));
+      const isNew =
+        source === project.dataRoot && !project.seedOnly && (await this.#read('live', project.key)) !== source;
+      if (isNew) await writeFileAtomic(this.#recordPath('live', project.key), source);
       return source;
     }
     if (!isData && mount.readOnly) return this.#unpack(project.digest, context);
@@ -276,7 +311,15 @@ export class ProjectFiles {
       });
       const conflicts = conflictsOf(changes);
       const isForContainers = isSeeding && wanted[0]?.type === 'directory' && (seedOnly || isBlank(wanted));
-      await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base, isSeedOnly: isForContainers });
+      // A merge never writes the leftovers, so another node would lack those that are here.
+      const held = new Set(leftovers);
+      const isChanged = base.some((entry) => held.has(entry.path));
+      await this.#save(path, {
+        digest: conflicts.length === 0 ? digest : '',
+        base,
+        isSeedOnly: isForContainers,
+        isChanged,
+      });
       if (conflicts.length > 0) log.warn({ path, conflicts }, 'kept files that changed both here and in the project');
     });
   }
@@ -297,7 +340,7 @@ export class ProjectFiles {
    * Records the deployed snapshot as the merge base of a path that is mounted directly from the project. A later deploy from another
    * machine can then tell which files are unchanged.
    */
-  async #recordBase(path: string, { digest, seedOnly }: ProjectSource): Promise<void> {
+  async #recordBase(path: string, { digest, seedOnly }: Pick<ProjectSource, 'digest' | 'seedOnly'>): Promise<void> {
     const { store } = this.#options;
     const state = await this.#state(path);
     if (!store.has(digest) || state.digest === digest) return;

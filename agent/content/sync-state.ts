@@ -19,6 +19,8 @@ export interface SyncState {
   readonly inode?: number;
   /** True if a file that is mounted directly from the project was changed in place before its base was recorded. */
   readonly wasWritten?: boolean;
+  /** True once the path is known to differ from what the snapshot would fill an empty one with. */
+  readonly isChanged?: boolean;
 }
 
 export function isSeedOnly({ isSeedOnly: recorded, base }: SyncState): boolean {

@@ -45,8 +45,8 @@ export interface AgentExtension extends Pick<WorkerNodeOptions, 'onMessage' | 'o
 
 export const runDirectory = '/dev/null/run';
 
-/** Simulated tasks have no project files. */
-const content: WorkerNodeOptions['content'] = {
+/** Simulated tasks have no project files. A test says which paths count as unchanged. */
+const contentOf = (unchanged: ReadonlySet<string>): WorkerNodeOptions['content'] => ({
   localize: async (task) => task,
   read: () => unexpected('read content'),
   pullFromNodes: () => Promise.reject(new Error('simulated nodes exchange no images')),
@@ -55,8 +55,9 @@ const content: WorkerNodeOptions['content'] = {
     preview: () => unexpected('preview a project file'),
     exportRecords: async () => ({}),
     importRecords: async () => undefined,
+    unchanged: { has: (path) => unchanged.has(path), examine: async () => undefined, subscribe: () => () => undefined },
   },
-};
+});
 
 function unexpected(action: string): never {
   throw new Error(`a simulated agent cannot ${action}`);
@@ -66,6 +67,8 @@ function unexpected(action: string): never {
 export class SimulatedHost {
   readonly machine: Machine;
   readonly containers: Containers;
+  /** The project directories that the agent reports as unchanged. */
+  readonly unchanged = new Set<string>();
   readonly disk: SimulatedDisk;
   readonly pool: SimulatedPool | undefined;
   readonly faults = new HostFaults();
@@ -306,7 +309,7 @@ export class SimulatedHost {
       images: fakeImages(process, this.images),
       network: this.#kernel,
       volumes,
-      content,
+      content: contentOf(this.unchanged),
       random: world.random,
       managers: () => this.#options.managers,
       credentials: () => ({ certificate: '', key: '', root: '' }),

@@ -32,6 +32,10 @@ export interface CopyInput {
    * For a copy in state COPY_PRESENT, true if its host was restored from a disk snapshot and no user has adopted the copy since.
    */
   'isRolledBack'?: (boolean);
+  /**
+   * The last `StorageEntry.is_unchanged` that the node has reported for a current copy. It outlasts the node's removal.
+   */
+  'isUnchanged'?: (boolean);
 }
 
 export interface Copy {
@@ -62,4 +66,8 @@ export interface Copy {
    * For a copy in state COPY_PRESENT, true if its host was restored from a disk snapshot and no user has adopted the copy since.
    */
   'isRolledBack'?: (boolean);
+  /**
+   * The last `StorageEntry.is_unchanged` that the node has reported for a current copy. It outlasts the node's removal.
+   */
+  'isUnchanged'?: (boolean);
 }

@@ -54,6 +54,10 @@ export interface StorageEntryInput {
    * True for a host path that had, or may have had, its files before the cluster used it. No advice may lead to its deletion.
    */
   'isFound'?: (boolean);
+  /**
+   * True for a project's data directory or file that has exactly the files which deploys have put there, whatever their owners and times.
+   */
+  'isUnchanged'?: (boolean);
 }
 
 export interface StorageEntry {
@@ -102,4 +106,8 @@ export interface StorageEntry {
    * True for a host path that had, or may have had, its files before the cluster used it. No advice may lead to its deletion.
    */
   'isFound'?: (boolean);
+  /**
+   * True for a project's data directory or file that has exactly the files which deploys have put there, whatever their owners and times.
+   */
+  'isUnchanged'?: (boolean);
 }
