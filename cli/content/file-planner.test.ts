@@ -93,6 +93,17 @@ describe('planning project files', () => {
     assert.notDeepEqual(await deploy('n1', 'html:/html:ro'), first);
   });
 
+  it("sends the edits of a node's own directory only if a failover may need them", async () => {
+    write('conf/app.conf');
+    const digest = async (): Promise<string | undefined> =>
+      (await deploy('n1', 'conf:/conf', 'data'))[0]?.project?.digest;
+    const first = await digest();
+    write('conf/app.conf', 'edited');
+    assert.equal(await digest(), first);
+    history = { ...history, replicated: [''] };
+    assert.notEqual(await digest(), first);
+  });
+
   function clone(name: string, umask: number, text = 'text'): void {
     directory = join(root, name);
     const modes = { 'compose.yaml': 0o666, 'conf/app.conf': 0o666, 'conf/run.sh': 0o777, 'db.conf': 0o666 };

@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path/posix';
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import { volumeOptionsOf } from '../../proto/model/data/replication-options.ts';
 import {
   isBlank,
   isWithin,
@@ -326,7 +328,8 @@ export class FilePlanner {
     const isLive = originId !== '' && location.source === source.path;
     // Send nothing if the tasks stay on the node that has the project directory, and bind that directory itself. They already see the
     // user's edits, which cannot be told apart from the containers' writes.
-    if (isLive && this.#staysOnOrigin(source, nodeIds)) return { ...delivery, nodeId: originId };
+    if (isLive && this.#staysOnOrigin(source, nodeIds) && !this.#mayFailOver(source))
+      return { ...delivery, nodeId: originId };
     const taken = await this.#asDeployed(source);
     if (!taken.ok) {
       if (!delivery.seedOnly)
@@ -415,6 +418,15 @@ export class FilePlanner {
           unmetConstraints(origin, placement.constraints).length === 0,
       )
     );
+  }
+
+  /** Whether a failover may fill the source on another node, which then needs the user's edits. */
+  #mayFailOver(source: Source): boolean {
+    const mounts = source.uses.flatMap(({ service }) => service.task.container.mounts);
+    const isReplicated = ({ type, source: name, volumeLabels }: Mount): boolean =>
+      type === 'VOLUME' &&
+      (volumeOptionsOf(volumeLabels).copies > 1 || this.#options.history.replicated?.includes(name) === true);
+    return mounts.some(isReplicated) && !this.#holdsState(source);
   }
 
   #startsAsData(source: Source): boolean {

@@ -24,6 +24,8 @@ export interface History {
   readonly copies: readonly (DataRecord & { readonly nodeId: string })[];
   /** The copies that tasks must not use, because their data was moved to another node, replaced or given up. */
   readonly stale?: readonly { readonly source: string; readonly nodeId: string }[];
+  /** The volumes that have standby copies. */
+  readonly replicated?: readonly string[];
 }
 
 export const nothingSent: Omit<Delivery, keyof Location> = {

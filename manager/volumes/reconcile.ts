@@ -154,7 +154,11 @@ function reconcileCopy(volume: Volume, copy: Copy, context: DataContext): Volume
     return state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED' ? withoutCopy(volume, copy) : volume;
   }
   const { hostname, storage } = node.description;
-  if (state === 'STORAGE_USED') return withCopy(volume, { ...copy, hostname, state: 'COPY_PRESENT' });
+  if (state === 'STORAGE_USED') {
+    const { isUnchanged: _, ...rest } = copy;
+    const isUnchanged = clusterVersion(view) >= 6 && entryOn(view, node, volume.id)?.isUnchanged === true;
+    return withCopy(volume, { ...rest, hostname, state: 'COPY_PRESENT', ...(isUnchanged && { isUnchanged }) });
+  }
   if (copy.state === 'COPY_PRESENT') {
     return state === 'STORAGE_REMOVED' && !isNeeded(volume, copy, context) ? discardCopy(volume, copy) : volume;
   }

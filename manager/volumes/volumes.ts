@@ -167,7 +167,8 @@ export function withoutCopy(volume: Volume, { nodeId }: Copy, heirId = ''): Volu
 }
 
 /** Makes a copy stale. The slots that were tied to it, and the volume's ownership if it had that, pass to the node `heirId`. */
-export function withReplacedCopy(volume: Volume, copy: Copy, heirId: string): Volume {
+export function withReplacedCopy(volume: Volume, given: Copy, heirId: string): Volume {
+  const { isUnchanged: _, ...copy } = given;
   return withCopy(withoutCopy(volume, copy, heirId), { ...copy, state: 'COPY_STALE' });
 }
 
@@ -184,7 +185,7 @@ export function discardCopy(volume: Volume, copy: Copy): Volume {
 
 /** Marks a copy as stale and removes its timestamp, so that nothing that its node has noted on disk can make it current again. */
 export function withStaleCopy(volume: Volume, given: Copy): Volume {
-  const { sinceMs: _, ...copy } = given;
+  const { sinceMs: _sinceMs, isUnchanged: _isUnchanged, ...copy } = given;
   return withCopy(discardCopy(volume, copy), { ...copy, state: 'COPY_STALE' });
 }
 

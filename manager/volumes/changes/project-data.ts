@@ -4,11 +4,14 @@ import type { ProjectSource } from '../../../proto/gen/tallship/v1/ProjectSource
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { managedPathOf } from '../../../proto/model/images/content.ts';
 import { isWritableProjectFile } from '../../../proto/model/data/data-mounts.ts';
-import { isEqual } from '../../../proto/model/index.ts';
+import { isEqual, type Copy } from '../../../proto/model/index.ts';
 import { dataLocationOf, recordedLocations, type DataLocation } from '../../../proto/model/data/project-data.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { projectsDirectories, type Transaction, type View } from '../../store/index.ts';
+import { requireNoHold } from '../hold.ts';
 import { forgetCopy } from '../inventory/copies.ts';
+import { operationOf } from '../kept/operations.ts';
+import { currentCopies, Volumes, withStaleCopy } from '../volumes.ts';
 
 /**
  * Refuses a spec that would switch a mount of a Compose project path from its existing data to another copy, unless the mount names the
@@ -28,10 +31,23 @@ export function keepProjectData(tx: Transaction, spec: ServiceSpec, before?: Ser
       );
     }
     for (const { dataRoot } of locations) {
-      for (const { nodeId, state } of tx.get('VOLUME', dataRoot)?.copies ?? [])
-        if (state !== 'COPY_STALE') forgetCopy(tx, dataRoot, nodeId);
+      for (const copy of currentCopies(tx.get('VOLUME', dataRoot) ?? { copies: [] })) {
+        if (copy.isUnchanged === true && isReadOnlyContent(mount)) release(tx, dataRoot, copy);
+        else forgetCopy(tx, dataRoot, copy.nodeId);
+      }
     }
   }
+}
+
+/** Gives up a copy that has only the deploy's files. Unlike other data it may be in use, because its tasks lose nothing. */
+function release(tx: Transaction, source: string, copy: Copy): void {
+  const volumes = new Volumes(tx.view);
+  requireNoHold(source, tx.view);
+  volumes.write(tx, withStaleCopy(volumes.get(source), copy), operationOf(tx, 'CAUSE_CHOICE', source));
+}
+
+function isReadOnlyContent({ readOnly, project }: Mount): boolean {
+  return readOnly && project?.dataRoot === '';
 }
 
 /**
@@ -68,7 +84,6 @@ class ProjectData {
     if (key === '') return [];
     const deployed = this.#deployed(key);
     const path = dataLocationOf(mount)?.source ?? mount.source;
-    const isReadOnlyContent = (one: Mount): boolean => one.readOnly && one.project?.dataRoot === '';
     let locations = deployed.flatMap((one) => dataLocationOf(one) ?? []);
     if (locations.length === 0) {
       // A mount that is already deployed as a read-only upload of the project's files abandons no data. Earlier releases switched a mount

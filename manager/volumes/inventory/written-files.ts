@@ -1,6 +1,6 @@
 import { managedPathOf } from '../../../proto/model/images/content.ts';
 import { isWritableProjectFile } from '../../../proto/model/data/data-mounts.ts';
-import { dataMountsOf, type DataMount, type MountOwner } from '../../../proto/model/index.ts';
+import { dataMountsOf, type DataMount, type MountOwner, type Volume } from '../../../proto/model/index.ts';
 import { projectsDirectories, type View } from '../../store/index.ts';
 import { stateOn } from './node-inventory.ts';
 
@@ -18,6 +18,11 @@ export function writtenFilesOf(owner: MountOwner, nodeId: string, view: View): D
     : dataMountsOf({ ...owner, spec: { ...spec, container: { ...spec.container, mounts } } });
 }
 
+/** Whether a failover has left all copies of project data behind, so that the next task fills one. Data that was given up has `wasReset`. */
+export function awaitsRefill({ wasReset, copies }: Volume): boolean {
+  return !wasReset && copies.length > 0 && copies.every(({ state }) => state === 'COPY_STALE');
+}
+
 function writtenPath(
   { serviceId, serviceName, slot }: MountOwner,
   nodeId: string,
@@ -26,7 +31,7 @@ function writtenPath(
 ): string | undefined {
   const node = view.get('NODE', nodeId);
   if (node !== undefined) return paths.find((path) => stateOn(view, node, path) === 'STORAGE_USED');
-  const volumes = paths.flatMap((path) => view.get('VOLUME', path) ?? []);
+  const volumes = paths.flatMap((path) => view.get('VOLUME', path) ?? []).filter((one) => !awaitsRefill(one));
   const claimed = volumes.find(({ claims }) =>
     claims.some((claim) => claim.service === serviceName && claim.slot === slot),
   );

@@ -9,6 +9,7 @@ import {
 } from '../../../proto/model/index.ts';
 import { entryOn, stateOn } from '../inventory/node-inventory.ts';
 import { doubtOf, silenceOf, type Wait } from './data-faults.ts';
+import { awaitsRefill } from '../inventory/written-files.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
 import { isSameGroup, needsOneCopy } from './sharing.ts';
 import { isSingle, type Users } from '../inventory/users.ts';
@@ -169,7 +170,10 @@ class FirstPlacement {
   }
 
   #existing(): Pin | undefined {
-    const { copies } = this.#context.volumes.get(this.#source);
+    const volume = this.#context.volumes.get(this.#source);
+    // Fill a project directory again where the slot's other data is, whichever nodes have a checkout.
+    if (this.#mount.mount.project !== undefined && awaitsRefill(volume)) return undefined;
+    const { copies } = volume;
     const global = copies
       .filter(({ isGlobal, state }) => isGlobal && state !== 'COPY_STALE')
       .map(({ nodeId }) => nodeId);

@@ -16,6 +16,7 @@ import { currentNodes, pinsNothing, stateOn } from '../inventory/node-inventory.
 import { explainPartial } from '../replication/failover.ts';
 import { managersMin, supportsFastFailover, wantsFailover } from '../replication/fence.ts';
 import { groupOf, wantsCopies } from '../replication/group.ts';
+import { willBeRefillable } from '../inventory/unchanged.ts';
 import { slotsOf, Users } from '../inventory/users.ts';
 import { labelsOfVolume, namedMountsOf, settingsOf } from './labels.ts';
 import { liveServices } from './presence.ts';
@@ -172,6 +173,7 @@ function dataThatStays(name: string, context: ShortfallContext): string[] {
     const mounts = bySlot.find((own) => own.some(({ source }) => source === name)) ?? bySlot[0] ?? mountsOf(user, 1);
     const subject = `service ${user.spec.name}${users.includes(user) ? '' : ' must run beside it, and'}`;
     return mounts
+      .filter((mount) => !willBeRefillable(user, mount, view))
       .filter(({ source }) => !follows(source) && !nodes.some((node) => pinsNothing(stateOn(view, node, source))))
       .map(({ source }) => `${subject} cannot fail over while it also keeps data in ${source}, which ${lack}`);
   });

@@ -138,5 +138,6 @@ async function loadHistory(control: Control, services: readonly Service[]): Prom
   };
   const all = await listVolumeCopies(control);
   const { copies = [], stale = [] } = Object.groupBy(all, ({ status }) => (status === 'stale' ? 'stale' : 'copies'));
-  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies, stale };
+  const replicated = copies.flatMap(({ source, protection }) => (protection?.standbys.length ? source : []));
+  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies, stale, replicated };
 }
