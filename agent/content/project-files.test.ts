@@ -18,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { ProjectSourceInput } from '../../proto/gen/tallship/v1/ProjectSource.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Container } from '../runtime/index.ts';
@@ -54,6 +54,7 @@ describe('project files on a node (needs root)', () => {
       stateDirectory: root,
       store,
       projectRootOf: (path) => (path.startsWith(`${root}/other/shop/`) ? `${root}/other/shop` : undefined),
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'fatal' }),
     });
   });

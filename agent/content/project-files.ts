@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, opendirSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, normalize, relative } from 'node:path';
-import type { Log } from '../../proto/base/index.ts';
+import type { Clock, Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
@@ -37,6 +37,7 @@ export interface ProjectFilesOptions {
   readonly projectRootOf: (path: string) => string | undefined;
   /** The host GID of the containers' root group. Under user namespace remapping, this group needs access to the mount sources. */
   readonly containerGid?: number | undefined;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -69,9 +70,10 @@ export class ProjectFiles {
     this.projectsDirectory = join(options.stateDirectory, 'projects');
     this.unchanged = new UnchangedPaths({
       exclusively: (path, work) => this.#lock.run(path, work),
-      locate: (path) => this.#locate(path, path),
+      locationOf: (path) => this.#locate(path, path),
       stateOf: (path) => this.#state(path).then((state) => (state === noState ? undefined : state)),
       save: (path, state) => this.#save(path, state),
+      clock: options.clock,
       log: options.log,
     });
   }

@@ -1,4 +1,4 @@
-import type { Log } from '../../proto/base/index.ts';
+import type { Clock, Log } from '../../proto/base/index.ts';
 import type { TreeLocation } from './merge.ts';
 import type { SyncState } from './sync-state.ts';
 import { TreeWatch } from './tree-watch.ts';
@@ -6,10 +6,11 @@ import { TreeWatch } from './tree-watch.ts';
 export interface UnchangedPathsOptions {
   /** Runs `work` while no merge writes to the path. */
   readonly exclusively: (path: string, work: () => Promise<void>) => Promise<void>;
-  readonly locate: (path: string) => TreeLocation;
+  readonly locationOf: (path: string) => TreeLocation;
   /** The sync state of a path, or undefined if no deploy has filled it. */
   readonly stateOf: (path: string) => Promise<SyncState | undefined>;
   readonly save: (path: string, state: SyncState) => Promise<void>;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -17,7 +18,8 @@ interface Followed {
   readonly watch: TreeWatch;
   /** The sync state that the watch compares with, as JSON. */
   readonly state: string;
-  timer?: NodeJS.Timeout | undefined;
+  /** Cancels the check that is due. */
+  cancel?: (() => void) | undefined;
 }
 
 /** How long events are collected, so that a file which is rewritten with the same content is not caught half written. */
@@ -92,12 +94,12 @@ export class UnchangedPaths {
 
   #follow(path: string, state: SyncState): Followed {
     const onEvent = (): void => {
-      followed.timer ??= setTimeout(() => {
-        followed.timer = undefined;
+      followed.cancel ??= this.#options.clock.after(settleMs, () => {
+        followed.cancel = undefined;
         void this.#check(path);
-      }, settleMs).unref();
+      });
     };
-    const watch = new TreeWatch({ ...this.#options.locate(path), base: state.base, onEvent });
+    const watch = new TreeWatch({ ...this.#options.locationOf(path), base: state.base, onEvent });
     const followed: Followed = { watch, state: JSON.stringify(state) };
     return followed;
   }
@@ -112,7 +114,7 @@ export class UnchangedPaths {
   }
 }
 
-function end({ watch, timer }: Followed): void {
-  clearTimeout(timer);
+function end({ watch, cancel }: Followed): void {
+  cancel?.();
   watch[Symbol.dispose]();
 }
