@@ -15,6 +15,7 @@ import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
 import {
+  canHandOver,
   canSend,
   explainBusy,
   groupOf,
@@ -24,6 +25,7 @@ import {
   stopTasks,
   type Group,
 } from './group.ts';
+import { handOverRefillable } from './refill.ts';
 import { standbysOf } from './standbys.ts';
 import {
   activePromotion,
@@ -69,7 +71,10 @@ export function chooseTarget(
   for (const { nodeId, takenAtMs, currentAtMs, obstacle, imageError } of standbys) {
     const node = view.get('NODE', nodeId);
     const hostname = hostnameOf(view, nodeId);
-    const reason = node === undefined ? obstacle || `${nodeId} was removed` : obstacleOn(group, node, tryPlacement);
+    const reason =
+      node === undefined
+        ? obstacle || `${nodeId} was removed`
+        : obstacleOn(group, node, tryPlacement, canHandOver(group));
     if (reason !== undefined) reasons.push(reason);
     else if (isMove && isAgentStopped(node)) reasons.push(`the agent on ${hostname} is stopping`);
     else if (needsImages && imageError !== '') reasons.push(imageError);
@@ -255,6 +260,8 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
   stopTasks(tx, group);
   denyLeases(tx, group);
   const operation = { id, cause: 'CAUSE_FAILOVER' } as const;
+  const target = tx.get('NODE', group.records[0]?.promotion?.toId ?? '');
+  if (target !== undefined) handOverRefillable(tx, group, operation, target);
   for (const { promotion, ...record } of group.records) {
     const volume = withoutLineage(volumes.get(record.id));
     const [old, to] = [copyOn(volume, group.ownerId), tx.get('NODE', promotion?.toId ?? '')];

@@ -12,8 +12,10 @@ import { hasMember } from '../move/state.ts';
 import { labelsOfVolume, settingsOf } from '../settings/labels.ts';
 import { copiesInForce } from '../settings/release.ts';
 import { isLive, unfinishedTasks } from '../tasks.ts';
+import { isRefillable } from '../inventory/unchanged.ts';
 import { mountsOfTask } from '../inventory/users.ts';
 import { copyOn, Volumes } from '../volumes.ts';
+import { obstacleToRefill } from './refill.ts';
 import { ownerProblemOf, type OwnerProblem } from './state.ts';
 
 /** Replicated volumes that services use together. They share their snapshots, their standby nodes and their failover. */
@@ -27,6 +29,8 @@ export interface Group {
   readonly members: readonly MoveMember[];
   /** The other data that those task slots have on the owner node, and that has no standby copy. */
   readonly unreplicated: readonly string[];
+  /** The project directories of those slots that another node can fill from the deploy's files. They are not in `unreplicated`. */
+  readonly refillable: readonly string[];
   readonly problem: OwnerProblem | undefined;
   /** The number of standby copies to keep: the most that any of the volumes asks for. */
   readonly standbysWanted: number;
@@ -64,6 +68,8 @@ export function groupOf(source: string, view: View): Group | undefined {
       isReplicated(one, view) && volume.ownerNodeId === ownerId && copyOn(volume, ownerId)?.state === 'COPY_PRESENT'
     );
   });
+  const others = all.filter((one) => !sources.includes(one));
+  const refillable = others.filter((one) => isRefillable(one, ownerId, view));
   const settings = sources.map((one) => settingsOf(view, one));
   const intervalMs = Math.min(...settings.map((one) => one.intervalMs));
   const intervalMsMin = Math.min(
@@ -76,7 +82,8 @@ export function groupOf(source: string, view: View): Group | undefined {
     sources,
     records: sources.flatMap((one) => view.get('REPLICATION', one) ?? []),
     members,
-    unreplicated: all.filter((one) => !sources.includes(one)),
+    unreplicated: others.filter((one) => !refillable.includes(one)),
+    refillable,
     problem: sources.map((one) => ownerProblemOf(one, view)).find(Boolean),
     standbysWanted: Math.max(...sources.map((one) => copiesInForce(view, one))) - 1,
     intervalMs,
@@ -150,8 +157,8 @@ export function stopTasks(tx: Transaction, group: Group): void {
   stopUsers(tx, group.sources, tasksOf(group));
 }
 
-/** Why the group's services could not run on the node now; undefined if they could. */
-export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement): string | undefined {
+/** Why the group's services could not run on the node now; undefined if they could. A move brings their project files along. */
+export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement, isMove = false): string | undefined {
   const { view, members } = group;
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
@@ -165,5 +172,5 @@ export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement)
     true;
   const used = group.sources.find(isUsed);
   if (used !== undefined) return `${hostname} uses a separate copy of ${describeData(used, view)}`;
-  return explainUnplaceable(node, members, view, tryPlacement);
+  return (isMove ? undefined : obstacleToRefill(group, node)) ?? explainUnplaceable(node, members, view, tryPlacement);
 }

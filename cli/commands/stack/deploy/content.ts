@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { ServiceSpec } from '../../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { volumeOptionsOf } from '../../../../proto/model/data/replication-options.ts';
 import { compareTaskStates, type Service } from '../../../../proto/model/index.ts';
 import { inStack } from '../../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
@@ -138,5 +139,8 @@ async function loadHistory(control: Control, services: readonly Service[]): Prom
   };
   const all = await listVolumeCopies(control);
   const { copies = [], stale = [] } = Object.groupBy(all, ({ status }) => (status === 'stale' ? 'stale' : 'copies'));
-  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies, stale };
+  const failingOver = copies.flatMap(({ source, protection }) =>
+    volumeOptionsOf(protection?.labels ?? {}).failover === 'auto' ? source : [],
+  );
+  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies, stale, failingOver };
 }
