@@ -139,7 +139,12 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
       if (!isRelease(deployment) || isPause) return assessStop(view, condition);
       const running = view.tasksOfService(id).find((task) => !hasEnded(task));
       const isDone = running === undefined && hasReleasedPorts(view, id);
-      return simple(condition, isDone, ['stopping before its successor starts', 'stopped'], whereIs(nodeOf(view, running)));
+      return simple(
+        condition,
+        isDone,
+        ['stopping before its successor starts', 'stopped'],
+        whereIs(nodeOf(view, running)),
+      );
     }
     case 'UNTIL_REMOVED': {
       const service = view.get('SERVICE', id);
