@@ -299,7 +299,7 @@ describe('leftovers', { concurrency: 4 }, () => {
     await cluster.deploy('web', ['first'], { on: 1 });
     await follow(cluster, 'service update --mount-rm /mount0 web');
     const origins = (await rowsOf(cluster, 'volume ls --leftover')).map(
-      (row) => / before the ([a-z ]+) /.exec(row)?.[1],
+      (row) => / before the ([a-z ]+) /.exec(row)?.[1] ?? '',
     );
     assert.deepEqual(origins.toSorted(), ['move', 'removal', 'service update']);
   });
