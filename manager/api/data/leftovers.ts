@@ -6,7 +6,7 @@ import { isUnderway } from '../../../proto/model/backups/restore.ts';
 import { leftoverIdOf } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
-import { isUndoable } from '../../backups/restore/index.ts';
+import { isNeededByUndo } from '../../backups/restore/index.ts';
 import { dataOfRevision } from '../../deployments/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
@@ -240,8 +240,8 @@ function waysBack(view: View, { copy: { source }, node, kept, mounters }: Candid
   return [...(withData.length > 0 || last === undefined ? withData : [last.reason]), ...undoWarnings(view, kept)];
 }
 
-function undoWarnings(view: View, { operation: { id, cause } }: Kept): string[] {
-  return cause === 'CAUSE_RESTORE' && isUndoable(view, id)
-    ? [`it has the data from before restore ${id.slice(0, 12)}, which its undo needs`]
+function undoWarnings(view: View, kept: Kept): string[] {
+  return isNeededByUndo(view, kept)
+    ? [`it has the data from before restore ${leftoverIdOf(kept.operation.id)}, which its undo needs`]
     : [];
 }

@@ -7,7 +7,7 @@ import type { RestoreScope } from '../../../proto/gen/tallship/v1/RestoreScope.t
 import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
 import type { View } from '../../store/index.ts';
 import { describeAll, stateOn, successorOf } from '../../volumes/inventory/node-inventory.ts';
-import { explainAbsence, keptOn } from '../../volumes/kept/index.ts';
+import { explainAbsence, keptOn, type Kept } from '../../volumes/kept/index.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';
@@ -39,9 +39,17 @@ function previousOf(view: View, item: RestoreItem): Previous | undefined {
   return { nodeId: presentIdOf(view, formerId, hostname), hostname, hasLeft };
 }
 
-/** Whether the cluster still knows a restore, and has not undone it. */
-export function isUndoable(view: View, id: string): boolean {
-  return view.get('RESTORE', id) !== undefined && undoOf(view, id) === undefined;
+/** Whether the undo of the restore that has left a copy would return to it. A restore to another node may leave other copies too. */
+export function isNeededByUndo(view: View, { operation, location, nodeId, hostname }: Kept): boolean {
+  const restore = operation.cause === 'CAUSE_RESTORE' ? view.get('RESTORE', operation.id) : undefined;
+  if (restore === undefined || undoOf(view, restore.id) !== undefined) return false;
+  return restore.status.items.some((item) => {
+    const previous = previousOf(view, item);
+    return (
+      previous?.nodeId === presentIdOf(view, nodeId, hostname) &&
+      location === (previous.hasLeft ? item.data.source : item.kept)
+    );
+  });
 }
 
 /**

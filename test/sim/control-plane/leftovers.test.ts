@@ -497,6 +497,20 @@ it('the stale copy that a restore to another node leaves is not deleted without 
   assert.deepEqual(cluster.data.agent(3).disk.rows.get('rows'), ['new']);
 });
 
+it('a restore back to an earlier node does not claim that its undo needs the copy that it sets aside there', async (t) => {
+  const cluster = await backedUp(t);
+  await follow(cluster.data, 'volume move rows node2');
+  await cluster.tsctl('rows --to node3');
+  await cluster.data.settle();
+  const needed = listVolumeCopies(cluster.data.sim.store.view()).filter(({ leftover }) =>
+    leftover?.warnings.some((one) => one.includes('undo')),
+  );
+  assert.deepEqual(
+    needed.map(({ source, hostname }) => `${source} ${hostname}`),
+    ['rows node2'],
+  );
+});
+
 it('an undo after a move does not claim that it cannot work', async (t) => {
   const cluster = await backedUp(t);
   const [undo] = /--undo \w+/.exec((await cluster.tsctl('rows')).err) ?? assert.fail();
