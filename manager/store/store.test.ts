@@ -57,6 +57,15 @@ describe('store', () => {
     assert.equal(store.view().get('SERVICE', 'a')?.spec.replicas, 10);
   });
 
+  it('builds a transaction again when another writer has just created its object', async () => {
+    const store = createMemoryStore();
+    const settings = (copies: string) => ({ id: 'data', labels: { copies }, declared: {} });
+    await Promise.all(['2', '3'].map((copies) => store.update((tx) => tx.put('VOLUME_SETTINGS', settings(copies)))));
+    assert.deepEqual(store.view().get('VOLUME_SETTINGS', 'data')?.labels, { copies: '3' });
+    const create = (): Promise<number> => store.update((tx) => tx.create('SECRET', { id: 's', spec: { name: 's' } }));
+    await assert.rejects(Promise.all([create(), create()]), { code: 'alreadyExists' });
+  });
+
   it('refuses a whole object made from an old state, and stores nothing of its transaction', async () => {
     const { store, ready } = withServices('a');
     await ready;

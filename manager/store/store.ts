@@ -110,7 +110,9 @@ export class Store {
       try {
         return await this.#propose(tx, actor);
       } catch (error) {
-        if (toAppError(error).code !== 'conflict' || attempt === attemptsMax) throw error;
+        const { code } = toAppError(error);
+        const isConflict = code === 'conflict' || (code === 'alreadyExists' && tx.createsObjectIn(this.#view));
+        if (!isConflict || attempt === attemptsMax) throw error;
       }
     }
   }

@@ -52,6 +52,13 @@ export class Transaction {
     return own.map(({ object }) => object as ObjectOfKind[K]);
   }
 
+  /** Whether a later view has an object with an ID that this transaction creates, because another writer was faster. */
+  createsObjectIn(later: View): boolean {
+    return this.#planned
+      .values()
+      .some(({ kind, action, object }) => action === 'STORE_CREATE' && later.get(kind, object.id) !== undefined);
+  }
+
   /** Creates an object and returns it with its timestamps set. An ID is generated unless `content` has one. */
   create<K extends StoredKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
     const nowMs = this.#context.now();
