@@ -37,10 +37,16 @@ export class Inode {
     this.live.copy(cut);
     this.live = cut;
     // Of a size nothing is ever half written.
-    this.sync();
+    this.#syncAll();
   }
 
+  /** Copies only the late writes if the size is the same, because a segment of the Raft log is large. */
   sync(): void {
+    if (this.#safe.length !== this.live.length) return this.#syncAll();
+    for (const { position, data } of this.#late.splice(0)) this.#safe.set(data, position);
+  }
+
+  #syncAll(): void {
     this.#safe = Buffer.from(this.live);
     this.#late = [];
   }
@@ -61,12 +67,12 @@ export class Inode {
       if (kept < sectors) tally.add(kept === 0 ? 'writes lost' : 'writes torn');
     }
     this.live = this.#safe;
-    this.sync();
+    this.#syncAll();
   }
 
   flipBit(at: number, bit: number): void {
     this.live[at] = (this.live[at] ?? 0) ^ (1 << bit);
-    this.sync();
+    this.#syncAll();
   }
 }
 

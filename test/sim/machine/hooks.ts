@@ -33,6 +33,7 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: backupFiles, name: /^node:fs\/promises$/, to: 'fs-promises' },
   { from: backupFiles, name: /^node:fs$/, to: 'fs' },
   { from: backupFiles, name: /\/host\/index\.ts$/, to: 'host' },
+  { from: /^agent\/volume\/store\.ts$/, name: /\/host\/index\.ts$/, to: 'host' },
   { from: /^agent\/backup\/tree-copy\.ts$/, name: /\/volume\/index\.ts$/, to: 'volume' },
   { from: /^agent\/(host\/files|backup\/staging)\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
   { from: /^agent\/telemetry\/stats-sampler\.ts$/, name: /^node:os$/, to: 'os' },

@@ -29,6 +29,9 @@ export const runOrThrow = run;
 /** It makes nothing durable, so the simulated disk has nothing to do. */
 export async function writeBackInRanges(): Promise<void> {}
 
+/** The simulated runtime mounts no device. */
+export function unmount(): void {}
+
 export function runStreaming(
   program: string,
   args: readonly string[],
