@@ -16,10 +16,12 @@ import { stackLabel, stackOf, withNames, withoutRegistryAuth } from '../../../pr
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
   checkpointSummaryOf,
+  copyConflictOf,
   namesIn,
   revisionBeforeFailures,
   revisionsUntilCheckpoint,
   updateCheckpoints,
+  versionConflictOf,
   type RecordOptions,
 } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
@@ -77,12 +79,15 @@ export function listRevisions(
   return { revisions };
 }
 
-/** The history as clients see it. Unlike `listRevisions`, it says which revisions have a checkpoint. */
+/** The history as clients see it. Unlike `listRevisions`, it says which revisions have a checkpoint that a rollback accepts. */
 export function historyOf(view: View, stack: string): StackHistory {
   const records = revisionsOf(view, stack);
   const revisions = listRevisions(view, stack, records).revisions.map((summary, at) => {
-    const checkpoint = records[at] && checkpointSummaryOf(view, records[at]);
-    return checkpoint === undefined ? summary : { ...summary, checkpoint };
+    const record = records[at];
+    const checkpoint = record && checkpointSummaryOf(view, record);
+    if (record === undefined || checkpoint === undefined) return summary;
+    const conflict = versionConflictOf(view, record, true) ?? copyConflictOf(view, record, true);
+    return conflict === undefined ? { ...summary, checkpoint } : summary;
   });
   return { revisions, awaitedJobs: awaitedJobsOfStack(view, stack) };
 }
