@@ -6,6 +6,7 @@ const usage = `npm run sim -- [--seed N] [--minutes M] [--trace]
   --world W     core: the Raft state machine; raft: Raft with disk and network; cluster: full managers and agents;
                 replicated: the same with replicated volumes, failovers, backups and restores;
                 agent: an agent crash at every step of a task's life; data: random user commands on four databases;
+                kept: random releases, rollbacks and faults of several stacks on small disks;
                 truth: random faults, judged by what the list of problems says of them (default: all)
   --minutes M   keep running consecutive seeds for this long (default: one seed)
   --trouble S   simulated seconds of fault injection per run (default: 40)
@@ -33,6 +34,7 @@ const { runWholeChaos } = await import('./cluster/chaos.ts');
 const { runReplicatedChaos } = await import('./cluster/replicated/chaos.ts');
 const { runCrashes } = await import('./agent/crashes.ts');
 const { runDataSafety } = await import('./control-plane/data-safety.ts');
+const { runKeptData } = await import('./kept/run.ts');
 const { runTruth } = await import('./truth/run.ts');
 const { printer } = await import('./story.ts');
 const { Tally } = await import('./tally.ts');
@@ -48,6 +50,7 @@ const kinds = {
   replicated: runReplicatedChaos,
   agent: runCrashes,
   data: runDataSafety,
+  kept: runKeptData,
   truth: runTruth,
 };
 const chosen = Object.entries(kinds).filter(([name]) => values.world === undefined || values.world === name);

@@ -42,6 +42,7 @@ import {
 } from '../../data-safety/releases.ts';
 import { hostOf } from '../../data-safety/reports.ts';
 import type { SimulatedHost } from '../agent/host.ts';
+import { checkInference } from '../kept/inference.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { Tally } from '../tally.ts';
 import { Violation } from '../violation.ts';
@@ -65,9 +66,11 @@ class SimulatedPlayer implements Player {
   readonly #recovery: SimulatedRecovery;
   readonly #release = new Release();
   readonly #releases: Releases;
+  readonly #tally: Tally;
   #requests = 0;
 
-  constructor(sim: SimulatedCluster) {
+  constructor(sim: SimulatedCluster, tally: Tally) {
+    this.#tally = tally;
     this.#sim = sim;
     this.hosts = new SimulatedHosts(sim);
     this.#writers = new SimulatedWriters(sim);
@@ -88,6 +91,7 @@ class SimulatedPlayer implements Player {
     const isDetached = 'detach' in command && command.detach;
     await this.#sim.clock.advance(isDetached ? this.#sim.world.between(0, 1500) : 5000);
     this.#writers.judge();
+    checkInference(this.#sim.store.view(), [stack], this.#tally);
     return refusal;
   }
 
@@ -398,10 +402,10 @@ class SimulatedPlayer implements Player {
 export async function runDataSafety({ seed, listener }: ChaosOptions, sequences = sequencesPerRun): Promise<Outcome> {
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener });
   await new DataCluster(sim).upgrade();
-  const player = new SimulatedPlayer(sim);
+  const tally = new Tally();
+  const player = new SimulatedPlayer(sim, tally);
   await player.recoverAndCheck();
   await player.run({ kind: 'snapshot' });
-  const tally = new Tally();
   const transcript: string[] = [];
   let violation: Violation | undefined;
   for (let at = 0; at < sequences && violation === undefined; at += 1) {

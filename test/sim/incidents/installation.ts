@@ -1,6 +1,6 @@
 /**
- * A simulated cluster that a test knows only from outside: through `tsctl`, its hosts, its programs and the servers around it. The store and
- * the health checks are out of reach, so a fault is listed only if the product finds it.
+ * A simulated cluster that a test knows only from outside: through `tsctl`, its hosts, its programs and the servers around it. No test can
+ * write to the store or reach the health checks, so a fault is listed only if the product finds it.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { PassThrough } from 'node:stream';
 import type { TestContext } from 'node:test';
 import { serveTunnel } from '../../../cli/testing/serve-tunnel.ts';
 import { certificateLifetimeMs } from '../../../manager/ca/authority.ts';
+import type { View } from '../../../manager/store/index.ts';
 import { sleep } from '../../../proto/base/index.ts';
 import { resendSubject } from '../../../proto/model/health/telemetry.ts';
 import { decode, type Implementation, type Implementations } from '../../../proto/rpc/index.ts';
@@ -50,14 +51,9 @@ export class Installation implements OnCall {
   readonly answers: string[] = [];
   /** The nodes whose reports get lost on the way to the event bus. */
   readonly offBus = new Set<string>();
-  readonly #world = new World(1);
-  readonly #network = new Network(this.#world);
-  readonly #machine = new Machine(this.#network, {
-    name: 'node1',
-    address: '10.0.0.1',
-    role: 'manager',
-    clusterId: 'c',
-  });
+  readonly #world: World;
+  readonly #network: Network;
+  readonly #machine: Machine;
   readonly #hosts: SimulatedHost[] = [];
   readonly #servers: Server[] = [];
   readonly #programs: Programs;
@@ -65,7 +61,10 @@ export class Installation implements OnCall {
   readonly #violations: Violation[] = [];
   #manager: (SimulatedManager & { readonly process: SimProcess }) | undefined;
 
-  private constructor(hostCount: number) {
+  private constructor(hostCount: number, world: World) {
+    this.#world = world;
+    this.#network = new Network(world);
+    this.#machine = new Machine(this.#network, { name: 'node1', address: '10.0.0.1', role: 'manager', clusterId: 'c' });
     const outside = this.#machine.start('outside');
     this.clock = clockOf(outside);
     this.bucket = Bucket.of(this.#world);
@@ -93,7 +92,9 @@ export class Installation implements OnCall {
     }
     this.#terminal = new Terminal(outside, {});
     this.#terminal.serveEngine({ connect: (socket) => this.server(1).connect(socket) });
-    this.#world.listener = ({ atMs, who, text }) => {
+    const { listener } = world;
+    world.listener = ({ atMs, who, text }) => {
+      listener({ atMs, who, text });
       if (process.env['SIM_LOG'] !== undefined) console.log((atMs / 1000).toFixed(3), who, text);
       if (/^\S+ (info|warn|error): /.test(text))
         this.#servers.find(({ host }) => host.nodeId === who)?.journal.push(text);
@@ -102,13 +103,27 @@ export class Installation implements OnCall {
 
   /** Starts `node1`, which has the manager, and further hosts. The manager does not share its host's faults. */
   static async start(t: TestContext, hostCount = 2): Promise<Installation> {
-    const cluster = new Installation(hostCount);
-    t.after(async () => {
-      await cluster.#terminal.close();
-      assert.deepEqual(cluster.#violations, []);
-    });
+    const cluster = new Installation(hostCount, new World(1));
+    t.after(async () => assert.deepEqual(await cluster.close(), []));
     await cluster.#found();
     return cluster;
+  }
+
+  /** Starts a cluster that the caller closes. `equip` is called for each host before its first boot. */
+  static async open(world: World, hostCount: number, equip: (server: Server) => void): Promise<Installation> {
+    const cluster = new Installation(hostCount, world);
+    await cluster.#found(equip);
+    return cluster;
+  }
+
+  /** Interrupts the commands that still run, and returns the rules that the agents have broken. */
+  async close(): Promise<readonly Violation[]> {
+    await this.#terminal.close();
+    return this.#violations;
+  }
+
+  view(): View {
+    return (this.#manager ?? assert.fail()).view();
   }
 
   /** The terminal's home and working directory. */
@@ -202,7 +217,7 @@ export class Installation implements OnCall {
     await this.wait(10_000);
   }
 
-  async #found(): Promise<void> {
+  async #found(equip?: (server: Server) => void): Promise<void> {
     const nowMs = this.clock.now();
     const root = await createRoot('c', nowMs);
     for (const host of this.#hosts) {
@@ -229,6 +244,7 @@ export class Installation implements OnCall {
         trueOffsetMs: () => this.#machine.clockOffsetMs,
       });
       this.#servers.push(server);
+      equip?.(server);
     }
     await this.#startManager({ root, workerIds: this.#hosts.slice(1).map(({ nodeId }) => nodeId) });
     for (const host of this.#hosts) host.powerOn();

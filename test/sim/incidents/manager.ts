@@ -8,7 +8,7 @@ import type { ManagerConfig } from '../../../manager/config.ts';
 import { startLeading } from '../../../manager/leading.ts';
 import { createServices } from '../../../manager/services.ts';
 import { openState } from '../../../manager/state.ts';
-import type { Store } from '../../../manager/store/index.ts';
+import type { Store, View } from '../../../manager/store/index.ts';
 import { followTerms } from '../../../manager/term.ts';
 import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts';
 import { createLog, Notifier } from '../../../proto/base/index.ts';
@@ -32,6 +32,7 @@ export interface ManagerOptions {
 export interface SimulatedManager {
   /** Replaces `tsctl cluster update`, whose route of the Engine API the hosts do not serve. */
   readonly configure: (settings: Partial<ClusterSpec>) => Promise<unknown>;
+  readonly view: () => View;
   readonly forUsers: Implementations;
   readonly forNodes: Implementations;
   readonly reports: Readonly<Record<ReportKind, Pick<ReportLog, 'receive'>>>;
@@ -92,7 +93,7 @@ export async function startManager({ init, programs, publish }: ManagerOptions):
       const { id, spec } = tx.view.cluster() ?? assert.fail();
       tx.patch('CLUSTER', id, { spec: { ...spec, ...settings } });
     });
-  return { ...services, reports, configure };
+  return { ...services, reports, configure, view: () => store.view() };
 }
 
 function configOf(init: ManagerOptions['init']): ManagerConfig {

@@ -11,6 +11,7 @@ import { renewCertificate } from '../../../agent/membership/certificate.ts';
 import type { LocalNode } from '../../../agent/membership/local-node.ts';
 import type { ManagerRole } from '../../../agent/membership/manager-role.ts';
 import { backupRoutes } from '../../../agent/routes/backup.ts';
+import { leftoverRoutes } from '../../../agent/routes/leftovers.ts';
 import type { Runtime } from '../../../agent/runtime/index.ts';
 import { certificateStats } from '../../../agent/telemetry/certificate-stats.ts';
 import { StatsSampler } from '../../../agent/telemetry/stats-sampler.ts';
@@ -55,6 +56,8 @@ export class Server {
   readonly ingress: IngressHost;
   /** The log of the host's agents. */
   readonly journal: string[] = [];
+  /** Runs commands in containers, from the next start of the agent on. */
+  execs: object = {};
   readonly #options: ServerOptions;
   readonly #mounts = new Map<string, MountUsage>();
   #credentials: Credentials;
@@ -81,6 +84,7 @@ export class Server {
   boot(agent: RunningAgent): void {
     const { nodeId } = this.host;
     serveBackups(agent, { nodeId, hostname: nodeId }, () => snapshotOf(managerSocket));
+    Object.assign(agent.runtime, this.execs);
     const runtime = this.#measured(agent);
     this.#serveEngine(agent, runtime);
     this.#report(agent, new StatsSampler(runtime));
@@ -180,7 +184,12 @@ export class Server {
       events: { emit: () => undefined },
       findRunner: async (taskId: string) => node.worker.runnerOf(taskId),
     } as unknown as ApiContext;
-    const routes = [...containerRoutes(context), ...volumeRoutes(context), ...backupRoutes(parts)];
+    const routes = [
+      ...containerRoutes(context),
+      ...volumeRoutes(context),
+      ...backupRoutes(parts),
+      ...leftoverRoutes(parts),
+    ];
     const { commands } = this.host.containers;
     const inAgent = routes.map((route): typeof route => ({
       ...route,

@@ -1,0 +1,165 @@
+/** Compares what plans and `stack history` say about checkpoints with the disks, and with what the services then find. */
+import assert from 'node:assert/strict';
+import type { CheckpointPart } from '../../../proto/gen/tallship/v1/CheckpointPart.ts';
+import type { Tally } from '../tally.ts';
+import { Violation } from '../violation.ts';
+import type { Act } from './player.ts';
+import { placeOf, type Played, type Scene } from './scene.ts';
+import type { Offer, Site } from './site.ts';
+import { capacityMiB, reserveMiB, sizeMiBOf, type Copy } from './small-disk.ts';
+import { replicated, roles } from './steps.ts';
+import { serviceOf, stackOf } from './writers.ts';
+
+/** How long after the time that is shown a copy may have been made. A power failure of another host can delay it. */
+const delayMsMax = 60_000;
+
+export function checkCheckpoints(played: Played, tally: Tally): void {
+  const { site, acts, after } = played;
+  for (const { host, peakMiB } of site.disks)
+    if (peakMiB > capacityMiB) throw new Violation('no copy fills a disk', `${host.nodeId} has held ${peakMiB} MiB`);
+  for (const offer of after.offers)
+    for (const part of offer.checkpoint.parts) {
+      if (copyOf(site, after, offer, part) === undefined)
+        throw new Violation('a shown checkpoint exists', `no copy has the rows of ${describe(offer, part)}`);
+      tally.add('shown copies found on a disk');
+    }
+  for (const act of acts) {
+    if (act.plan !== undefined) checkPromise(played, act, tally);
+    if (act.target !== undefined) checkRollback(played, act, act.target, tally);
+    if (act.kind === 'checkpoint-rm' && act.revision === 0 && act.code === 0) checkDeletion(played, act);
+    if (act.code !== 0 && !played.hasFault) checkUnharmed(played, act);
+  }
+  checkJumps(played);
+  checkFollowing(played, tally);
+  tally.add('checkpoint copies evicted', after.evicted.length);
+}
+
+function describe({ stack, revision }: Offer, { subject, hostname }: CheckpointPart): string {
+  return `${subject} on ${hostname} for revision ${revision} of ${stack}`;
+}
+
+function dataOf({ writers }: Site, { subject }: CheckpointPart): string {
+  return writers.dataBySubject.get(subject) ?? assert.fail(`no service has written to ${subject}`);
+}
+
+/** Whether these are the rows from the time that is shown, and no image of a later revision has added one. */
+function isOfRevision(site: Site, { stack, revision }: Offer, part: CheckpointPart, rows: string): boolean {
+  const [view, data] = [site.cluster.view(), dataOf(site, part)];
+  const [own, next] = [revision, revision + 1].map((number) => view.get('REVISION', `${stack}/${number}`));
+  const image = own?.services.find(({ name }) => name === serviceOf(data))?.task.container.image;
+  const last = site.writers.of(data).find((write) => write.rows === rows);
+  return (
+    last !== undefined &&
+    (own === undefined || last.image === image || last.atMs <= (next?.summary.createdAtMs ?? Infinity)) &&
+    last.atMs <= part.takenAtMs + delayMsMax &&
+    site.writers.hasAllOf(data, rows, part.takenAtMs)
+  );
+}
+
+function copyOf(site: Site, scene: Scene, offer: Offer, part: CheckpointPart): Copy | undefined {
+  return [...scene.checkpoints, ...scene.unused]
+    .filter(({ hostname, rows }) => hostname === part.hostname && isOfRevision(site, offer, part, rows))
+    .toSorted((a, b) => a.rows.length - b.rows.length)[0];
+}
+
+/** The copies that a command on another stack may have evicted while this act ran. */
+function evictedByRivals({ acts, after }: Played, { stack }: Act): readonly Copy[] {
+  return acts.some((other) => other.stack !== stack && other.origin !== undefined) ? after.evicted : [];
+}
+
+function checkPromise(played: Played, act: Act, tally: Tally): void {
+  const { site, before, after, hasFault } = played;
+  const { stack, revision, plan = '', text, code, line } = act;
+  if (code !== 0) return;
+  if (act.kind === 'deploy' && !/checkpoint/.test(plan) && !hasFault)
+    throw new Violation('a plan says whether there is a checkpoint', `"${line}" has the plan:\n${plan}`);
+  const offer = after.offers.find((one) => one.stack === stack && one.revision === revision);
+  const isNew = (copy: Copy): boolean => !before.checkpoints.some(({ name }) => name === copy.name);
+  const promised = /\+ checkpoint of (.*)/.exec(plan)?.[1] ?? '';
+  for (const [subject, data] of site.writers.dataBySubject) {
+    const isNamedIn = (list: string): boolean => `${list}, `.includes(`${subject}, `) || list.includes(`${subject}:`);
+    if (!isNamedIn(promised)) continue;
+    const isWithdrawn = [...text.matchAll(/no checkpoint of (.*)/g)].some(([, list = '']) => isNamedIn(list));
+    if (offer?.checkpoint.parts.some((part) => part.subject === subject)) tally.add('promises kept');
+    else if (isWithdrawn) tally.add('promises withdrawn by the deploy');
+    else if (evictedByRivals(played, act).some((one) => serviceOf(one.data) === serviceOf(data) && isNew(one)))
+      tally.add('promised copies evicted at once');
+    else throw new Violation('a promised checkpoint exists', `${subject} has none after "${line}":\n${text}`);
+  }
+}
+
+function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): void {
+  const { site, before, after, hasFault } = played;
+  const { parts } = target.checkpoint;
+  if (act.code === 0) {
+    for (const part of parts) {
+      const data = dataOf(site, part);
+      const found = [
+        ...site.writers.jumpsOf(data, before.atMs),
+        site.writers.of(data).find(({ atMs }) => atMs > before.atMs),
+      ];
+      if (!found.some((write) => write !== undefined && isOfRevision(site, target, part, write.found)))
+        throw new Violation('a rollback restores its rows', `${data} has not got those of ${describe(target, part)}`);
+      tally.add('copies restored and compared');
+    }
+    return;
+  }
+  if (hasFault) return;
+  const copies = parts.map((part) => copyOf(site, before, target, part) ?? assert.fail());
+  if (evictedByRivals(played, act).some((one) => copies.some((copy) => placeOf(copy) === placeOf(one))))
+    return tally.add('rollbacks refused after an eviction');
+  // Other data may have taken the room since the checkpoint was taken.
+  const first = played.earlier.findLast(({ atMs }) => atMs < target.checkpoint.takenAtMs) ?? assert.fail();
+  const lacksRoom = [...Map.groupBy(copies, ({ hostname }) => hostname)].some(([hostname, own]) => {
+    const plain = own.filter(({ isPooled }) => !isPooled);
+    const neededMiB = plain.reduce((sum, { rows, isCheckpoint }) => sum + (isCheckpoint ? 2 : 1) * sizeMiBOf(rows), 0);
+    const roomMiB = Math.min(...[before, after].map((scene) => scene.roomMiB.get(hostname) ?? 0));
+    return roomMiB - neededMiB < reserveMiB && roomMiB < (first.roomMiB.get(hostname) ?? 0);
+  });
+  if (!lacksRoom) throw new Violation('a shown checkpoint can be restored', `"${act.line}" has failed:\n${act.text}`);
+  tally.add('rollbacks refused because other data took the room');
+}
+
+function checkDeletion({ after }: Played, { stack, line }: Act): void {
+  const left = after.checkpoints.filter(({ data }) => stackOf(data) === stack).map(placeOf);
+  if (left.length > 0) throw new Violation('a removal is complete', `"${line}" has left ${left.join(', ')}`);
+}
+
+/** While all hosts work, only a command that needs room or a turn may fail, and it must do so before it stops a service. */
+function checkUnharmed({ before, after }: Played, { kind, stack, line, text }: Act): void {
+  if (!['upgrade', 'copy-data', 'rollback', 'move'].includes(kind))
+    throw new Violation('a command works', `"${line}" has failed:\n${text}`);
+  for (const service of roles.map((role) => `${stack}_${role}`))
+    if (before.taskIds.get(service) !== after.taskIds.get(service))
+      throw new Violation('a command that fails stops no service', `"${line}" has stopped ${service}:\n${text}`);
+}
+
+/** A service finds other rows than it has left only after a failover, or after a rollback that has named its data. */
+function checkJumps({ site, acts, before }: Played): void {
+  for (const data of site.writers.all()) {
+    const causes = acts.filter(
+      ({ kind, service, target }) =>
+        (kind === 'failover' && service === serviceOf(data)) ||
+        target?.checkpoint.parts.some((part) => dataOf(site, part) === data),
+    );
+    if (site.writers.jumpsOf(data, before.atMs).length > causes.length)
+      throw new Violation('acknowledged rows survive', `${data} has other rows than its last writer left`);
+  }
+}
+
+/** A replicated volume takes its checkpoints to its new owner. A rollback also needs the originals that were set aside, which stay. */
+function checkFollowing({ site, acts, before, after }: Played, tally: Tally): void {
+  for (const stack of replicated) {
+    const own = acts.filter((act) => act.stack === stack);
+    if (own.length === 0 || own.some(({ service }) => service !== `${stack}_db`)) continue;
+    for (const offer of before.offers.filter((one) => one.stack === stack)) {
+      const { parts } = offer.checkpoint;
+      const part = parts.find((one) => dataOf(site, one) === `${stack}_db:/data`);
+      if (part === undefined || parts.some((one) => copyOf(site, before, offer, one)?.isCheckpoint !== true)) continue;
+      const shown = after.offers.find((one) => one.stack === stack && one.revision === offer.revision);
+      const now = shown?.checkpoint.parts.find(({ subject }) => subject === part.subject);
+      if (now === undefined) throw new Violation('a checkpoint follows its volume', `${describe(offer, part)} is gone`);
+      if (now.hostname !== part.hostname) tally.add('checkpoints that followed their volume');
+    }
+  }
+}

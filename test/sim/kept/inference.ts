@@ -1,0 +1,74 @@
+/** Compares the answers that come from the records of kept data with those that `manager/volumes/legacy` infers without them. */
+import assert from 'node:assert/strict';
+import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
+import { historyOf } from '../../../manager/api/stacks/stack-history.ts';
+import { previewTransaction, type View } from '../../../manager/store/index.ts';
+import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
+import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import type { Tally } from '../tally.ts';
+import { Violation } from '../violation.ts';
+
+/** The state as a cluster before format version 6 would have stored it. */
+export function withoutRecords(view: View): View {
+  return previewTransaction(view, (tx) => {
+    for (const { id } of view.list('KEPT_COPY')) tx.remove('KEPT_COPY', id);
+    for (const { id, checkpoints } of view.list('STACK'))
+      tx.patch('STACK', id, { checkpoints: checkpoints.map(withoutIds) });
+  });
+}
+
+function withoutIds(checkpoint: Checkpoint): Checkpoint {
+  const { operationId: _, ...record } = checkpoint;
+  const items = record.items.map((item) => {
+    const { copyId: _id, ...rest } = item;
+    return rest;
+  });
+  return { ...record, items };
+}
+
+/** Throws unless both give the same history and the same copies. The inference may only know less about a leftover. */
+export function checkInference(view: View, stacks: readonly string[], tally: Tally): void {
+  const bare = withoutRecords(view);
+  for (const stack of stacks) {
+    const history = historyOf(view, stack);
+    requireSame(history, historyOf(bare, stack));
+    tally.add('checkpoints compared with the inference', history.revisions.filter((one) => one.checkpoint).length);
+  }
+  const [recorded, inferred] = [listVolumeCopies(view), listVolumeCopies(bare)];
+  requireSame(recorded.map(essenceOf), inferred.map(essenceOf));
+  for (const [at, { leftover }] of recorded.entries()) {
+    const guess = inferred[at]?.leftover;
+    if (leftover === undefined || guess === undefined) continue;
+    if (guess.operation !== undefined) requireSame(originOf(leftover, guess), originOf(guess, guess));
+    tally.add(`leftovers whose operation the inference ${guess.operation ? 'knows too' : 'does not know'}`);
+  }
+}
+
+/** Leaves out what depends on the origin, and the standbys' ages, which come from the real clock. */
+function essenceOf(copy: VolumeCopy): object {
+  return { ...copy, leftover: copy.leftover?.kind, protection: undefined };
+}
+
+/**
+ * Leaves out the time, which the inference takes from a name or from another copy, and what `guess` has forgotten: a rollback's target, or
+ * the service and path of an anonymous volume.
+ */
+function originOf({ origin, warnings, operation }: Leftover, guess: Leftover): object {
+  const { description = '', subject } = { ...operation };
+  const knowsTarget = /\d/.test(guess.operation?.description ?? '');
+  const knowsSubject = guess.operation?.subject.startsWith('anonymous') === false;
+  return {
+    warnings,
+    description: knowsTarget ? description : description.replace(/ to revision .*/, ''),
+    ...(knowsSubject && { origin, subject }),
+  };
+}
+
+function requireSame(recorded: unknown, inferred: unknown): void {
+  try {
+    assert.deepEqual(recorded, inferred);
+  } catch (error) {
+    throw new Violation('the records and the inference agree', String(error));
+  }
+}

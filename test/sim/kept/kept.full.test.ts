@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Tally } from '../tally.ts';
+import { runKeptData } from './run.ts';
+import { commandKinds, faultKinds } from './steps.ts';
+
+const effects = [
+  ...['upgrade', 'copy-data', 'rollback', 'move', 'failover'].map((kind) => `leftovers of ${kind}`),
+  'leftovers removed',
+  'checkpoint copies evicted',
+  'checkpoints that followed their volume',
+  'upgrade (refused or failed)',
+];
+
+// In seed 46, a revision lacks a copy without which its rollback is refused.
+test('checkpoints and leftovers are as shown after random commands', async (t) => {
+  const total = new Tally();
+  for (const seed of [1, 2, 3, 21, 46])
+    await t.test(`seed ${seed}`, async () => {
+      const { violation, tally = assert.fail() } = await runKeptData({ seed });
+      total.addAll(tally);
+      assert.ifError(violation);
+    });
+  t.diagnostic(total.toString());
+  // The tally counts a command that was refused or has failed under another name.
+  for (const kind of [...commandKinds, ...faultKinds, ...effects])
+    assert.ok(total.count(kind) > 0, `the seeds have no ${kind}, so add one:\n${total.toString()}`);
+});

@@ -1,0 +1,59 @@
+/** The `kept` world: random releases, rollbacks and faults of several stacks on small disks. test/data-safety/README.md has the rules. */
+import { inspect } from 'node:util';
+import { World } from '../machine/world.ts';
+import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
+import { Tally } from '../tally.ts';
+import { Violation } from '../violation.ts';
+import { checkCheckpoints } from './checkpoint-rules.ts';
+import { checkInference } from './inference.ts';
+import { LeftoverRules } from './leftover-rules.ts';
+import { Player, sizeMiBFor, type Act } from './player.ts';
+import { observe } from './scene.ts';
+import { Site } from './site.ts';
+import { generateSteps, stacks } from './steps.ts';
+
+export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 16): Promise<Outcome> {
+  const world = new World(seed);
+  world.listener = listener ?? world.listener;
+  const site = await Site.open(world);
+  const [player, leftovers, tally] = [new Player(site), new LeftoverRules(), new Tally()];
+  const transcript: string[] = [];
+  const describe = (error: unknown): Violation =>
+    error instanceof Violation
+      ? new Violation(error.checker, [error.message, ...transcript].join('\n'))
+      : new Violation('the test goes on', [inspect(error), ...transcript].join('\n'));
+  let violation: Violation | undefined;
+  try {
+    await site.deployAll(() => sizeMiBFor(world.random()));
+    const scenes = [await observe(site)];
+    for (const [at, { commands, fault }] of generateSteps(seed, stepCount).entries()) {
+      const running = [...commands.map((one) => player.run(one)), ...(fault ? [player.strike(fault)] : [])];
+      const acts = (await Promise.all(running)).flat();
+      transcript.push(...acts.map((act) => `  step ${at}: ${describeAct(act)}`));
+      for (const { kind, code } of acts) tally.add(code === 0 ? kind : `${kind} (refused or failed)`);
+      await site.settle();
+      const after = await observe(site);
+      const played = {
+        site,
+        acts,
+        earlier: scenes,
+        before: scenes.at(-1) ?? after,
+        after,
+        hasFault: fault !== undefined,
+      };
+      leftovers.check(played, tally);
+      checkCheckpoints(played, tally);
+      checkInference(site.cluster.view(), stacks, tally);
+      scenes.push(after);
+    }
+  } catch (error) {
+    violation = describe(error);
+  }
+  const [ofAgent] = await site.cluster.close();
+  violation ??= ofAgent && describe(ofAgent);
+  return { violation, digest: world.digest, summary: `${stepCount} steps, ${Math.round(world.nowMs / 1000)} s`, tally };
+}
+
+function describeAct({ line, stack, code, text }: Act): string {
+  return `${stack}: ${line}: ${code === 0 ? 'done' : `exit code ${code}: ${text.trim().split('\n').slice(-3).join(' | ')}`}`;
+}
