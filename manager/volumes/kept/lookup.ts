@@ -21,11 +21,17 @@ const nouns: Readonly<Record<Exclude<KeptCause, 'CAUSE_UNKNOWN'>, string>> = {
 
 /** What a node's volume or directory is, provided that no service uses it. */
 export function keptOn(view: View, node: Node, source: string): Kept {
-  const record = recordOn(view, node, source);
+  const record = recordOn(view, node, source) ?? movedTo(view, node, source);
   if (record?.form !== 'KEPT_STALE') return record ?? inferKept(view, node, source);
   // The writes that a move has passed on are gone again if the current copy has been lost or replaced since.
   const { isSuperseded = false } = { ...copyOn(view.get('VOLUME', source) ?? { copies: [] }, node.id) };
   return { ...record, writesPassedOn: record.writesPassedOn && isSuperseded };
+}
+
+/** The record of a volume that was unmounted on another node, and has moved to this one since. */
+function movedTo(view: View, node: Node, source: string): Kept | undefined {
+  if (view.get('VOLUME', source)?.ownerNodeId !== node.id) return undefined;
+  return view.lookup('KEPT_COPY', 'location', source).find(({ form }) => form === 'KEPT_UNMOUNTED');
 }
 
 /** The words before the name of the data that a copy was set aside from, such as `restore of`. */

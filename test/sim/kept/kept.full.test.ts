@@ -15,7 +15,7 @@ const effects = [
 // In seed 46, a revision lacks a copy without which its rollback is refused.
 test('checkpoints and leftovers are as shown after random commands', async (t) => {
   const total = new Tally();
-  for (const seed of [1, 2, 3, 21, 46])
+  for (const seed of [1, 2, 3, 21, 30, 46])
     await t.test(`seed ${seed}`, async () => {
       const { violation, tally = assert.fail() } = await runKeptData({ seed });
       total.addAll(tally);
