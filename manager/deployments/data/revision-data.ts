@@ -152,10 +152,12 @@ function isMountedIn(view: View, { services }: Revision, data: BackupSource): bo
 
 /**
  * Whether another image may have changed an item's data between `target` and the item's checkpoint. That is so if a service that mounts the
- * data got one. It is also so if any job or service with data got one without a checkpoint, which would have listed the data that it uses.
+ * data, or uses one that does, got one. It is also so if any job or service with data got one without a checkpoint, which would have listed the data that it uses.
  */
 function wasTouched(view: View, target: Revision, { record, data }: Entry): boolean {
   const { stack } = target;
+  const uses = (spec: ServiceSpec): boolean =>
+    reachedBy(spec, graphOf(view, stack)).some((other) => mounts(view, other.spec, data));
   for (let number = target.summary.revision; number < record.revision; number += 1) {
     const [before, after] = [number, number + 1].map((one) => view.get('REVISION', `${stack}/${one}`));
     if (before === undefined || after === undefined) return true;
@@ -166,7 +168,7 @@ function wasTouched(view: View, target: Revision, { record, data }: Entry): bool
       mountsOf({ id: '', spec }, 1).length > 0;
     const isTouched = after.services
       .filter((spec) => before.services.every((old) => old.name !== spec.name || hasOtherImage(old, spec)))
-      .some((spec) => mounts(view, spec, data) || (!hasRecord && mayMigrate(spec)));
+      .some((spec) => mounts(view, spec, data) || uses(spec) || (!hasRecord && mayMigrate(spec)));
     if (isTouched) return true;
   }
   return false;

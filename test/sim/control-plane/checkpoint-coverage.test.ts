@@ -152,3 +152,11 @@ it("a short freeze timeout does not apply to another service's data", async (t) 
     shop_files: 100,
   });
 });
+
+it('a later checkpoint does not stand for the data from before a release that kept none', async (t) => {
+  const shop = await start(t, { db, web: { image: 'web:1', ...usesDb } });
+  await shop.deploy({ db, web: { image: 'web:2', ...usesDb } });
+  await shop.deploy({ db, web: { image: 'web:3', ...usesDb, ...always } });
+  assert.match(await shop.run('stack rollback --with-data shop 1', { code: 1 }), /has no checkpoint/);
+  await shop.run('stack rollback --with-data shop 2');
+});
