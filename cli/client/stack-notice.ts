@@ -5,7 +5,7 @@ import { note, type Io } from '../base/io.ts';
  * with the stack's name, and neither is `stack env`, whose result names the stack.
  */
 const changingCommands =
-  /^((stack|compose) (run|exec|cp|stop|start|restart|kill|scale|rollback|rm|down)|service (update|scale|rollback))$/;
+  /^((stack|compose) (run|exec|cp|stop|start|restart|kill|scale|rollback|checkpoint rm|rm|down)|service (update|scale|rollback))$/;
 
 /** Tells the user, once, which stack a command has inferred, if the command changes something. */
 export class StackNotice {

@@ -16,6 +16,7 @@ test('retains the volumes of services without tasks, of their rollbacks and of m
       'log-{{index .Service.Labels "tier"}}',
       'tmp-{{.Task.ID}}',
     ];
+    tx.create('NODE', { id: 'n1' });
     tx.create('SERVICE', {
       id: 's',
       spec: specOf('db', 'data', 'left', ...templates),

@@ -57,7 +57,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'an undo adopts a copy that has been in use since',
     seed: 18,
     file: `${restore}/undo.ts`,
-    find: '(isTouched || stateOn',
+    find: '(keptOn(view, node, data.source).operation.id !== id || stateOn',
     replace: '(stateOn',
   },
   {

@@ -28,6 +28,7 @@ const { object } = await import('../../../agent/engine-api/schema.ts');
 const { backupRoutes } = await import('../../../agent/routes/backup.ts');
 const { route } = await import('../../../agent/routes/route.ts');
 const { DataPaths } = await import('../../../agent/volume/data-paths.ts');
+const { SpaceGuard } = await import('../../../agent/volume/space.ts');
 const { directoryDriver: driver } = await import('../../../agent/volume/directory-driver.ts');
 
 type Engine = Pick<FakeEngine, 'connect'>;
@@ -46,6 +47,7 @@ function volumesIn(root: string): VolumeStore {
   const store: Partial<VolumeStore> = {
     driver,
     data: new DataPaths(root, driver),
+    room: { guard: (path) => new SpaceGuard(driver, path) } as VolumeStore['room'],
     directoryOf,
     inspect,
     find: lookUp,

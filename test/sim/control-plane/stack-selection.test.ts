@@ -16,6 +16,7 @@ const changing: Readonly<Record<string, string>> = {
   'stack env unlock': 'A',
   'stack env unset': 'A',
   'stack rollback': '',
+  'stack checkpoint rm': '--all',
   'stack run': '--no-deps other true',
   'stack exec': '--index 9 app true',
   'stack cp': '--index 9 more.env app:/',

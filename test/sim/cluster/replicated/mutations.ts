@@ -46,8 +46,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a cut stream counts as received',
     seed: 7,
     file: 'agent/worker/replica/snapshots.ts',
-    find: 'pool.inspect(path)?.isReceived !== true',
-    replace: 'pool.inspect(path) === undefined',
+    find: 'pool.inspect(replica.pathOf(id))?.isReceived !== true',
+    replace: 'pool.inspect(replica.pathOf(id)) === undefined',
   },
   {
     name: 'a received snapshot is not synced',
