@@ -149,7 +149,7 @@ export class ReplicaSteps {
    * copies are kept.
    */
   async #freeSpace(): Promise<void> {
-    await this.#checkpoints.cancel(new AppError('exhausted', 'the pool of replicated volumes is almost full'));
+    await this.#checkpoints.cancel(new AppError('exhausted', 'not enough space in the pool of replicated volumes'));
     for (const replica of replicaNames(this.#options).map((name) => this.#replica(name))) {
       if (replica.subvolume === undefined) continue;
       await this.#lock.run(replica.name, async () => {
