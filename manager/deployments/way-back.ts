@@ -16,7 +16,7 @@ import { mounts } from '../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, operationIdOf } from '../volumes/kept/index.ts';
 import { localCopiesOf } from './data/local-copies.ts';
 import { rollbackWithData } from './data/replaced.ts';
-import { dataOfRevision } from './data/revision-data.ts';
+import { dataOfRevision, hasCheckpoint } from './data/revision-data.ts';
 
 const imageIn = ({ services }: Revision, name: string): Image | undefined =>
   services.find((spec) => spec.name === name)?.task.container;
@@ -62,21 +62,24 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   const graph = graphOf(view, status.stack);
   const usesSavedData = ({ spec }: Service): boolean =>
     reachedBy(spec, graph).some((other) => data.saved.some((one) => mounts(view, other.spec, one.data)));
-  // A service that has rolled itself back has its old spec again, but its failed tasks still show which image has run.
-  const hasRunNewImage = view.lookup('SERVICE', 'stack', status.stack).some((service) => {
-    const failed = view
-      .tasksOfService(service.id)
-      .findLast(({ spec }) => !isSameImage(spec.container, imageIn(target, service.spec.name) ?? noImage));
-    const tried = failed !== undefined &&
-      failed.createdAtMs >= deployment.createdAtMs && { ...service, spec: { ...service.spec, task: failed.spec } };
-    if (tried === false) return false;
-    const oldImage = imageIn(target, service.spec.name);
-    return (
-      mayHaveChangedData(view, tried, oldImage) ||
-      (usesSavedData(service) && hasRunOtherImage(tried, view.tasksOfService(service.id), oldImage))
-    );
+  const hasChangedData = triedImages(view, deployment, target).some(
+    (service) => usesSavedData(service) || mayHaveChangedData(view, service, imageIn(target, service.spec.name)),
+  );
+  return hasReplacedData || hasChangedData || dataChanger(view, deployment, target) !== undefined;
+}
+
+/**
+ * The services that have run another image than `target`'s since the deployment began, each with that image. A service that has rolled
+ * itself back has its old spec again, but its failed tasks still show which image has run.
+ */
+function triedImages(view: View, { status, createdAtMs }: Deployment, target: Revision): Service[] {
+  return view.lookup('SERVICE', 'stack', status.stack).flatMap((service) => {
+    const [tasks, oldImage] = [view.tasksOfService(service.id), imageIn(target, service.spec.name)];
+    const last = tasks.findLast(({ spec }) => !isSameImage(spec.container, oldImage ?? noImage));
+    if (last === undefined || last.createdAtMs < createdAtMs) return [];
+    const tried = { ...service, spec: { ...service.spec, task: last.spec } };
+    return hasRunOtherImage(tried, tasks, oldImage) ? tried : [];
   });
-  return hasReplacedData || hasRunNewImage || dataChanger(view, deployment, target) !== undefined;
 }
 
 /** The revision to which a failed rollback could lead with data: its target, or the working one whose data it has replaced. */
@@ -88,12 +91,18 @@ export function revisionAfterRollback(view: View, deployment: Deployment): Revis
   return left !== undefined && isVerified(left.summary) ? left : undefined;
 }
 
-/** The warning of an automatic rollback to `target`, which never restores data. */
+/**
+ * Names the checkpoint of `target` after a failed deploy whose way back is a plain rollback: an automatic one, or one after a release that
+ * shows no sign of using the data.
+ */
 export function warningsOfPlainRollback(view: View, deployment: Deployment, target: Revision): string[] {
-  if (!needsCheckpoint(view, deployment, target)) return [];
+  const isUnnamed = needsCheckpoint(view, deployment, target)
+    ? wantsStackRollback(deployment)
+    : hasCheckpoint(view, target) && triedImages(view, deployment, target).length > 0;
+  if (!isUnnamed) return [];
   const undo = rollbackWithData(target.stack, target.summary.revision);
   return [
-    `the failed release may have changed the data, which the rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
+    `the failed release may have changed the data, which a plain rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
   ];
 }
 

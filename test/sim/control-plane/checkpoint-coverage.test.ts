@@ -72,6 +72,19 @@ describe('a new image for a service without data', { concurrency: 4 }, () => {
     assert.equal(shop.sim.store.view().get('STACK', 'shop')?.checkpoints.at(-1)?.isPrecaution, true);
   });
 
+  for (const [flags, code] of [
+    ['', 1],
+    ['--rollback-on-failure', 6],
+  ] as const)
+    it(`names its precaution after a failure, but does not restore it ${flags}`, async (t) => {
+      const shop = await startReplicated(t, { db, web: { image: 'web' } });
+      const said = await shop.deploy({ db, web: { image: 'app:2-bad' } }, flags, code);
+      assert.doesNotMatch(said, /with its data/);
+      shop.write('shop_data', 'damage');
+      await shop.run(advised(said, 'warning: the failed release may have changed the data'));
+      assert.deepEqual([shop.read('shop_data'), shop.images()], ['a', ['db', 'web']]);
+    });
+
   it('pushes out no other checkpoint with its precautions', async (t) => {
     const services = (web: number, site: number): object => ({
       db,
