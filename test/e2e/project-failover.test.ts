@@ -1,4 +1,4 @@
-/** A service with a replicated volume and a writable project directory and file, through two power failures. */
+/** A service with a replicated volume and a writable project directory and file, through rollbacks and two power failures. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
@@ -13,6 +13,7 @@ const conf = `${project}/conf`;
 
 let cluster: Cluster;
 let on = 'h1';
+let nextImage: string;
 
 const sh = (host: string, text: string): Promise<string> => onHost(cluster, host, ['bash', '--norc', '-ec', text]);
 const run = (...args: string[]): Promise<string> => tsctl(cluster, args, { on });
@@ -21,10 +22,10 @@ const appHost = async (): Promise<string> => (await converged(cluster, 'shop_app
 const copies = async (): Promise<VolumeCopy[]> => JSON.parse(await run('volume', 'ls', '--cluster', '-o', 'json'));
 const isBlocked = async (): Promise<boolean> => /cannot fail over/.test(await sh(on, 'tsctl status 2>&1 || true'));
 
-function deploy(): Promise<string> {
+function deploy(image = cluster.image): Promise<string> {
   const command = ['sh', '-c', 'chown -R 5:5 /etc/app && touch /etc/app/app.conf /etc/single.conf && exec sleep 9999'];
   const volumes = ['data:/data', './conf:/etc/app', './single.conf:/etc/single.conf'];
-  const app = { image: cluster.image, init: true, command, volumes };
+  const app = { image, init: true, command, volumes };
   const compose = JSON.stringify({ services: { app }, volumes: { data: { labels } } });
   return sh(
     'h1',
@@ -52,7 +53,8 @@ async function failOver(): Promise<void> {
 describe('a project directory beside a replicated volume', () => {
   before(async () => {
     cluster = await openOwnCluster('project', { hostCount: 3, managerCount: 3 });
-    await Promise.all([
+    [nextImage] = await Promise.all([
+      pushImage(cluster.lab, { name: 'test/box:2', programs: [], command: ['true'] }),
       pushImage(cluster.lab, { name: 'test/box:1', programs: [], command: [] }),
       tolerateStalls(cluster),
     ]);
@@ -69,12 +71,29 @@ describe('a project directory beside a replicated volume', () => {
     await eventually('the edit is deployed', async () => !(await isBlocked()));
   });
 
-  it('is filled again after a power failure, and the old host keeps a stale copy', async () => {
-    await inApp('echo row >/data/row; sync');
+  it('prevents none after a rollback with data either', async () => {
+    await inApp('echo row >/data/row');
+    await deploy(nextImage);
+    await inApp('echo migrated >/data/row; echo migrated >/etc/app/app.conf');
+    await run('stack', 'rollback', '--with-data', '--force', 'shop');
+    assert.equal(await inApp('cat /data/row /etc/app/app.conf'), 'row\nsecond');
+    await eventually('the restored files count as unchanged', async () => !(await isBlocked()));
+  });
+
+  it('is filled again after a power failure, and does not keep the volume from its checkpoint', async () => {
+    await sh('h1', `echo edited >${conf}/app.conf`);
+    await deploy(nextImage);
+    await inApp('echo migrated >/data/row; sync');
+    await freshStandby();
     await freshStandby();
     assert.equal(await appHost(), 'h1');
     await failOver();
+    assert.equal(await inApp('cat /data/row /etc/app/app.conf /etc/single.conf'), 'migrated\nedited\nsingle');
+    assert.doesNotMatch(await sh(on, 'tsctl stack rollback --with-data --force shop 2>&1'), /stays as it is/);
     assert.equal(await inApp('cat /data/row /etc/app/app.conf /etc/single.conf'), 'row\nsecond\nsingle');
+  });
+
+  it('leaves a stale copy on the old host', async () => {
     await lab.powerOn(cluster.lab, 'h1', 'agent');
     await eventually('the old copy is listed', async () =>
       (await copies()).some((one) => one.source === conf && one.hostname === 'h1' && one.leftover?.kind === 'stale'),

@@ -13,6 +13,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { graphOf, reachedBy, type View } from '../../store/index.ts';
 import { successorOf } from '../../volumes/inventory/node-inventory.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { Users } from '../../volumes/inventory/users.ts';
 import {
   checkpointsOf,
@@ -25,6 +26,7 @@ import {
   type Kept,
 } from '../../volumes/kept/index.ts';
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
+import { currentCopies } from '../../volumes/volumes.ts';
 import { hasOtherImage, stopOrder, usersOf } from './affected.ts';
 import { hostnameOf, localCopiesOf } from './local-copies.ts';
 
@@ -98,19 +100,20 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
     gaps: [
       ...all.filter(({ obstacle }) => obstacle !== ''),
       ...unrecorded.map(({ data }) => ({ data, obstacle: noneKept })),
-    ],
+    ].filter(({ data }) => !isRefilled(view, data)),
   };
 }
 
 /**
  * What a checkpoint has of the data that `target` mounts. A copy that its node has deleted counts as one that was never made. So do the
- * copies that are of no use without it.
+ * copies that are of no use without it. No rollback depends on a copy of data that it fills again anyway.
  */
 function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
   const listed = record.items.flatMap((item): Entry[] => {
     const { data, obstacle } = item;
     const copy = copyOfItem(view, target.stack, record, item);
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
+    if (copy !== undefined && isRefilled(view, data) && explainLoss(view, copy) !== undefined) return [];
     return [{ record, data, nodeId: copy ? holderOf(view, copy) : presentNodeIdOf(view, item), copy, obstacle }];
   });
   const lost = new Map(listed.flatMap((one) => (one.copy && isEvicted(view, one.copy) ? [[one, one.copy]] : [])));
@@ -146,13 +149,20 @@ export function hasCheckpoint(view: View, revision: Revision): boolean {
   return 'saved' in dataOfRevision(view, revision);
 }
 
+/** Whether the data has only a deploy's files, which any rollback replaces with those of its revision. */
+function isRefilled(view: View, { source }: BackupSource): boolean {
+  const copies = currentCopies(view.get('VOLUME', source) ?? { copies: [] });
+  return copies.length > 0 && copies.every(({ nodeId }) => isRefillable(source, nodeId, view));
+}
+
 function isMountedIn(view: View, { services }: Revision, data: BackupSource): boolean {
   return services.some((spec) => mounts(view, spec, data));
 }
 
 /**
  * Whether another image may have changed an item's data between `target` and the item's checkpoint. That is so if a service that mounts the
- * data, or uses one that does, got one. It is also so if any job or service with data got one without a checkpoint, which would have listed the data that it uses.
+ * data, or uses one that does, got one. It is also so if any job or service with data got one without a checkpoint, which would have listed
+ * the data that it uses.
  */
 function wasTouched(view: View, target: Revision, { record, data }: Entry): boolean {
   const { stack } = target;
@@ -200,7 +210,7 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
   const direct = [...usersOf(view, graph, isListed), ...returning];
   const servers = direct.flatMap(({ spec }) => reachedBy(spec, graph));
   const related = localCopiesOf(view, [...stopOrder(graph, direct).flat(), ...servers])
-    .filter(({ data }) => !isListed(data.source) && isMountedIn(view, target, data))
+    .filter(({ data }) => !isListed(data.source) && isMountedIn(view, target, data) && !isRefilled(view, data))
     .map(
       (copy) =>
         `${describeCopy(copy)} is not in the checkpoint, so it keeps its later writes and may not match the restored data`,

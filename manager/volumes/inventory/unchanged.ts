@@ -3,7 +3,7 @@
  * data, but a failover does not need it.
  */
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
-import { ownerOfSlot, type DataMount, type VolumeUser } from '../../../proto/model/index.ts';
+import { ownerOfSlot, type Copy, type DataMount, type VolumeUser } from '../../../proto/model/index.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
 import { copyOn, currentCopies } from '../volumes.ts';
 import { pinningMountsOf } from './users.ts';
@@ -35,6 +35,13 @@ export function willBeRefillable(user: VolumeUser, { source, mount }: DataMount,
   const isNew = stored.every((one) => one.project?.digest !== project.digest);
   // A new snapshot of the project's own directory has all that is in it.
   return copies.every(({ nodeId, isUnchanged }) => isUnchanged === true || (isNew && nodeId === project.nodeId));
+}
+
+/** Whether a mount's data would be refillable if its copies had only the deploy's files. */
+export function wasChanged({ source, mount }: DataMount, view: View): boolean {
+  const { copies = [] } = { ...view.get('VOLUME', source) };
+  const isChanged = ({ state, isUnchanged }: Copy): boolean => state === 'COPY_PRESENT' && isUnchanged !== true;
+  return isSent(mount) && clusterVersion(view) >= 6 && copies.some(isChanged);
 }
 
 /** Whether the spec says what to fill the mount with: a snapshot, or nothing if the project lacks the directory. */

@@ -3,7 +3,15 @@
  * that users have set, so it is correct as soon as a change is stored, before the replicator has reacted.
  */
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { hasPlatform, lackingPlacement, mountsOf, type Node, type VolumeUser } from '../../../proto/model/index.ts';
+import {
+  hasPlatform,
+  isBindSource,
+  lackingPlacement,
+  mountsOf,
+  type DataMount,
+  type Node,
+  type VolumeUser,
+} from '../../../proto/model/index.ts';
 import {
   copiesLabel,
   describeFailoverLabel,
@@ -16,7 +24,7 @@ import { currentNodes, pinsNothing, stateOn } from '../inventory/node-inventory.
 import { explainPartial } from '../replication/failover.ts';
 import { managersMin, supportsFastFailover, wantsFailover } from '../replication/fence.ts';
 import { groupOf, wantsCopies } from '../replication/group.ts';
-import { willBeRefillable } from '../inventory/unchanged.ts';
+import { wasChanged, willBeRefillable } from '../inventory/unchanged.ts';
 import { slotsOf, Users } from '../inventory/users.ts';
 import { labelsOfVolume, namedMountsOf, settingsOf } from './labels.ts';
 import { liveServices } from './presence.ts';
@@ -166,7 +174,10 @@ function dataThatStays(name: string, context: ShortfallContext): string[] {
   const { view, users, labelsOf } = context;
   const isAuto = (source: string): boolean => volumeOptionsOf(labelsOf(source)).failover === 'auto';
   const follows = (source: string): boolean => (isAuto(name) ? isAuto(source) : hasCopies(source, context));
-  const lack = isAuto(name) ? `lacks ${failoverLabel}=auto` : 'has no standby copy';
+  const lackOf = (mount: DataMount): string => {
+    if (wasChanged(mount, view)) return 'has changed since it was deployed';
+    return isAuto(name) && !isBindSource(mount.source) ? `lacks ${failoverLabel}=auto` : 'has no standby copy';
+  };
   const nodes = currentNodes(view);
   const sentences = withNeighbors(context).flatMap((user) => {
     const bySlot = slotsOf(user, view).map((slot) => mountsOf(user, slot));
@@ -175,7 +186,7 @@ function dataThatStays(name: string, context: ShortfallContext): string[] {
     return mounts
       .filter((mount) => !willBeRefillable(user, mount, view))
       .filter(({ source }) => !follows(source) && !nodes.some((node) => pinsNothing(stateOn(view, node, source))))
-      .map(({ source }) => `${subject} cannot fail over while it also keeps data in ${source}, which ${lack}`);
+      .map((one) => `${subject} cannot fail over while it also keeps data in ${one.source}, which ${lackOf(one)}`);
   });
   return [...new Set(sentences)];
 }

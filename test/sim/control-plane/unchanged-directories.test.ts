@@ -69,7 +69,7 @@ test('a write that the managers have not heard of stays on its node, where no la
 test('a directory that has been written prevents the failover, as does one of an agent that does not tell', async (t) => {
   const cluster = await start(t);
   await noteWrite(cluster, 1);
-  assert.equal(obstacles(cluster).length, 1);
+  assert.match(obstacles(cluster).join('\n'), /^service db .* which has changed since it was deployed$/);
   await cutPower(cluster, 1);
   assert.deepEqual(cluster.nodesOf('db'), []);
   await assert.rejects(cluster.promote({ isConfirmed: true }), { code: 'failedPrecondition' });
