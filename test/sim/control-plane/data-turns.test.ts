@@ -7,7 +7,7 @@ import { statusOf } from '../../../manager/deployments/index.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
 import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
-import { Stack } from './stack.ts';
+import { chain, Stack } from './stack.ts';
 
 const gibibyte = 2 ** 30;
 const postgres = (tag: number): object => ({
@@ -27,6 +27,14 @@ function limitSpace(t: TestContext, { host }: CheckpointCluster, free: number): 
   t.mock.method(driver, 'measure', async () => usage);
 }
 
+/** Lets no copy get under way until the returned function is called. */
+function holdCopies(t: TestContext, { host }: CheckpointCluster): () => void {
+  const { driver } = host.disk;
+  const [measure, gate] = [driver.measure.bind(driver), Promise.withResolvers<void>()];
+  t.mock.method(driver, 'measure', (...args: Parameters<typeof measure>) => gate.promise.then(() => measure(...args)));
+  return gate.resolve;
+}
+
 /** Starts the stacks `shop` and `blog`, each with a checkpoint. No copy gets under way until `release` is called. */
 async function startTwo(
   t: TestContext,
@@ -38,10 +46,7 @@ async function startTwo(
   cluster.write('shop_data', 'a');
   for (const image of ['app:1', 'app:2']) await cluster.deploy(app(image), '-p blog');
   await cluster.deploy(app('app:2'));
-  const { driver } = cluster.host.disk;
-  const [measure, gate] = [driver.measure.bind(driver), Promise.withResolvers<void>()];
-  t.mock.method(driver, 'measure', (...args: Parameters<typeof measure>) => gate.promise.then(() => measure(...args)));
-  return { cluster, release: gate.resolve };
+  return { cluster, release: holdCopies(t, cluster) };
 }
 
 const rollback = (stack: string, timeoutMs = 0): SubmitDeploymentRequestInput => ({
@@ -89,6 +94,50 @@ describe('two rollbacks with data', { concurrency: 4 }, () => {
     for (const name of ['shop', 'blog']) assert.equal(lastOf(cluster, name).state, 'DEPLOYMENT_FAILED');
     assert.deepEqual([tasksOf(cluster), tasksOf(cluster, 'blog')], before);
   });
+});
+
+describe("an upgrade and another stack's rollback with data", { concurrency: 4 }, () => {
+  // An upgrade copies its data after it has stopped the database, and a rollback before it stops anything.
+  const cases = [
+    { name: 'the rollback waits', order: ['blog', 'shop'], tasksOfFirst: 0 },
+    { name: 'the upgrade waits', order: ['shop', 'blog'], tasksOfFirst: 1 },
+  ] as const;
+  for (const { name, order, tasksOfFirst } of cases)
+    it(`both succeed if ${name}, which stops no service before its turn`, async (t) => {
+      const cluster = await start(t, app('app:1'));
+      const { sim } = cluster;
+      await cluster.deploy(app('app:2'));
+      await cluster.deploy(postgres(15), '-p blog');
+      const { spec } = sim.store.view().byName('SERVICE', 'blog_db') ?? assert.fail();
+      const next = { ...spec, task: { ...spec.task, container: { ...spec.task.container, image: 'postgres:17' } } };
+      const upgrade = { stack: 'blog', desired: { ...chain(next), upgradesData: true } };
+      const [requests, [first, second]] = [{ blog: upgrade, shop: rollback('shop') }, order];
+      const [before, release] = [tasksOf(cluster, second), holdCopies(t, cluster)];
+
+      await new Stack(sim).submit(requests[first]);
+      await sim.clock.advance(10_000);
+      await new Stack(sim).submit(requests[second]);
+      await sim.clock.advance(90_000);
+      assert.deepEqual([tasksOf(cluster, first).length, tasksOf(cluster, second)], [tasksOfFirst, before]);
+      assert.match(lastOf(cluster, second).progress[0]?.summary ?? '', /waiting for its turn/);
+
+      release();
+      const waiting = new Stack(sim);
+      const isReplaced = (): boolean =>
+        sim.store
+          .view()
+          .list('RESTORE')
+          .some(({ status }) => status.isSwitched);
+      waiting.onTick = () => void (isReplaced() || assert.deepEqual(tasksOf(cluster, second), before));
+      await waiting.until(() => order.every((stack) => lastOf(cluster, stack).state !== 'DEPLOYMENT_RUNNING'));
+      for (const stack of order) assert.equal(lastOf(cluster, stack).state, 'DEPLOYMENT_SUCCEEDED');
+      assert.deepEqual([cluster.images(), cluster.read('shop_data')], [['app:1', 'postgres:17'], '1 a']);
+      const origins = sim.store
+        .view()
+        .list('RESTORE')
+        .flatMap(({ status }) => status.items.map(({ origin }) => origin));
+      assert.deepEqual(origins.toSorted(), ['ORIGIN_CHECKPOINT', 'ORIGIN_UPGRADE']);
+    });
 });
 
 describe('too little space stops no service', { concurrency: 4 }, () => {
