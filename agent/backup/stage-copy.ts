@@ -1,6 +1,7 @@
 /** Turns a capture into data of its own, at a staging path. Previews, checkpoints and the restores that read no backup all copy this way. */
 import { dirname, join } from 'node:path';
 import { runOrThrow, writeBackInRanges } from '../host/index.ts';
+import { tryRename } from '../volume/index.ts';
 import { minimumOf } from '../worker/disk/space.ts';
 import type { Captured, CaptureParts } from './capture.ts';
 
@@ -40,20 +41,9 @@ export async function stageVolume(parts: Parts, from: Origin, staging: string, s
 
 /** Puts the origin at the path `to`, which must not exist. The data is on disk when this resolves. */
 export async function stageCopy(parts: Parts, from: Origin, to: string, signal: AbortSignal): Promise<void> {
-  if (!from.isSpare || !tryRename(parts, from.path, to)) await copy(parts, from.path, to, signal);
+  if (!from.isSpare || !tryRename(parts.volumes.driver, from.path, to)) await copy(parts, from.path, to, signal);
   await writeBackInRanges(to, signal);
   await runOrThrow('sync', ['--file-system', to], { signal });
-}
-
-/** Renames a path. Returns false if the two paths are on different mounts. */
-function tryRename({ volumes }: Parts, from: string, to: string): boolean {
-  try {
-    volumes.driver.rename(from, to);
-    return true;
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'EXDEV') return false;
-    throw error;
-  }
 }
 
 /** Copies a tree, and fails if the copy would bring the node under disk pressure. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath } from '../host/index.ts';
-import type { StorageDriver } from './driver.ts';
+import { tryRename, type StorageDriver } from './driver.ts';
 import type { Staging } from './staging.ts';
-import type { CheckpointStore } from './types.ts';
+import type { CheckpointStore, VolumeStoreOptions } from './types.ts';
 
 /**
  * The prefix of a checkpoint's copies; no volume's name starts with a dot. They stay in the store's directory, because the link to a
@@ -15,8 +15,7 @@ function checkpointOf(name: string): string {
   return name.replace(/-\d+$/, '');
 }
 
-interface CheckpointsOptions {
-  readonly root: string;
+interface CheckpointsOptions extends Pick<VolumeStoreOptions, 'root' | 'pool'> {
   readonly driver: StorageDriver;
   readonly staging: Staging;
 }
@@ -89,6 +88,21 @@ export class Checkpoints implements CheckpointStore {
     }
   }
 
+  lend(name: string, to: string): boolean {
+    return tryRename(this.#options.driver, this.#dataOf(name), to);
+  }
+
+  /** An entry without data is the only record of a loan, so no crash can set the two apart. */
+  async endLoan(name: string, from?: string): Promise<void> {
+    const { driver, pool } = this.#options;
+    const [path, data] = [this.pathOf(name), this.#dataOf(name)];
+    // A snapshot is never lent, and seems to lack its data while the pool is not mounted.
+    if (!this.#names.has(name) || pool?.holds(path) === true || driver.exists(data)) return;
+    if (from === undefined || !driver.exists(from)) return void (await this.remove(name));
+    driver.rename(from, data);
+    await fsyncPath(path);
+  }
+
   async remove(name: string): Promise<boolean> {
     if (this.#readers.has(name)) return false;
     const { driver, staging } = this.#options;
@@ -101,6 +115,10 @@ export class Checkpoints implements CheckpointStore {
       this.#notify();
     }
     return true;
+  }
+
+  #dataOf(name: string): string {
+    return join(this.pathOf(name), '_data');
   }
 
   #notify(): void {

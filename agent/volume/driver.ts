@@ -87,3 +87,14 @@ export interface StorageDriver {
   /** Throws if the tree has changed since the last scan. */
   requireUnchanged(tree: Tree, streams: ByteStreams): Promise<void>;
 }
+
+/** Renames a path. Returns false if the two paths are on different mounts. */
+export function tryRename(driver: StorageDriver, from: string, to: string): boolean {
+  try {
+    driver.rename(from, to);
+    return true;
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'EXDEV') return false;
+    throw error;
+  }
+}

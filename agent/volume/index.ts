@@ -5,6 +5,7 @@ export { LeadsOutError, type DataPaths, type OpenData } from './data-paths.ts';
 export {
   isSameFileSystem,
   singleFileName,
+  tryRename,
   type FileSystem,
   type Measurement,
   type StorageDriver,

@@ -131,6 +131,6 @@ export class SpaceGuard {
 
   #refuse(space: Space | undefined, needed: DiskUsage): void {
     const lack = space && lackOfSpace(space, needed, this.#floor);
-    if (lack !== undefined) throw new AppError('failedPrecondition', `not enough space in ${this.#path}: ${lack}`);
+    if (lack !== undefined) throw new AppError('noSpace', `not enough space in ${this.#path}: ${lack}`);
   }
 }

@@ -63,7 +63,7 @@ class LocalVolumes implements VolumeStore {
     this.#mounts = new VolumeMounts(this.data);
     this.#staging = new Staging({ ...options, driver: this.driver, data: this.data });
     this.trash = new Trash({ ...options, driver: this.driver, staging: this.#staging });
-    this.checkpoints = new Checkpoints({ root: options.root, driver: this.driver, staging: this.#staging });
+    this.checkpoints = new Checkpoints({ ...options, driver: this.driver, staging: this.#staging });
     this.room = new CheckpointRoom({ ...options, driver: this.driver, checkpoints: this.checkpoints });
   }
 

@@ -65,6 +65,10 @@ export interface CheckpointStore {
   /** Keeps all copies of the named copies' checkpoints from being evicted, until `release(holder)` or the end of the agent. */
   hold(holder: string, names: readonly string[]): void;
   release(holder: string): void;
+  /** Moves a copy's data to `to`, until `endLoan`. The copy stays listed meanwhile. Returns false if `to` is on another mount. */
+  lend(name: string, to: string): boolean;
+  /** If a copy's data is lent, moves it back from `from`. Without that path, or if nothing is there, deletes the copy. */
+  endLoan(name: string, from?: string): Promise<void>;
   /** Deletes a copy, if it exists. Returns false if the copy stays, because it is being read. */
   remove(name: string): Promise<boolean>;
 }

@@ -36,6 +36,8 @@ const errorReasons = {
   hostReachable: 'failedPrecondition',
   /** A container cannot have its address on a network now, but may later. */
   addressUnavailable: 'failedPrecondition',
+  /** A copy does not fit on its file system, even without the checkpoints that may be evicted. */
+  noSpace: 'failedPrecondition',
   nameTaken: 'alreadyExists',
   portTaken: 'alreadyExists',
   unknownRoute: 'notFound',

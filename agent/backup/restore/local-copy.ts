@@ -5,7 +5,7 @@ import { defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labe
 import type { ItemReference } from '../../../proto/model/backups/restore.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
-import { LeadsOutError, withData, type OpenData } from '../../volume/index.ts';
+import { LeadsOutError, withData, type OpenData, type StorageDriver } from '../../volume/index.ts';
 import { capture, type CaptureParts } from '../capture.ts';
 import { originOf, stageCopy, stageVolume, type Origin } from '../stage-copy.ts';
 import { keyOf, refusal, type Place } from './place.ts';
@@ -38,9 +38,7 @@ export async function copyOrigin(
     await (place.entry === undefined
       ? stageCopy(parts, copy, to, signal)
       : stageVolume(parts, copy, place.entry, signal));
-    // Drop what restores keep inside a mount point, because it is not part of the data.
-    const foreign = driver.contentOf(to) === 'filled' ? driver.list(to).filter((name) => restoreEntry.test(name)) : [];
-    if (foreign.length > 0) await driver.remove(...foreign.map((name) => join(to, name)));
+    await dropRestoreEntries(driver, to);
     return to;
   };
   if (origin === 'ORIGIN_CHECKPOINT')
@@ -57,6 +55,12 @@ export async function copyOrigin(
     using part = openSubpath(parts, reference, whole.path);
     return await stage({ ...whole, path: part.path, isSnapshot: false, isSpare: whole.isSpare && !part.isHeld });
   });
+}
+
+/** Drops from staged data what restores keep inside a mount point, because that is not part of the data. */
+export async function dropRestoreEntries(driver: StorageDriver, path: string): Promise<void> {
+  const names = driver.contentOf(path) === 'filled' ? driver.list(path).filter((name) => restoreEntry.test(name)) : [];
+  if (names.length > 0) await driver.remove(...names.map((name) => join(path, name)));
 }
 
 /** What an item that is made from live data needs in its place. */

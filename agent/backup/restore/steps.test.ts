@@ -272,6 +272,57 @@ if (inOwnMounts(import.meta.filename))
       });
     }
 
+    /** A host whose disk has a checkpoint of `original`, but no room for a copy of that. */
+    async function crowdedHost(): Promise<{ host: Host; checkpoint: string }> {
+      const host = new Host(directory('size=5m'));
+      const volumes = await host.volumes();
+      const staged = volumes.stagingOf('');
+      sh(root, `mkdir '${staged}'; cp -a original '${staged}/_data'`);
+      await volumes.checkpoints.add('c-0', staged);
+      return { host, checkpoint: join(volumes.checkpoints.pathOf('c-0'), '_data') };
+    }
+
+    for (const name of ['a volume', 'a directory'])
+      it(`uses up a checkpoint for ${name} on a full disk, or gives it back, after a crash at any rename`, async () => {
+        for (const renames of [1, 2, 3, 4, 5, Infinity])
+          for (const steps of [['revert'], ['swap', 'revert'], ['swap', 'finish']] as const) {
+            const { host, checkpoint } = await crowdedHost();
+            const bound = join(host.root, 'bound');
+            const [source, path] = name === 'a volume' ? await (places[name] ?? assert.fail())(host) : [bound, bound];
+            sh(root, `mkdir -p '${path}'; echo new >'${path}/row'`);
+            const previous = listing(path);
+            const reference = referenceOf(source, { origin: 'ORIGIN_CHECKPOINT', from: 'c-0' });
+            host.renamesLeft = renames;
+            let kept = '';
+            for (const type of ['clone', ...steps] as const)
+              kept += await host.each(reference, type).catch(() => host.each(reference, type));
+            const volumes = await host.volumes();
+            const isRestored = steps.at(-1) === 'finish';
+            assert.deepEqual(
+              [listing(path), listing(isRestored ? (volumes.find(kept)?.path ?? kept) : checkpoint)],
+              isRestored ? [listing(original), previous] : [previous, listing(original)],
+            );
+            assert.deepEqual(volumes.checkpoints.list(), isRestored ? [] : ['c-0']);
+          }
+      });
+
+    it('keeps a checkpoint whose directory is on another disk that is full', async () => {
+      const { host, checkpoint } = await crowdedHost();
+      const reference = referenceOf(join(directory('size=2m'), 'data'), { origin: 'ORIGIN_CHECKPOINT', from: 'c-0' });
+      await assert.rejects(host.each(reference, 'clone'), { reason: 'noSpace' });
+      await host.each(reference, 'revert');
+      assert.equal(listing(checkpoint), listing(original));
+    });
+
+    it('reverts a restore whose checkpoint was deleted while its data was lent', async () => {
+      const { host } = await crowdedHost();
+      const reference = referenceOf('data', { origin: 'ORIGIN_CHECKPOINT', from: 'c-0' });
+      await host.each(reference, 'clone', 'swap');
+      await (await host.volumes()).checkpoints.remove('c-0');
+      await host.each(reference, 'revert');
+      assert.deepEqual(fs.readdirSync(join(host.root, 'volumes')), []);
+    });
+
     it('creates a volume that is missing, and removes it again on a revert', async () => {
       const host = new Host(directory());
       const reference = referenceOf('data', { from });

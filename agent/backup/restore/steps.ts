@@ -26,7 +26,7 @@ import { dumpOf, type DumpRuntime } from '../dump.ts';
 import { listRunsToRestore } from '../repository.ts';
 import { withRestic, type Restic } from '../restic.ts';
 import { exportRecords, readRecords, recordsName, type RecordFiles } from '../sync-records.ts';
-import { copyOrigin, oldDataOf } from './local-copy.ts';
+import { copyOrigin, dropRestoreEntries, oldDataOf } from './local-copy.ts';
 import { isFromKept, keyOf, refusal, withPlace, type JournalFile, type Place, type RestoreState } from './place.ts';
 import {
   extract,
@@ -158,6 +158,7 @@ export class RestoreSteps {
       throw refusal(step, 'is on a file system that is not mounted; mount it first');
     if (isWithin(stateDirectory, place.hostPath)) throw refusal(step, "contains the agent's own state");
     await this.#removeLoaderVolumes(step);
+    await this.#endLoan(step, place.incoming);
     await this.#driver.remove(this.#journalPath(step), place.staging);
     if (place.entry !== undefined) await this.#options.volumes.discard(place.entry);
     this.#driver.create(dirname(place.staging), 0o755);
@@ -238,9 +239,22 @@ export class RestoreSteps {
       return this.#reported(await copyOrigin(this.#options, step, place, signal));
     if (existsSync(this.#journalPath(step))) return {};
     await this.#clear(step, place);
-    await copyOrigin(this.#options, step, place, signal);
+    await copyOrigin(this.#options, step, place, signal).catch((error: unknown) => this.#borrow(step, place, error));
     await this.#seal(step, place);
     return {};
+  }
+
+  /** Stages a checkpoint's own data, which takes no room, if its copy has failed for lack of room. Otherwise rethrows the copy's error. */
+  async #borrow(step: ItemReference, place: Place, error: unknown): Promise<void> {
+    if (step.item.origin !== 'ORIGIN_CHECKPOINT' || toAppError(error).reason !== 'noSpace') throw error;
+    await this.#clear(step, place);
+    if (!this.#options.volumes.checkpoints.lend(step.item.from, place.incoming)) throw error;
+    await dropRestoreEntries(this.#driver, place.incoming);
+  }
+
+  /** Gives a checkpoint the data back that the item has borrowed. Without `from`, the checkpoint is used up. */
+  async #endLoan({ item }: ItemReference, from?: string): Promise<void> {
+    if (item.origin === 'ORIGIN_CHECKPOINT') await this.#options.volumes.checkpoints.endLoan(item.from, from);
   }
 
   /** Whether the path holds any data. Staging directories, which a mount point has inside it, and lost+found do not count. */
@@ -268,6 +282,7 @@ export class RestoreSteps {
       const isEnd = step.type === 'finish' || (step.type === 'revert' && !this.#hasSwapped(step));
       if (isEnd && !isPlaced && error instanceof LeadsOutError) {
         await this.#driver.remove(this.#journalPath(step));
+        await this.#endLoan(step);
         return this.#removeLoaderVolumes(step).then(() => ({}));
       }
       // If the volume or directory could not be opened and no journal exists, the download never started, so the revert succeeds with
@@ -323,6 +338,7 @@ export class RestoreSteps {
     // Remove the journal first, so that a step that arrives late can neither swap nor revert the item.
     await this.#driver.remove(journal);
     if (existsSync(dirname(journal))) await fsyncPath(dirname(journal));
+    await this.#endLoan(step, step.type === 'revert' ? place.incoming : undefined);
     if (step.type === 'finish') await this.#removeEmptyCopies(step, place);
     await this.#removeLoaderVolumes(step);
     if (place.entry !== undefined) await this.#options.volumes.discard(place.entry);

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { cancelRestore } from '../../../manager/backups/restore/transitions.ts';
 import type { Space } from '../../../proto/base/free-space.ts';
 import { SimulatedPool } from '../agent/pool.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
 import { stateDirectory } from './disk.ts';
+import { Stack } from './stack.ts';
 
 const gibibyte = 2 ** 30;
 
@@ -82,6 +84,37 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     const [older] = shop.copies();
     await shop.run('stack rollback --with-data --force shop 1');
     assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies()], [['app:1'], '1 a', [older]]);
+  });
+
+  it('is used up by its restore if other data has taken the room for a copy', async (t) => {
+    const space = { bavail: 90 };
+    const shop = await start(t, space);
+    await shop.deploy(app('app:2'));
+    shop.write('shop_data', 'b');
+    space.bavail = 3;
+    await shop.run('stack rollback --with-data --force shop');
+    await shop.sim.clock.advance(5000);
+    assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies()], [['app:1'], '1 a', []]);
+    await shop.run('stack rollback --with-data --force shop');
+    assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:2'], '2 a b']);
+  });
+
+  it('survives a restore that would have used it up, but is cancelled after a power failure', async (t) => {
+    const space = { bavail: 90 };
+    const shop = await start(t, space);
+    const { sim, host } = shop;
+    await shop.deploy(app('app:2'));
+    space.bavail = 3;
+    const stack = new Stack(sim);
+    await stack.submit({ stack: 'shop', rollbackTo: 1, withData: true });
+    await stack.until(() => host.running().length === 0);
+    host.powerOff();
+    await sim.store.update((tx) => cancelRestore(tx, tx.view.list('RESTORE')[0]?.id ?? ''));
+    host.powerOn();
+    await sim.clock.advance(60_000);
+    assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:2'], '2 a']);
+    await shop.run('stack rollback --with-data --force shop 1');
+    assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:1'], '1 a']);
   });
 
   it('takes the place of the oldest one', async (t) => {

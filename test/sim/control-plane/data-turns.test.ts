@@ -157,9 +157,14 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     );
   };
 
+  /** Plays data that is on another mount than its checkpoints, so that a restore must copy them. */
+  const separateMounts = (t: TestContext, { host }: CheckpointCluster): void =>
+    host.inAgent(({ volumes }) => void t.mock.method(volumes.checkpoints, 'lend', () => false));
+
   it('for a rollback', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
+    separateMounts(t, shop);
     limitSpace(t, shop, 11);
     await expectRefusal(shop, () => shop.run('stack rollback --with-data', { code: 7 }));
   });
@@ -173,6 +178,7 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     await shop.deploy(both('app:2', 'app:1'));
     await shop.deploy(both('app:2', 'app:2'));
     const copies = shop.copies();
+    separateMounts(t, shop);
     limitSpace(t, shop, 11);
     await expectRefusal(shop, () => shop.run('stack rollback --with-data shop 1', { code: 7 }));
     assert.deepEqual(shop.copies(), copies);

@@ -108,16 +108,17 @@ function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): v
   const copies = parts.map((part) => copyOf(site, before, target, part) ?? assert.fail());
   if (evictedByRivals(played, act).some((one) => copies.some((copy) => placeOf(copy) === placeOf(one))))
     return tally.add('rollbacks refused after an eviction');
-  // Other data may have taken the room since the checkpoint was taken.
+  // Only an original needs room, because a release that has failed gets a copy of it. The checkpoints beside it may be copied first.
   const first = played.earlier.findLast(({ atMs }) => atMs < target.checkpoint.takenAtMs) ?? assert.fail();
   const lacksRoom = [...Map.groupBy(copies, ({ hostname }) => hostname)].some(([hostname, own]) => {
     const plain = own.filter(({ isPooled }) => !isPooled);
+    if (plain.every(({ isCheckpoint }) => isCheckpoint)) return false;
     const neededMiB = plain.reduce((sum, { rows, isCheckpoint }) => sum + (isCheckpoint ? 2 : 1) * sizeMiBOf(rows), 0);
     const roomMiB = Math.min(...[before, after].map((scene) => scene.roomMiB.get(hostname) ?? 0));
     return roomMiB - neededMiB < reserveMiB && roomMiB < (first.roomMiB.get(hostname) ?? 0);
   });
   if (!lacksRoom) throw new Violation('a shown checkpoint can be restored', `"${act.line}" has failed:\n${act.text}`);
-  tally.add('rollbacks refused because other data took the room');
+  tally.add('rollbacks refused for lack of room to copy an original');
 }
 
 function checkDeletion({ after }: Played, { stack, line }: Act): void {
