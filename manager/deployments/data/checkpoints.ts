@@ -89,7 +89,10 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
         keptAtMs: takenAtMs,
         ...(obstacle === '' && { revision }),
         writesPassedOn: copiedSources.includes(data.source),
-        ...(copy.form === 'KEPT_CHECKPOINT' && { expiresAtMs: takenAtMs + checkpointLifeMs }),
+        ...(copy.form === 'KEPT_CHECKPOINT' && {
+          expiresAtMs: takenAtMs + checkpointLifeMs,
+          isReplicated: tx.view.get('REPLICATION', data.source) !== undefined,
+        }),
       });
     const name = copy?.form === 'KEPT_CHECKPOINT' ? copy.location : '';
     const kept = copy?.form === 'KEPT_SET_ASIDE' ? copy.location : '';

@@ -32,11 +32,11 @@ const transferMsMax = 48 * 3_600_000;
 /** `maxMs` is also how long a node is not offered a checkpoint that it has deleted, because it needed that space. */
 const retry = { firstMs: 2000, maxMs: 3_600_000 };
 
-/** The checkpoints of the volumes, newest first. */
-export function checkpointsOfVolumes(view: View, sources: readonly string[]): KeptCopy[] {
+/** The checkpoints that follow the volumes, newest first. */
+function checkpointsOfVolumes(view: View, sources: readonly string[]): KeptCopy[] {
   return sources
     .flatMap((source) => recordsOf(view, source))
-    .filter(({ form }) => form === 'KEPT_CHECKPOINT')
+    .filter(({ isReplicated }) => isReplicated)
     .toSorted((a, b) => b.keptAtMs - a.keptAtMs);
 }
 

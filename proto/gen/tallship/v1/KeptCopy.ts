@@ -46,6 +46,10 @@ export interface KeptCopyInput {
    * When the leader has the copy deleted. Absent if only a user deletes it.
    */
   'expiresAtMs'?: (number | string | Long);
+  /**
+   * True for a checkpoint of a volume that was replicated at the time. Only that is a snapshot, which can be sent to a standby.
+   */
+  'isReplicated'?: (boolean);
 }
 
 /**
@@ -88,4 +92,8 @@ export interface KeptCopy {
    * When the leader has the copy deleted. Absent if only a user deletes it.
    */
   'expiresAtMs'?: (number);
+  /**
+   * True for a checkpoint of a volume that was replicated at the time. Only that is a snapshot, which can be sent to a standby.
+   */
+  'isReplicated'?: (boolean);
 }
