@@ -1,6 +1,6 @@
 /** Decides which copies of a checkpoint a node makes. It changes nothing, so a deploy's plan gets the same answer as the deploy. */
 import { dirname } from 'node:path';
-import { lackOfSpace, sumOfUsage, type DiskUsage, type Space } from '../../proto/base/free-space.ts';
+import { lackOfSpace, noUsage, sumOfUsage, type DiskUsage, type Space } from '../../proto/base/free-space.ts';
 import {
   cheapCheckpoint,
   requireCheckpointAdvice,
@@ -12,8 +12,9 @@ import { toAppError } from '../../proto/rpc/error.ts';
 import { isSameFileSystem, withData, type FileSystem } from '../volume/index.ts';
 import { margins, minimumOf } from '../worker/disk/space.ts';
 import { groupByWriters, type CaptureParts } from './capture.ts';
+import { spaceToCopy } from './restore/local-copy.ts';
 
-type CopyStep = Exclude<CheckpointStep, { type: 'discard' }>;
+export type CopyStep = Exclude<CheckpointStep, { type: 'discard' }>;
 
 /** Copies that are made at one instant or not at all, because one container writes to their sources. */
 export interface Group {
@@ -39,6 +40,8 @@ interface Disk {
   readonly store: FileSystem | undefined;
   readonly space: Space | undefined;
   readonly minFree: string | undefined;
+  /** What the deploy needs there after the checkpoint. */
+  readonly staged: DiskUsage;
 }
 
 export function tooCostly(reason: string): Obstacle {
@@ -56,9 +59,10 @@ export async function admit(
 ): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle> }> {
   const obstacles = new Map<Group, Obstacle>();
   const measured: { group: Group; costs: Cost[] }[] = [];
-  const outcomes = await Promise.all(
-    groupsOf(parts, step).map(async (group) => ({ group, costs: await costsOf(parts, group, signal) })),
-  );
+  const [staged, outcomes] = await Promise.all([
+    spaceToStage(parts, step, signal),
+    Promise.all(groupsOf(parts, step).map(async (group) => ({ group, costs: await costsOf(parts, group, signal) }))),
+  ]);
   for (const { group, costs } of outcomes)
     if ('reason' in costs) obstacles.set(group, costs);
     else measured.push({ group, costs });
@@ -74,6 +78,7 @@ export async function admit(
         parts,
         next.costs,
         all.flatMap(({ costs }) => costs),
+        staged,
       )) ?? excessOf(sumOfUsage(all.flatMap(({ group, costs }) => (group.isRequired ? [] : costs))));
     if (obstacle === undefined) taken = all;
     else obstacles.set(next.group, obstacle);
@@ -89,6 +94,43 @@ function groupsOf(parts: CaptureParts, step: CopyStep): Group[] {
     const freezeTimeoutMs = isRequired ? Math.max(...required.map(limitOf)) : Math.min(...copies.map(limitOf));
     return { copies, isRequired, freezeTimeoutMs };
   });
+}
+
+/** What the deploy's upgrades and copies take on the file system of the volume store. */
+async function spaceToStage(parts: CaptureParts, { staged = [] }: CopyStep, signal: AbortSignal): Promise<DiskUsage> {
+  const { volumes } = parts;
+  const store = volumes.driver.spaceOf(storeOf(parts));
+  const own = staged.filter(({ data: { source }, from }) =>
+    isBindSource(source)
+      ? isSameFileSystem(volumes.driver.spaceOf(source), store)
+      : isBindSource(from) || !volumes.isPooled(from),
+  );
+  // Ignore data that cannot be measured, because the restore reports that before any service stops.
+  const sizes = own.map((item) => spaceToCopy(parts, { item }, signal).catch(() => noUsage));
+  return sumOfUsage(await Promise.all(sizes));
+}
+
+function storeOf({ volumes }: CaptureParts): string {
+  return dirname(volumes.stagingOf(''));
+}
+
+/** The space below which a node evicts its checkpoints. */
+function floorOf(space: Space, minFree: string | undefined): DiskUsage {
+  const { bytes, inodes } = minimumOf(space, minFree);
+  return { bytes: bytes * margins.collection, inodes: inodes * margins.collection };
+}
+
+/** Evicts the checkpoints whose space the admission has counted as free, so that the disk monitor does not choose others later. */
+export async function evictForAdmitted(parts: CaptureParts): Promise<void> {
+  const { volumes, disk } = parts;
+  const root = storeOf(parts);
+  const space = volumes.driver.spaceOf(root);
+  if (space === undefined) return;
+  // Ignore a lack of space, which other writers have caused since the admission.
+  await volumes.room
+    .guard(root, floorOf(space, disk?.minFree))
+    .secure(noUsage)
+    .catch(() => undefined);
 }
 
 async function costsOf(
@@ -129,33 +171,37 @@ async function costsOf(
  * as free, because the copy and the restore evict them.
  */
 async function lackOfRoom(
-  { volumes, disk }: CaptureParts,
+  parts: CaptureParts,
   own: readonly Cost[],
   all: readonly Cost[],
+  staged: DiskUsage,
 ): Promise<Obstacle | undefined> {
-  const root = dirname(volumes.stagingOf(''));
+  const { volumes, disk } = parts;
+  const root = storeOf(parts);
   const store = volumes.driver.spaceOf(root);
   const lackIn = (space: Space | undefined): Obstacle | undefined =>
-    lackOf({ store, space, minFree: disk?.minFree }, own, all);
+    lackOf({ store, space, minFree: disk?.minFree, staged }, own, all);
   // Measure the other checkpoints only if their space is needed.
   return lackIn(store) && lackIn(await volumes.room.spaceOf(root));
 }
 
-function lackOf({ store, space, minFree }: Disk, own: readonly Cost[], all: readonly Cost[]): Obstacle | undefined {
+function lackOf(
+  { store, space, minFree, staged }: Disk,
+  own: readonly Cost[],
+  all: readonly Cost[],
+): Obstacle | undefined {
   const copied = own.filter(({ bytes, inodes }) => bytes + inodes > 0);
   if (space !== undefined && (copied.length > 0 || own.some((one) => isSameFileSystem(one.fileSystem, store)))) {
-    // Leave the space below which the node evicts its checkpoints again.
-    const { bytes, inodes } = minimumOf(space, minFree);
-    const floor = { bytes: bytes * margins.collection, inodes: inodes * margins.collection };
-    const lack = lackOfSpace(space, sumOfUsage(all), floor);
+    const lack = lackOfSpace(space, sumOfUsage([...all, staged]), floorOf(space, minFree));
     if (lack !== undefined) return { reason: `the disk has too little space: ${lack}` };
   }
   // A copy takes space from the restore of every source that is on the store's file system, whichever disk its own source is on.
   for (const { path, fileSystem } of copied.length === 0 ? [] : all.filter(({ bytes, inodes }) => bytes + inodes > 0)) {
     const isStore = isSameFileSystem(fileSystem, store);
-    const staged = all.filter((one) => isSameFileSystem(one.fileSystem, fileSystem));
+    const restored = all.filter((one) => isSameFileSystem(one.fileSystem, fileSystem));
     const free = isStore ? space : fileSystem;
-    const lack = free && lackOfSpace(free, sumOfUsage([...staged, ...(isStore ? all : [])]), minimumOf(free, minFree));
+    const lack =
+      free && lackOfSpace(free, sumOfUsage([...restored, ...(isStore ? all : [])]), minimumOf(free, minFree));
     if (lack !== undefined)
       return { reason: `the disk${isStore ? '' : ` of ${path}`} would have too little space to restore it: ${lack}` };
   }

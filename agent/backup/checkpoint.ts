@@ -9,7 +9,14 @@ import {
 } from '../../proto/model/data/checkpoint-steps.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { capture, type CaptureParts } from './capture.ts';
-import { admit, tooCostly, type Group, type Obstacle } from './checkpoint-admission.ts';
+import {
+  admit,
+  evictForAdmitted,
+  tooCostly,
+  type CopyStep,
+  type Group,
+  type Obstacle,
+} from './checkpoint-admission.ts';
 import { originOf, stageVolume } from './stage-copy.ts';
 
 const advice = 'set the label tallship.copies on the volume, or tallship.checkpoint=always on the service';
@@ -42,18 +49,27 @@ export class CheckpointSteps {
       for (const name of step.names) await checkpoints.remove(name);
       return {};
     }
-    if (step.type === 'check') return replyOf((await admit(this.#parts, step, signal)).obstacles);
+    const holder = `checkpoint step ${(this.#attempts += 1)}`;
+    checkpoints.hold(holder, step.spared ?? []);
+    try {
+      if (step.type === 'check') return replyOf((await admit(this.#parts, step, signal)).obstacles);
+      return await this.#take(step, holder, signal);
+    } finally {
+      checkpoints.release(holder);
+    }
+  }
+
+  #take(step: CopyStep, holder: string, signal: AbortSignal): Promise<CheckpointReply> {
+    const { checkpoints } = this.#parts.volumes;
     const startedAtMs = this.#parts.clock.now();
     const names = step.copies.map(({ name }) => name);
-    const [key = ''] = names;
-    return this.#lock.run(key, async () => {
+    return this.#lock.run(names[0] ?? '', async () => {
       for (const name of names) await checkpoints.remove(name);
       const { admitted, obstacles } = await admit(this.#parts, step, signal);
       // Hold the checkpoint, so that none of its copies evicts another.
-      checkpoints.hold(key, names);
-      const { capturedAtMs, failures } = await this.#keepAll(admitted, startedAtMs, signal).finally(() =>
-        checkpoints.release(key),
-      );
+      checkpoints.hold(holder, names);
+      const { capturedAtMs, failures } = await this.#keepAll(admitted, startedAtMs, signal);
+      if (capturedAtMs !== undefined && step.spared?.length) await evictForAdmitted(this.#parts);
       const reply = replyOf(new Map([...obstacles, ...failures]));
       if (capturedAtMs === undefined) return reply;
       return { ...reply, capturedAfterMs: Math.max(0, Math.floor(capturedAtMs - startedAtMs)) };

@@ -66,7 +66,7 @@ export async function dropRestoreEntries(driver: StorageDriver, path: string): P
 /** What an item that is made from live data needs in its place. */
 export async function spaceToCopy(
   parts: CaptureParts,
-  reference: ItemReference,
+  reference: Pick<ItemReference, 'item'>,
   signal: AbortSignal,
 ): Promise<DiskUsage> {
   const { origin, from, fromSubpath = '' } = reference.item;
@@ -80,7 +80,7 @@ export async function spaceToCopy(
 }
 
 /** Opens the item's subpath in the captured data. A container may have replaced it with a link. */
-function openSubpath({ volumes }: CaptureParts, reference: ItemReference, root: string): OpenData {
+function openSubpath({ volumes }: CaptureParts, reference: Pick<ItemReference, 'item'>, root: string): OpenData {
   const { from, fromSubpath = '' } = reference.item;
   try {
     return volumes.data.open(join(root, fromSubpath), 'content', root);

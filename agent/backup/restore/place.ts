@@ -52,7 +52,7 @@ export function keyOf({ id, item }: ItemReference): string {
   return `${id}-${hash('sha256', item.data.source).slice(0, 16)}`;
 }
 
-export function refusal({ item }: ItemReference, reason: string): AppError {
+export function refusal({ item }: Pick<ItemReference, 'item'>, reason: string): AppError {
   return new AppError('failedPrecondition', `${describeSource(item.data.source)} ${reason}`);
 }
 

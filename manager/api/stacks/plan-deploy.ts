@@ -105,7 +105,7 @@ export async function describeDeployData(
   if (servicesOfStack(view, stack).length === 0) return [];
   const { steps, dataPlan } = deploySteps(view, stack, adaptedStack(view, stack, written), { ...forPlan, builds });
   const ports = { store, clock: systemClock, steps: checkpointSteps ?? unaskedSteps };
-  return [...(await describeCheckpoint(ports, steps, signal)), ...dataPlan.lines];
+  return [...(await describeCheckpoint(ports, { stack, steps }, signal)), ...dataPlan.lines];
 }
 
 /** Refuses a requested rollback that would leave a service without its existing database, unless that is among the `carried` sources. */

@@ -28,7 +28,7 @@ import { awaitedJob } from '../job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
 import { errorOf } from '../plan.ts';
 import { cleanupJobsOf } from './checkpoint-cleanup.ts';
-import { addCheckpoint } from './checkpoints.ts';
+import { addCheckpoint, waysBackOf } from './checkpoints.ts';
 import { contains, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { predatesRestore } from './replaced.ts';
 
@@ -38,6 +38,12 @@ export interface CheckpointerOptions extends Omit<DeployerOptions, 'requests'> {
 
 type Ports = Pick<CheckpointerOptions, 'store' | 'clock' | 'steps'>;
 
+/** A deployment, which need not be stored yet. */
+interface Work {
+  readonly stack: string;
+  readonly steps: readonly DeploymentStep[];
+}
+
 /** A copy that a checkpoint is to have, and why it does not, if it does not. */
 interface Outcome extends LocalCopy {
   readonly name: string;
@@ -45,6 +51,8 @@ interface Outcome extends LocalCopy {
   readonly isRequired: boolean;
   /** Whether the copy is left out only because it costs more than one that is not required may. */
   readonly isTooCostly?: boolean;
+  /** Whether the node has not answered a plan's question. */
+  readonly isUnchecked?: boolean;
   /** A time on the leader's clock that is no later than the instant of the copy. */
   readonly capturedAtMs?: number;
 }
@@ -117,7 +125,7 @@ function freezeTimeoutOf(view: View, { uses, isRequired }: Outcome): number {
 async function askNodes(
   ports: Ports,
   type: 'check' | 'keep',
-  steps: readonly DeploymentStep[],
+  { stack, steps }: Work,
   id: string,
   signal: AbortSignal,
 ): Promise<Outcome[]> {
@@ -127,6 +135,11 @@ async function askNodes(
   const byNode = Map.groupBy(
     all.filter(({ obstacle }) => obstacle === ''),
     ({ nodeId }) => nodeId,
+  );
+  const last = view.lookup('REVISION', 'stack', stack).at(-1)?.summary.revision;
+  // The new checkpoint takes the place of an earlier one of the same revision.
+  const spared = waysBackOf(view, stack).flatMap(({ revision, items }) =>
+    revision === last ? [] : items.flatMap(({ name }) => name || []),
   );
   const answers = [...byNode].map(async ([nodeId, own]) => {
     const node = view.get('NODE', nodeId);
@@ -142,26 +155,29 @@ async function askNodes(
     const freezeTimeoutMs = (isRequired ? Math.max : Math.min)(...copies.map((copy) => copy.freezeTimeoutMs));
     const limitMs =
       type === 'check' ? 2 * cheapCheckpoint.measureMs : isRequired ? stepLimitsMs.data : cheapCheckpoint.totalMs;
+    const staged = steps.flatMap(({ dataChange }) => dataChange?.items ?? []).filter((one) => one.nodeId === nodeId);
+    const step = { type, copies, isRequired, freezeTimeoutMs, spared, staged };
     let sentAtMs = 0;
     const run = async (): Promise<CheckpointReply> => {
       sentAtMs = clock.now();
       if (store.view().get('NODE', nodeId)?.status.state === 'DOWN')
         throw new AppError('failedPrecondition', `${own[0]?.hostname} is down`);
-      return runStep(ports, [{ nodeId, step: { type, copies, isRequired, freezeTimeoutMs } }], limitMs, signal);
+      return runStep(ports, [{ nodeId, step }], limitMs, signal);
     };
     // A node that does not answer a plan's question is asked again by the deploy, which warns if it keeps no checkpoint.
     const reply = await (
       type === 'check'
-        ? run().catch((): CheckpointReply => ({}))
+        ? run().catch(() => undefined)
         : retrySteps(() => whenConnected(run, clock, signal), clock, signal)
     ).catch((error: unknown): CheckpointReply => ({
       obstacles: Object.fromEntries(own.map(({ name }) => [name, toAppError(error).message])),
     }));
     return own.map((copy) => ({
       ...copy,
-      obstacle: reply.obstacles?.[copy.name] ?? '',
-      isTooCostly: reply.tooCostly?.includes(copy.name) === true,
-      capturedAtMs: sentAtMs + (reply.capturedAfterMs ?? 0),
+      obstacle: reply?.obstacles?.[copy.name] ?? '',
+      isTooCostly: reply?.tooCostly?.includes(copy.name) === true,
+      isUnchecked: reply === undefined,
+      capturedAtMs: sentAtMs + (reply?.capturedAfterMs ?? 0),
     }));
   });
   return [...(await Promise.all(answers)).flat(), ...all.filter(({ obstacle }) => obstacle !== '')];
@@ -181,14 +197,19 @@ function describeAll(copies: readonly LocalCopy[]): string {
 }
 
 /** The lines of a deploy's plan that say whether it keeps a checkpoint. Throws if a checkpoint that a label requires cannot be kept. */
-export async function describeCheckpoint(
-  ports: Ports,
-  steps: readonly DeploymentStep[],
-  signal: AbortSignal,
-): Promise<string[]> {
-  const outcomes = await askNodes(ports, 'check', steps, 'plan', signal);
-  const kept = outcomes.filter(({ obstacle }) => obstacle === '');
-  const gaps = describeGaps(outcomes);
+export async function describeCheckpoint(ports: Ports, work: Work, signal: AbortSignal): Promise<string[]> {
+  const outcomes = await askNodes(ports, 'check', work, 'plan', signal);
+  const kept = outcomes.filter(({ obstacle, isUnchecked }) => obstacle === '' && !isUnchecked);
+  const unchecked = Map.groupBy(
+    outcomes.filter(({ isUnchecked }) => isUnchecked),
+    ({ hostname }) => hostname,
+  );
+  const gaps = [
+    ...describeGaps(outcomes),
+    ...[...unchecked].map(
+      ([hostname, copies]) => `perhaps no checkpoint of ${describeAll(copies)}: ${hostname} has not answered`,
+    ),
+  ];
   const refusal = refusalOf(outcomes);
   if (refusal !== undefined) throw refusal;
   return [...(kept.length === 0 ? [] : [`  + checkpoint of ${describeAll(kept)}`]), ...gaps.map((gap) => `  ! ${gap}`)];
@@ -205,7 +226,7 @@ async function keep(options: CheckpointerOptions, deployment: Deployment, signal
   const { store, clock, writer } = options;
   const { steps, status } = deployment;
   const id = idOf(deployment);
-  const answers = await askNodes(options, 'keep', steps, id, signal);
+  const answers = await askNodes(options, 'keep', { stack: status.stack, steps }, id, signal);
   // Wait until the nodes list the copies, or the checkpoint would count as deleted.
   const isSettled = (view: View, { nodeId, name, obstacle }: Outcome): boolean =>
     obstacle !== '' || listsCheckpoint(view.get('NODE', nodeId), name);

@@ -112,17 +112,25 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
   );
 }
 
-/** Gives up the copies and the records that are no longer needed. */
-function withinLimits(view: View, stack: string, all: readonly Checkpoint[]): Checkpoint[] {
+/**
+ * The checkpoints that no later one may push out: that of the last healthy revision, and that from before the failed releases whose data
+ * it has. The later ones may have only damaged data.
+ */
+export function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack)): Checkpoint[] {
   const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => isVerified(summary));
   const copied = all.filter(hasCopies);
-  const waysBack = [healthy?.summary.revision, healthy?.beforeFailures].map((target = Infinity) => {
+  return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target = Infinity) => {
     const first = copied.find((one) => one.revision >= target);
-    return copied.findLast((one) => one.revision === first?.revision);
+    return copied.findLast((one) => one.revision === first?.revision) ?? [];
   });
+}
+
+/** Gives up the copies and the records that are no longer needed. */
+function withinLimits(view: View, stack: string, all: readonly Checkpoint[]): Checkpoint[] {
+  const copied = all.filter(hasCopies);
   // Count precautions apart, so that releases which may not use the data at all push out no other checkpoint.
   const newest = [...Map.groupBy(copied, (one) => one.isPrecaution).values()].flatMap((some) => some.slice(-copiedMax));
-  const kept = [...newest, ...waysBack];
+  const kept = [...newest, ...waysBackOf(view, stack, all)];
   return all
     .filter((one, at) => kept.includes(one) || at >= all.length - recordsMax)
     .map((one) => (kept.includes(one) ? one : withoutCopies(one, 'newer checkpoints replaced it')));

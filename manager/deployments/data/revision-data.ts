@@ -22,7 +22,7 @@ import {
   describeCopy,
   explainLoss,
   holderOf,
-  isEvicted,
+  isForfeited,
   type Kept,
 } from '../../volumes/kept/index.ts';
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
@@ -105,7 +105,7 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
 }
 
 /**
- * What a checkpoint has of the data that `target` mounts. A copy that its node has deleted counts as one that was never made. So do the
+ * What a checkpoint has of the data that `target` mounts. A forfeited copy counts as one that was never made. So do the
  * copies that are of no use without it. No rollback depends on a copy of data that it fills again anyway.
  */
 function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
@@ -116,7 +116,7 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     if (copy !== undefined && isRefilled(view, data) && explainLoss(view, copy) !== undefined) return [];
     return [{ record, data, nodeId: copy ? holderOf(view, copy) : presentNodeIdOf(view, item), copy, obstacle }];
   });
-  const lost = new Map(listed.flatMap((one) => (one.copy && isEvicted(view, one.copy) ? [[one, one.copy]] : [])));
+  const lost = new Map(listed.flatMap((one) => (one.copy && isForfeited(view, one.copy) ? [[one, one.copy]] : [])));
   if (lost.size === 0) return listed;
   const graph = graphOf(view, target.stack);
   // A service's data belongs with its other data on that node, and with the data of the services that it uses.

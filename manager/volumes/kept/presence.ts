@@ -25,11 +25,16 @@ export function holderOf(view: View, { form, location, of, nodeId, hostname }: K
   return successorOf(view, nodeId, hostname)?.id ?? nodeId;
 }
 
-/** Whether a node that is up has deleted a checkpoint's copy, as it does when it needs the space. */
-export function isEvicted(view: View, copy: Kept): boolean {
+/**
+ * Whether a rollback goes on without a copy, because waiting would not help: its node has deleted it for space or has left the cluster, or
+ * its slot has started anew elsewhere.
+ */
+export function isForfeited(view: View, copy: Kept): boolean {
+  if (copy.form !== 'KEPT_CHECKPOINT') return false;
   const node = view.get('NODE', holderOf(view, copy));
-  const hasReported = node?.status.state === 'READY' && node.description.storage !== undefined;
-  return copy.form === 'KEPT_CHECKPOINT' && hasReported && !listsCheckpoint(node, copy.location);
+  if (node === undefined || leftBehindOn(view, node, copy.of.source) !== undefined) return true;
+  const hasReported = node.status.state === 'READY' && node.description.storage !== undefined;
+  return hasReported && !listsCheckpoint(node, copy.location);
 }
 
 /** Why a copy cannot be restored now. */

@@ -12,7 +12,8 @@ export type CheckpointStep =
   | ({ readonly type: 'check' | 'keep'; readonly copies: readonly CheckpointCopy[] } & Fields<
       Request,
       'isRequired' | 'freezeTimeoutMs'
-    >)
+    > &
+      Partial<Fields<Request, 'spared' | 'staged'>>)
   | ({ readonly type: 'discard' } & Fields<Request, 'names'>);
 
 export type CheckpointReply = Partial<Fields<Response>>;

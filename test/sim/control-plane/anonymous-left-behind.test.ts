@@ -211,6 +211,24 @@ describe('an anonymous volume that its slot has left', { concurrency: 4 }, () =>
     await shop.run('stack rollback --with-data');
   });
 
+  for (const fault of ['drain', 'power cut'])
+    it(`does not cost the database on another node its checkpoint, after a ${fault}`, async (t) => {
+      const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+      const cluster = new DataCluster(shop.sim);
+      const db = { image: 'db', volumes: ['data:/data'], deploy: { placement: { constraints: ['node.id==node1'] } } };
+      await shop.deploy({ db });
+      shop.write('shop_data', 'row');
+      for (const image of ['queue:1', 'queue:2'])
+        await shop.deploy({ db, ...app(image, ['/queue'], { depends_on: ['db'] }) });
+      assert.equal(queueOf(cluster, 'shop_app').node, 2);
+      const before = shop.read('shop_data');
+      shop.write('shop_data', 'damage');
+      await (fault === 'drain' ? cluster.setAvailability(2, 'DRAIN') : cluster.power(2, 'off'));
+      await shop.sim.clock.advance(120_000);
+      assert.match(await shop.run('stack rollback --with-data'), /anonymous volume .* stays as it is now/);
+      assert.equal(shop.read('shop_data'), before);
+    });
+
   it('does not keep its dead host from being removed', async (t) => {
     const { cluster, name } = await leave(t, 'power cut');
     await cluster.power(1, 'off');

@@ -8,6 +8,7 @@ import { replacementsOf } from '../../../manager/deployments/index.ts';
 import { createLog } from '../../../proto/base/index.ts';
 import { restoreProtocol } from '../../../proto/model/backups/restore.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { checkpointProtocol } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { serveBackups } from '../agent/backups.ts';
 import type { SimulatedHost } from '../agent/host.ts';
@@ -63,19 +64,23 @@ export class CheckpointCluster {
       seed,
       nodes,
       onBoot: (agent, nodeId) => serveBackups(agent, { nodeId, hostname: nodeId }),
-      onLead: ({ store, clock }, relay) => [
-        startRestorer({
-          store,
-          clock,
-          log: createLog({ component: 'restores', level: process.env['SIM_LOG'] ?? 'fatal' }),
-          steps: runsCommands
-            ? relay.steps(restoreProtocol)
-            : withoutCommands(relay.steps(restoreProtocol), () => sim.agents),
-          writer: stackWriter(raft),
-          replacements: replacementsOf(stackWriter(raft)),
-          deploy: (request) => submitDeployment(store, raft, request, 'user'),
-        }),
-      ],
+      onLead(cluster, relay) {
+        const { store, clock } = cluster;
+        cluster.checkpointSteps = relay.steps(checkpointProtocol);
+        return [
+          startRestorer({
+            store,
+            clock,
+            log: createLog({ component: 'restores', level: process.env['SIM_LOG'] ?? 'fatal' }),
+            steps: runsCommands
+              ? relay.steps(restoreProtocol)
+              : withoutCommands(relay.steps(restoreProtocol), () => sim.agents),
+            writer: stackWriter(raft),
+            replacements: replacementsOf(stackWriter(raft)),
+            deploy: (request) => submitDeployment(store, raft, request, 'user'),
+          }),
+        ];
+      },
     });
     t.after(() => sim.stop());
     await sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));

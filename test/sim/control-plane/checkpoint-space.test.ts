@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { cancelRestore } from '../../../manager/backups/restore/transitions.ts';
+import { CheckpointSteps } from '../../../agent/backup/checkpoint.ts';
 import type { Space } from '../../../proto/base/free-space.ts';
 import { SimulatedPool } from '../agent/pool.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
@@ -54,7 +55,7 @@ async function expectObstacle(shop: CheckpointCluster, obstacle: string): Promis
   assert.deepEqual([shop.images(), shop.read('shop_data'), shop.copies()], [['app:2'], '2 a', []]);
 }
 
-describe('a checkpoint', { concurrency: 4 }, () => {
+describe('a checkpoint', () => {
   it('leaves twice the minimum of free space', async (t) => {
     const shop = await start(t, { bavail: 5 });
     await expectObstacle(shop, 'too little space: 2048.0 MiB needed, 5120.0 MiB free, 4096.0 MiB must stay free');
@@ -123,6 +124,50 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     const [, second] = shop.copies();
     assert.doesNotMatch(await shop.deploy(app('app:4')), /no checkpoint/);
     assert.deepEqual([shop.copies().length, shop.copies()[0]], [2, second]);
+  });
+
+  for (const freeGB of [11, 13, 15])
+    it(`of damaged data does not take the place of the one from before the failure, with ${freeGB} GB free`, async (t) => {
+      const shop = await startSized(t, freeGB);
+      await shop.deploy(app('app:2-bad'), '', 1);
+      const [good] = shop.copies();
+      for (const image of ['app:3-bad', 'app:4-bad']) {
+        const said = await shop.deploy(app(image), '', 1);
+        const reserveGB = freeGB - 3.9 * shop.copies().length;
+        assert.deepEqual([shop.copies()[0], reserveGB > 4.3], [good, true], said);
+      }
+      await shop.run('stack rollback --with-data --force shop 1');
+      assert.equal(shop.read('shop_data'), '1 a');
+    });
+
+  it("leaves room for the deploy's own upgrade, which would evict it", async (t) => {
+    const services = (tag: number, mode = 'always'): object => ({
+      ...app(`app:${tag}`, mode),
+      db: { image: `postgres:${14 + tag}`, volumes: ['files:/var/lib/postgresql/data'] },
+    });
+    const space = { bavail: 90 };
+    const shop = await start(t, space);
+    await shop.deploy(services(1));
+    shop.write('shop_files', 'row');
+    space.bavail = 9;
+    const running = shop.host.running().map(({ id }) => id);
+    const gap = /no checkpoint of volume shop_data: the disk has too little space/;
+    assert.match(await shop.deploy(services(2), '--upgrade-data', 1), gap);
+    assert.deepEqual(
+      shop.host.running().map(({ id }) => id),
+      running,
+    );
+    assert.match(await shop.deploy(services(2, 'auto'), '--upgrade-data --dry-run'), gap);
+    space.bavail = 10;
+    assert.match(await shop.deploy(services(2), '--upgrade-data --dry-run'), /\+ checkpoint of volume shop_data/);
+  });
+
+  it('is not promised by a plan whose node does not answer', async (t) => {
+    const shop = await start(t, {});
+    t.mock.method(CheckpointSteps.prototype, 'run', () => Promise.reject(new Error('no answer')));
+    const said = await shop.deploy(app('app:2'), '--dry-run');
+    assert.match(said, /! perhaps no checkpoint of volume shop_data: node1 has not answered/);
+    assert.doesNotMatch(said, /\+ checkpoint/);
   });
 
   it('is not taken in a pool that is almost full', async (t) => {

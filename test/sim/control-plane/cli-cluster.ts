@@ -60,6 +60,7 @@ export async function attachCli(
     readLogs: noLogs,
     readMetrics: unused,
     latestReports,
+    ...(cluster.checkpointSteps && { checkpointSteps: cluster.checkpointSteps }),
     probes: () => probesFor(cluster.store),
   });
   const own: Implementations = {

@@ -8,7 +8,12 @@ import { startAllocator } from '../../../manager/allocator/index.ts';
 import { serviceScaler, stackWriter, startSweeper } from '../../../manager/api/index.ts';
 import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
 import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
-import { checkpointProtocol } from '../../../proto/model/data/checkpoint-steps.ts';
+import type { Steps } from '../../../proto/model/data/steps.ts';
+import {
+  checkpointProtocol,
+  type CheckpointReply,
+  type CheckpointStep,
+} from '../../../proto/model/data/checkpoint-steps.ts';
 import { cloneProtocol } from '../../../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../../../proto/model/data/delete-volume.ts';
 import {
@@ -60,6 +65,8 @@ const leaderAddress = '192.168.1.1';
 
 /** The leader's components on an in-memory store, and real agents on simulated hosts. A seed always gives the same run. */
 export class SimulatedCluster {
+  /** How a deploy's plan asks the nodes about its checkpoint. Without it, the plan takes their agreement for granted. */
+  checkpointSteps?: Steps<CheckpointStep, CheckpointReply>;
   /** What the deployer and the orchestrator hear of the proxies, which the simulated agents do not run. */
   proxies: Proxies['nodes'] | undefined;
   onMoveStep: ((step: MoveStep) => void) | undefined;

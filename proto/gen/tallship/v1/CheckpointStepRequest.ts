@@ -3,6 +3,7 @@
 
 import type { NodeStepTypeInput as _tallship_v1_NodeStepTypeInput, NodeStepType as _tallship_v1_NodeStepType } from '../../tallship/v1/NodeStepType.ts';
 import type { CheckpointCopyInput as _tallship_v1_CheckpointCopyInput, CheckpointCopy as _tallship_v1_CheckpointCopy } from '../../tallship/v1/CheckpointCopy.ts';
+import type { RestoreItemInput as _tallship_v1_RestoreItemInput, RestoreItem as _tallship_v1_RestoreItem } from '../../tallship/v1/RestoreItem.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -20,6 +21,14 @@ export interface CheckpointStepRequestInput {
    * For a `discard` step, the copies to delete.
    */
   'names'?: (string)[];
+  /**
+   * The copies of earlier checkpoints that the new ones must not evict, because they have the data from before a failed release.
+   */
+  'spared'?: (string)[];
+  /**
+   * What the deploy stages on this node after the checkpoint. The new copies must leave room for that.
+   */
+  'staged'?: (_tallship_v1_RestoreItemInput)[];
 }
 
 /**
@@ -37,4 +46,12 @@ export interface CheckpointStepRequest {
    * For a `discard` step, the copies to delete.
    */
   'names': (string)[];
+  /**
+   * The copies of earlier checkpoints that the new ones must not evict, because they have the data from before a failed release.
+   */
+  'spared': (string)[];
+  /**
+   * What the deploy stages on this node after the checkpoint. The new copies must leave room for that.
+   */
+  'staged': (_tallship_v1_RestoreItem)[];
 }
