@@ -19,19 +19,39 @@ interface Expiry {
   readonly atMs: number;
 }
 
-/** `takingIds` are the checkpoints that are being taken. The names of their copies start with those IDs. */
-export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly string[]): [string, Job][] {
+/** The copies that the stacks list, and when they expire. */
+interface Listing {
+  readonly names: ReadonlySet<string>;
+  readonly expiries: readonly Expiry[];
+}
+
+/** A checkpoint's copies get and lose their records together with a change of its stack. */
+const listingsByStamp = new WeakMap<object, Listing>();
+
+function listingOf(view: View): Listing {
   const all = view
     .lookup('STACK', 'checkpoints')
     .flatMap(({ id: stack, checkpoints }) =>
       checkpoints.map((record) => ({ stack, id: record.id, copies: copiesOfCheckpoint(view, stack, record) })),
     );
-  const listed = new Set(all.flatMap(({ copies }) => copies.map(({ location }) => location)));
-  const isWanted = (name: string): boolean => listed.has(name) || takingIds.some((id) => name.startsWith(id));
-  const expiries = all.flatMap(({ stack, id, copies }): [string, Job][] => {
-    const atMs = Math.min(...copies.flatMap(({ expiresAtMs }) => expiresAtMs ?? []));
-    return atMs === Infinity ? [] : [[`expire ${id} ${atMs}`, (signal) => expire(ports, { stack, id, atMs }, signal)]];
-  });
+  return {
+    names: new Set(all.flatMap(({ copies }) => copies.map(({ location }) => location))),
+    expiries: all.flatMap(({ stack, id, copies }) => {
+      const atMs = Math.min(...copies.flatMap(({ expiresAtMs }) => expiresAtMs ?? []));
+      return atMs === Infinity ? [] : { stack, id, atMs };
+    }),
+  };
+}
+
+/** `takingIds` are the checkpoints that are being taken. The names of their copies start with those IDs. */
+export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly string[]): [string, Job][] {
+  const listing = listingsByStamp.get(view.stamp('STACK')) ?? listingOf(view);
+  listingsByStamp.set(view.stamp('STACK'), listing);
+  const isWanted = (name: string): boolean => listing.names.has(name) || takingIds.some((id) => name.startsWith(id));
+  const expiries = listing.expiries.map((one): [string, Job] => [
+    `expire ${one.id} ${one.atMs}`,
+    (signal) => expire(ports, one, signal),
+  ]);
   const deletions = view
     .lookup('NODE', 'checkpoints')
     .flatMap(({ id: nodeId, status, description }): [string, Job][] => {

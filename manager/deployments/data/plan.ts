@@ -212,7 +212,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   if ('obstacle' in data)
     throw new AppError(
       'failedPrecondition',
-      `revision ${summary.revision} of stack ${stack} has no checkpoint: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}`,
+      `revision ${summary.revision} of stack ${stack} has no checkpoint that can be restored: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}`,
     );
   const graph = graphOf(view, stack);
   const restored = data.saved.flatMap((one) => {

@@ -82,5 +82,5 @@ it('the copy of an application is not restored without the evicted copy of its d
   shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(location));
   await shop.sim.clock.advance(3000);
   assert.deepEqual(restorable(await shop.run('stack history -o json')), []);
-  assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /has no checkpoint: node1 has deleted it/);
+  assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /can be restored: node1 has deleted it/);
 });

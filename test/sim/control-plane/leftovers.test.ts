@@ -63,7 +63,7 @@ describe('leftovers', { concurrency: 4 }, () => {
       assert.deepEqual([shop.read(name), shop.read(source), await leftoversOf(cluster)], ['missing', '1', []]);
       assert.match(
         await shop.run('stack rollback --with-data shop 2', { code: 1 }),
-        /has no checkpoint: .* is no longer on/,
+        /can be restored: .* is no longer on/,
       );
     });
 
