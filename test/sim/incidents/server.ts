@@ -1,4 +1,5 @@
 /** A host of an installation. Beside its `WorkerNode`, its agent runs the real code for statistics, certificates and the Engine API. */
+import { AsyncResource } from 'node:async_hooks';
 import type { Duplex } from 'node:stream';
 import { snapshotOf } from '../../../agent/backup/state.ts';
 import { containerRoutes } from '../../../agent/engine-api/containers/routes.ts';
@@ -29,6 +30,7 @@ import type { AgentExtension, RunningAgent, SimulatedHost } from '../agent/host.
 import { stateDirectory } from '../control-plane/disk.ts';
 import { processClock } from '../machine/clock.ts';
 import { writeFile } from '../machine/modules/fs-promises.ts';
+import { requireProcess } from '../machine/process.ts';
 import { IngressHost } from '../truth/ingress-host.ts';
 import { managerAddress, managerSocket } from './manager.ts';
 import type { Programs } from './programs.ts';
@@ -95,10 +97,16 @@ export class Server {
     if (this.host.hasAgent && this.host.isReachable) this.host.inAgent(() => this.#flush?.());
   }
 
-  /** Lets a connection to the Engine API in. */
+  /** Lets a connection to the Engine API in. It breaks when the agent ends, as the manager's keepalive breaks a real tunnel. */
   connect(socket: Duplex): void {
-    if (this.host.hasAgent) this.#engine?.emit('connection', socket);
-    else socket.destroy();
+    if (!this.host.hasAgent) return void socket.destroy();
+    const drop = AsyncResource.bind(() => void socket.destroy());
+    this.host.inAgent(() => {
+      const { onEnd } = requireProcess();
+      onEnd.add(drop);
+      socket.on('close', () => onEnd.delete(drop));
+    });
+    this.#engine?.emit('connection', socket);
   }
 
   /** Does what the systemd units do when the host shuts down. */

@@ -12,10 +12,10 @@ const effects = [
   'upgrade (refused or failed)',
 ];
 
-// In seed 46, a revision lacks a copy without which its rollback is refused.
+// In seed 44, a host loses its power while it deletes a leftover. In seed 46, a revision lacks a copy without which its rollback is refused.
 test('checkpoints and leftovers are as shown after random commands', async (t) => {
   const total = new Tally();
-  for (const seed of [1, 2, 3, 21, 30, 46])
+  for (const seed of [1, 2, 3, 21, 30, 44, 46])
     await t.test(`seed ${seed}`, async () => {
       const { violation, tally = assert.fail() } = await runKeptData({ seed });
       total.addAll(tally);

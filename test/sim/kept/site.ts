@@ -74,6 +74,8 @@ export class Site {
 
   async tsctl(line: string, stdin = ''): Promise<Said> {
     const { code, stdout, stderr } = await this.cluster.type(`tsctl ${line}`, stdin);
+    // The installation presses Ctrl-C when a command has taken too long.
+    if (code === 130) throw new Violation('a command ends', `tsctl ${line}\n${stdout}${stderr}`);
     return { code: code ?? -1, text: stdout + stderr };
   }
 
