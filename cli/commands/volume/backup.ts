@@ -22,7 +22,7 @@ import { parseDuration } from '../../values/quantity.ts';
 import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
 import { findNode } from '../shared/nodes.ts';
 import { listVolumeCopies } from './cluster.ts';
-import { leftoversNamed, notLeftover } from './leftovers.ts';
+import { onlyLeftoverNamed } from './leftovers.ts';
 import { refuseProjectPath, resolveProjectPath } from './project-path.ts';
 
 interface BackupFlags extends KeyFlags {
@@ -159,10 +159,12 @@ interface Location {
   readonly copies: readonly VolumeCopy[];
 }
 
-async function locate(context: Context, source: string, isLeftover = false): Promise<Location> {
+async function locate(context: Context, name: string, isLeftover = false): Promise<Location> {
   const all = context.hasManager ? await listVolumeCopies(await context.control()) : [];
+  const leftover = isLeftover ? onlyLeftoverNamed(context, name, all) : undefined;
+  const source = leftover?.source ?? name;
   const copies = all.filter((copy) => copy.source === normalizeSource(source));
-  const node = isLeftover ? leftoverHolderOf(context, source, all) : (context.node ?? holderOf(copies));
+  const node = leftover?.nodeId ?? context.node ?? holderOf(copies);
   const copy = copies.find(({ nodeId, hostname }) => node === nodeId || node === hostname);
   return { node, path: copy === undefined ? source : sourceOnNode(source, copy), copy, copies };
 }
@@ -180,15 +182,6 @@ function holderOf(copies: readonly VolumeCopy[]): string | undefined {
   if (copy !== undefined && other === undefined && copy.status !== 'unavailable') return copy.nodeId;
   const places = copies.map(({ hostname, status }) => `${hostname} (${status})`).join(', ');
   throw new AppError('failedPrecondition', `the volume is on ${places}; select a node with --node`);
-}
-
-function leftoverHolderOf(context: Context, source: string, all: readonly VolumeCopy[]): string {
-  const copies = leftoversNamed(context, source, all);
-  const [copy, other] = copies;
-  if (copy === undefined) throw notLeftover(context, source, all);
-  if (other === undefined) return copy.nodeId;
-  const places = copies.map(({ hostname }) => hostname).join(', ');
-  throw new AppError('failedPrecondition', `${source} is left over on ${places}; select a node with --node`);
 }
 
 export async function request(

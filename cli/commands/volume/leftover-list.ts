@@ -49,7 +49,7 @@ function listingOf(clock: Clock): Listing<Row> {
   };
 }
 
-/** One row for the copies of an operation. Its name is the operation's ID, which `volume rm --leftover` accepts. */
+/** One row for the copies of an operation. Its name is the operation's ID, which every command with `--leftover` accepts. */
 function merged(rows: readonly Row[]): Row[] {
   const [first, second] = rows;
   if (first?.leftover.operation === undefined) return [...rows];

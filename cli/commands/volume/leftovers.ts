@@ -44,13 +44,34 @@ function leftoversAmong(context: Context, copies: readonly VolumeCopy[]): Leftov
   return copies.filter((copy): copy is LeftoverCopy => copy.leftover !== undefined && isSelected(context, copy));
 }
 
-export function leftoversNamed(context: Context, name: string, copies: readonly VolumeCopy[]): LeftoverCopy[] {
+function leftoversAt(context: Context, name: string, copies: readonly VolumeCopy[]): LeftoverCopy[] {
   return leftoversAmong(context, copies).filter((copy) =>
     [copy.source, sourceOnNode(copy.source, copy)].includes(normalizeSource(name)),
   );
 }
 
-export function notLeftover(context: Context, name: string, all: readonly VolumeCopy[]): AppError {
+/** The copies that a name in `volume ls --leftover` stands for: those of a volume or directory, or else those of an operation. */
+function leftoversNamed(context: Context, name: string, all: readonly VolumeCopy[]): LeftoverCopy[] {
+  const own = leftoversAt(context, name, all);
+  return own.length > 0 ? own : leftoversAmong(context, all).filter(({ leftover }) => leftover.operation?.id === name);
+}
+
+/** Throws unless the name stands for exactly one copy. */
+export function onlyLeftoverNamed(context: Context, name: string, all: readonly VolumeCopy[]): VolumeCopy {
+  const copies = leftoversNamed(context, name, all);
+  const [copy, other] = copies;
+  if (copy === undefined) throw notLeftover(context, name, all);
+  if (other === undefined) return copy;
+  if (copies.every(({ source }) => source === copy.source)) {
+    const places = copies.map(({ hostname }) => hostname).join(', ');
+    throw new AppError('failedPrecondition', `${name} is left over on ${places}; select a node with --node`);
+  }
+  const choices = copies.map(({ source, hostname, leftover }) => `${source} on ${hostname} (${leftover.origin})`);
+  const problem = `operation ${name} has left ${copies.length} copies; name one of them:`;
+  throw new AppError('failedPrecondition', [problem, ...choices.map(printableCell)].join('\n  '));
+}
+
+function notLeftover(context: Context, name: string, all: readonly VolumeCopy[]): AppError {
   const copy = all.find((one) => one.source === normalizeSource(name) && isSelected(context, one));
   const list = 'see `tsctl volume ls --leftover`';
   if (copy === undefined) return new AppError('notFound', `no such leftover: ${name}; ${list}`);
@@ -127,7 +148,7 @@ export async function findLeftovers(context: Context): Promise<Row[]> {
 /** Says what a plain `volume rm` is about to give up, such as the way back to a revision. */
 export async function warnOfLeftovers(context: Context, names: readonly string[]): Promise<void> {
   const all = names.length === 0 ? [] : await copiesIfAvailable(context);
-  for (const copy of names.flatMap((name) => leftoversNamed(context, name, all))) noteWarnings(context, copy);
+  for (const copy of names.flatMap((name) => leftoversAt(context, name, all))) noteWarnings(context, copy);
 }
 
 function noteWarnings({ io }: Context, row: Row): void {
@@ -196,14 +217,12 @@ function noteKept({ io }: Context, { source, hostname }: Row, reason: string): v
 /** Throws, so that nothing is removed, unless all names and operations' IDs stand for leftovers that can be removed now. */
 async function chooseNamed(context: Context, names: readonly string[], force: boolean): Promise<Row[]> {
   const all = await listCopies(context);
-  const named = names.flatMap((name) => leftoversNamed(context, name, all));
+  const named = names.flatMap((name) => leftoversAt(context, name, all));
   const copies = names.flatMap((name) => {
     const own = leftoversNamed(context, name, all);
-    if (own.length > 0) return own;
-    const ofOperation = leftoversAmong(context, all).filter(({ leftover }) => leftover.operation?.id === name);
-    const error = ofOperation.length === 0 ? notLeftover(context, name, all) : undefined;
+    const error = own.length === 0 ? notLeftover(context, name, all) : undefined;
     if (error !== undefined && !(force && error.code === 'notFound')) throw error;
-    return ofOperation;
+    return own;
   });
   const namedKeys = new Set(named.map(keyOf));
   // An operation's ID does not stand for a directory that may belong to its host.

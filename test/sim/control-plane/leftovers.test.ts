@@ -56,6 +56,8 @@ describe('leftovers', { concurrency: 4 }, () => {
       );
       assert.equal(other, undefined);
       assert.equal(await outputOf(cluster, `volume backup ${name}`), '2,b');
+      const [{ operation }] = JSON.parse(await outputOf(cluster, 'volume ls --leftover -o json'));
+      assert.equal(await outputOf(cluster, `volume backup --leftover ${operation.id}`), '2,b');
       const refusal = await refusalOf(cluster, `volume rm --leftover ${name}`);
       assert.match(refusal, /way back to revision 2 of stack shop.*\n.*nothing was removed; confirm with --yes/);
       assert.equal(shop.read(name), '2 b');
@@ -376,6 +378,9 @@ describe('leftovers', { concurrency: 4 }, () => {
     cluster.agent(3).disk.rows.set('data', ['new']);
     assert.deepEqual(await leftoversOf(cluster), ['/srv/db node2 stale', 'data node2 stale']);
     assert.equal(await outputOf(cluster, 'volume backup --leftover data'), 'old');
+    const [id] = (await rowsOf(cluster, 'volume ls --leftover')).join().split(' ');
+    const choice = await refusalOf(cluster, `volume backup --leftover ${id}`);
+    assert.match(choice, /has left 2 copies; name one of them:\n +\/srv\/db on node2 .*\n +data on node2/);
     assert.match(await refusalOf(cluster, '--node node3 volume rm --leftover data'), /not a leftover.*active, for db/);
     await cluster.power(3, 'off');
     await cluster.sim.clock.advance(60_000);
