@@ -177,6 +177,7 @@ class VolumeTracker implements DataRules {
     const changed = changedSources(storage.entries, previous?.entries ?? []);
     if (changed.length > 0) this.#changedEntries.set(nodeId, changed.concat(this.#changedEntries.get(nodeId) ?? []));
     this.#requests.nodeChanged(storage.request);
+    this.#left.entriesChanged(nodeId, changed);
     this.#left.slotsReported(storage.anonymousSlots, previous?.anonymousSlots ?? []);
   }
 

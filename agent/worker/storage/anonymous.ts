@@ -1,6 +1,7 @@
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { SlotMount } from '../../../proto/gen/tallship/v1/SlotMount.ts';
 import { normalizeSource, optionsOf, type Task } from '../../../proto/model/index.ts';
+import { exactImageOf } from '../../../proto/model/data/database-upgrades.ts';
 import { obstacleToCopies, volumeOptionsOf } from '../../../proto/model/data/replication-options.ts';
 import type { AnonymousSlots } from '../../../proto/model/data/volume-move.ts';
 import type { MountSpec } from '../../runtime/config.ts';
@@ -11,7 +12,7 @@ import type { StorageState } from './state.ts';
 
 /**
  * Passes a slot's anonymous volumes from each of its tasks to the next, until the service is removed. A volume that holds a database is
- * kept even then.
+ * kept even then. A volume that a task does not mount stays the slot's, so that a rollback finds it.
  */
 export class AnonymousVolumes {
   readonly #slots: StorageState['anonymous'];
@@ -28,6 +29,10 @@ export class AnonymousVolumes {
 
   /** Records the anonymous volumes of a task's container. A container that has never started adds missing entries, but replaces none. */
   record(task: Task, { mounts, config, startedAt }: Container): void {
+    for (const name of startedAt === '' ? [] : this.namesOf(task)) {
+      const isMounted = mounts.some((mount) => mount.name === name);
+      this.#copies.update(name, { unmountedByImage: isMounted ? undefined : exactImageOf({ task: task.spec }) });
+    }
     const own = mounts.filter(({ name }, at) => {
       const spec = config.mounts?.[at];
       return spec?.type === 'volume' && (spec.source === '' || Object.values(this.#of(slotOf(task))).includes(name));
@@ -113,9 +118,13 @@ export class AnonymousVolumes {
   mountsByName(): Map<string, SlotMount> {
     const mounts = [...this.#slots.keys()].flatMap((key) => {
       const [serviceId = '', slot] = key.split('.');
-      return Object.entries(this.#of(key)).map(
-        ([target, name]) => [name, { serviceId, slot: Number(slot), target }] as const,
-      );
+      return Object.entries(this.#of(key)).map(([target, name]) => {
+        const { unmountedByImage } = this.#copies.get(name);
+        return [
+          name,
+          { serviceId, slot: Number(slot), target, ...(unmountedByImage && { unmountedByImage }) },
+        ] as const;
+      });
     });
     return new Map(mounts);
   }

@@ -374,11 +374,14 @@ export class NodeStorage {
   }
 
   #observeContainer(action: string, container: Container): void {
-    if (container.mounts.length === 0) return;
+    const hasMounts = container.mounts.length > 0;
+    // A container without mounts matters only if its slot may have anonymous volumes, which it then leaves unmounted.
+    if (!hasMounts && (action !== 'start' || this.#anonymousSlots.length === 0)) return;
     if (action === 'destroy') this.#removeAnonymous();
     if (!['create', 'start', 'die'].includes(action)) return;
     const { taskId } = container.config;
     const task = taskId ? this.#options.tasks().find(({ id }) => id === taskId) : undefined;
+    if (!hasMounts && (task === undefined || !this.#anonymous.has(task))) return;
     if (task !== undefined) this.#observeFiles(task, container);
     if (task !== undefined && action !== 'die') this.#anonymous.record(task, container);
     const sources = this.#sourcesOf(container, task);

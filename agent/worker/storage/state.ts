@@ -26,6 +26,8 @@ const copyRecord = z.object({
   /** The mount point of the file system that has the directory which this volume binds. */
   mountPoint: z.string().optional(),
   anonymous: z.object({ service: z.string(), slot: z.number(), target: z.string() }).optional(),
+  /** See `SlotMount.unmountedByImage`. */
+  unmountedByImage: z.string().optional(),
 });
 
 const setAsidePath = z.object({ keptFrom: z.string(), mountPoint: z.string() });

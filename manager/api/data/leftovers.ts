@@ -33,14 +33,16 @@ import { copyOn, currentCopies } from '../../volumes/volumes.ts';
 const onlyCopyWarning = 'it may have the only copy of some writes';
 
 /**
- * The copies that `listCopies` leaves out although they are leftovers: directories that were set aside, and anonymous volumes in whose
- * place their service now mounts something else.
+ * The copies that `listCopies` leaves out although they are leftovers: directories that were set aside, and anonymous volumes that their
+ * service no longer mounts.
  */
 function unlistedLeftovers(view: View, listed: readonly VolumeCopy[]): VolumeCopy[] {
   const sources = new Set(listed.map(({ source }) => source));
   const isDisplaced = ({ slotMount }: StorageEntry): boolean => {
     const service = slotMount && view.get('SERVICE', slotMount.serviceId);
-    return slotMount !== undefined && service !== undefined && !needsAnonymous(service.spec, slotMount.target);
+    return (
+      slotMount !== undefined && service !== undefined && !needsAnonymous(service.spec, slotMount.target, slotMount)
+    );
   };
   return currentNodes(view).flatMap((node) =>
     storageOf(view, node).entries.flatMap((entry): VolumeCopy[] => {

@@ -1,9 +1,12 @@
 /** Records the data that a change of services leaves unmounted, and forgets the records of data that it mounts again. */
+import type { KeptCopy } from '../../../proto/gen/tallship/v1/KeptCopy.ts';
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, mountsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { hasMountAt } from '../../volumes/inventory/anonymous.ts';
+import { entryOn } from '../../volumes/inventory/node-inventory.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { Users } from '../../volumes/inventory/users.ts';
 import { keep, operationOf, operationOfDeployment, recordsAt } from '../../volumes/kept/index.ts';
@@ -59,9 +62,17 @@ function forgetUsed(tx: Transaction, { id, spec, removing }: Service, operation:
   const before = view.get('SERVICE', id)?.spec;
   for (const record of view.lookup('KEPT_COPY', 'unmounted')) {
     if (record.revision !== undefined && record.operation.stack !== stackOf(spec)) continue;
+    if (!removing && dependsOnImage(view, record, spec)) continue;
     const wasMounted = before !== undefined && record.operation.id !== operation.id && mounts(view, before, record.of);
     if (wasMounted || (!removing && mounts(view, spec, record.of))) tx.remove('KEPT_COPY', record.id);
   }
+}
+
+/** Whether only the node can tell if the spec mounts an anonymous volume again. Its report then removes the record. */
+function dependsOnImage(view: View, { nodeId, location, revision }: KeptCopy, spec: ServiceSpec): boolean {
+  const node = view.get('NODE', nodeId);
+  const mount = node && entryOn(view, node, location)?.slotMount;
+  return revision === undefined && mount?.unmountedByImage !== undefined && !hasMountAt(spec, mount.target);
 }
 
 function recordLeft(tx: Transaction, service: Service, operation: KeptOperation, changed: readonly Service[]): void {

@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { accessLabel, accessOfMount } from '../../../proto/model/data/data-access.ts';
 import { disposableLabel, isGlobal, isJob, type Service, type VolumeUser } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
-import { anonymousDatabasesOf, mountsAnonymous } from '../inventory/anonymous.ts';
+import { anonymousDatabasesOf, hasMountAt, mountsAnonymous } from '../inventory/anonymous.ts';
 import { dataOf, disposesOf, explainExcluded, isScaledAway, type DataEntry } from '../inventory/data-inventory.ts';
 import { slotsOf } from '../inventory/users.ts';
 import type { Volumes } from '../volumes.ts';
@@ -71,13 +71,15 @@ export function anonymousLeftBehind(
   // Include the volume's generated name in the warning, because the user needs it to mount the volume again.
   const place = ({ source, slot, exclusion, nodeId = volumes.get(source).ownerNodeId }: DataEntry): string =>
     `volume ${source}${exclusion && ` of the former replica ${slot}`} is on ${volumes.hostnameOf(nodeId, source)}`;
+  const isDropped = (spec: ServiceSpec, target: string): boolean =>
+    !hasMountAt(spec, target) && hasMountAt(view.byName('SERVICE', spec.name)?.spec ?? spec, target);
   const replaced = specs.flatMap((spec) =>
     left(spec.name, spec)
-      .filter(({ target }) => !mountsAnonymous(spec.task, target))
+      .filter(({ target }) => !mountsAnonymous(spec.task, target) || isDropped(spec, target))
       .filter(({ source }) => spec.task.container.mounts.every((mount) => mount.source !== source))
       .map(
         (entry) =>
-          `service ${spec.name} no longer mounts its data at ${entry.target}; ${place(entry)}, and is kept until the service is removed`,
+          `service ${spec.name} no longer mounts its data at ${entry.target}${isDropped(spec, entry.target) ? ', unless its image declares that volume' : ''}; ${place(entry)}, and is kept until the service is removed`,
       ),
   );
   const removed = pruned.flatMap((name) =>

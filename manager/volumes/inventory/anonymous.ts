@@ -3,8 +3,9 @@
  * volume does. See discovery.ts.
  */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { SlotMount } from '../../../proto/gen/tallship/v1/SlotMount.ts';
 import type { TaskStorage } from '../../../proto/gen/tallship/v1/TaskStorage.ts';
-import { ignoresPath } from '../../../proto/model/data/database-upgrades.ts';
+import { exactImageOf, ignoresPath } from '../../../proto/model/data/database-upgrades.ts';
 import { dataMountsOf, normalizeSource, ownerOfSlot, type MountOwner } from '../../../proto/model/index.ts';
 import type { DataMount, Task, Volume, VolumeUser } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
@@ -32,10 +33,17 @@ export function hasLeftPath(spec: Pick<ServiceSpec, 'task'>, path: string): bool
   );
 }
 
-/** Like `mountsAnonymous`, but false for a path that only an earlier version's image declared as a volume. */
-export function needsAnonymous(spec: Pick<ServiceSpec, 'task'>, target: string): boolean {
-  const isDeclared = spec.task.container.mounts.some((mount) => normalizeSource(mount.target) === target);
-  return mountsAnonymous(spec.task, target) && (isDeclared || !hasLeftPath(spec, target));
+export function hasMountAt({ task }: Pick<ServiceSpec, 'task'>, target: string): boolean {
+  return task.container.mounts.some((mount) => normalizeSource(mount.target) === target);
+}
+
+/**
+ * Like `mountsAnonymous`, but false for a path that only an earlier version's image declared as a volume. `reported` is what the volume's
+ * node says about it. Any image but the one that it names may declare the path.
+ */
+export function needsAnonymous(spec: Pick<ServiceSpec, 'task'>, target: string, reported?: SlotMount): boolean {
+  if (!mountsAnonymous(spec.task, target)) return false;
+  return hasMountAt(spec, target) || (!hasLeftPath(spec, target) && exactImageOf(spec) !== reported?.unmountedByImage);
 }
 
 /** The mounts of a slot's anonymous volumes that have a volume record. */

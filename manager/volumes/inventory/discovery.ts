@@ -7,6 +7,7 @@ import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMou
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import { isEqual, type Copy, type Node, type Task, type Volume } from '../../../proto/model/index.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
+import { recordOn } from '../kept/table.ts';
 import { needsAnonymous } from './anonymous.ts';
 import { explainExcluded, slotVolumesOn, sourcesBeside } from './data-inventory.ts';
 import { explainBlocked, holdOn } from '../hold.ts';
@@ -137,7 +138,9 @@ export function withoutObsoletePin(volume: Volume, volumes: Volumes, users: User
 function isDeletedLeftover({ id, ownerNodeId }: Volume, anonymous: AnonymousMount, view: View): boolean {
   const [node, service] = [view.get('NODE', ownerNodeId), view.byName('SERVICE', anonymous.service)];
   if (node === undefined || service === undefined) return false;
-  return entryOn(view, node, id)?.state === 'STORAGE_REMOVED' && !needsAnonymous(service.spec, anonymous.target);
+  const isUnmounted =
+    !needsAnonymous(service.spec, anonymous.target) || recordOn(view, node, id)?.form === 'KEPT_UNMOUNTED';
+  return entryOn(view, node, id)?.state === 'STORAGE_REMOVED' && isUnmounted;
 }
 
 function needsRecord(volume: Volume, anonymous: AnonymousMount, volumes: Volumes): boolean {

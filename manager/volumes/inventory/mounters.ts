@@ -108,7 +108,7 @@ export class Mounters {
     return [
       ...keys.flatMap((key) => this.#byKey.get(key) ?? []),
       ...this.#templates.flatMap(({ pattern, mounter }) => (keys.some((key) => pattern.test(key)) ? mounter : [])),
-      ...ofSlot.filter(({ spec }) => needsAnonymous(spec, mount?.target ?? '')),
+      ...ofSlot.filter(({ spec }) => needsAnonymous(spec, mount?.target ?? '', slotMount)),
     ].filter(({ nodeId = node.id }) => nodeId === node.id);
   }
 

@@ -2,8 +2,9 @@
 import { hash } from 'node:crypto';
 import type { KeptCause } from '../../../proto/gen/tallship/v1/KeptCause.ts';
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
-import type { Deployment } from '../../../proto/model/index.ts';
+import type { Deployment, Service } from '../../../proto/model/index.ts';
 import { isRollback, kindOf } from '../../../proto/model/stacks/deployment.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { Transaction, View } from '../../store/index.ts';
 
 /** An operation that takes one transaction, and so has no ID of its own. `subject` tells it from others on the same state of the store. */
@@ -26,4 +27,11 @@ export function operationOfDeployment(view: View, deployment: Deployment): KeptO
     view.get('RESTORE', common.id)?.status.items ?? steps.flatMap(({ dataChange }) => dataChange?.items ?? []);
   const isUpgrade = items.some(({ origin }) => origin === 'ORIGIN_UPGRADE');
   return { ...common, cause: isUpgrade ? 'CAUSE_UPGRADE' : 'CAUSE_DEPLOY' };
+}
+
+/** The operation that is bringing a service's tasks up to date with its spec. */
+export function operationOfRollout(view: View, { id, spec, specVersion }: Service): KeptOperation {
+  const deployment = view.lookup('DEPLOYMENT', 'running').findLast(({ status }) => status.stack === stackOf(spec));
+  if (deployment !== undefined) return operationOfDeployment(view, deployment);
+  return { id: hash('sha256', `${id} ${specVersion}`).slice(0, 25), cause: 'CAUSE_UPDATE' };
 }

@@ -13,6 +13,7 @@ import { operationOf } from '../kept/operations.ts';
 import { dataOfVolume, forget, keep, recordOn } from '../kept/table.ts';
 import { isLive, newestFirst } from '../tasks.ts';
 import { currentCopies, isStaleOn, type Volumes } from '../volumes.ts';
+import { recordDropped } from './dropped-volumes.ts';
 
 /** Whether the task would start on volumes that its slot has left on the node, and that no user has chosen. */
 export function returnsToOlder(view: View, task: Task, node: Node): boolean {
@@ -61,7 +62,8 @@ export function recordSlotOn({ serviceId, slot }: Slot, node: Node, { view, node
 function isTracked(view: View, node: Node, source: string): boolean {
   const volume = view.get('VOLUME', source);
   if (volume !== undefined && (currentCopies(volume).length > 0 || isStaleOn(volume, node.id))) return true;
-  return recordOn(view, node, source) !== undefined;
+  // An unmounted volume is left behind too, because a task that mounts the path again gets a new one.
+  return ![undefined, 'KEPT_UNMOUNTED'].includes(recordOn(view, node, source)?.form);
 }
 
 /**
@@ -72,6 +74,7 @@ export class LeftVolumes {
   /** As `<service id>.<slot>`. */
   readonly #dirtySlots = new Set<string>();
   readonly #arrivals: Volume[] = [];
+  readonly #reports: { readonly nodeId: string; readonly sources: readonly string[] }[] = [];
   #version = 0;
 
   taskEnded({ serviceId, slot }: Slot): void {
@@ -82,6 +85,10 @@ export class LeftVolumes {
     for (const key of new Set(slots).difference(new Set(previous))) this.#dirtySlots.add(key);
   }
 
+  entriesChanged(nodeId: string, sources: readonly string[]): void {
+    if (sources.length > 0) this.#reports.push({ nodeId, sources });
+  }
+
   volumeChanged(volume: Volume, previous: Volume | undefined): void {
     if (volume.anonymous && volume.ownerNodeId !== (previous?.ownerNodeId ?? '')) this.#arrivals.push(volume);
   }
@@ -89,7 +96,14 @@ export class LeftVolumes {
   takeWrites(volumes: Volumes): Write[] {
     const { view } = volumes;
     if (this.#version !== clusterVersion(view))
-      for (const node of currentNodes(view)) this.slotsReported(storageOf(view, node).anonymousSlots, []);
+      for (const node of currentNodes(view)) {
+        const { anonymousSlots, entries } = storageOf(view, node);
+        this.slotsReported(anonymousSlots, []);
+        this.entriesChanged(
+          node.id,
+          entries.map(({ source }) => source),
+        );
+      }
     this.#version = clusterVersion(view);
     const ownerIds = new Map(
       this.#arrivals.splice(0).map(({ anonymous, ownerNodeId }) => {
@@ -106,6 +120,12 @@ export class LeftVolumes {
       return node === undefined ? [] : recordSlotOn({ serviceId, slot }, node, volumes);
     });
     this.#dirtySlots.clear();
-    return writes;
+    const dropped = this.#reports.splice(0).flatMap(({ nodeId, sources }) => {
+      const node = view.get('NODE', nodeId);
+      return node === undefined || this.#version < 6
+        ? []
+        : sources.flatMap((source) => recordDropped(view, node, source));
+    });
+    return [...dropped, ...writes];
   }
 }

@@ -29,11 +29,19 @@ const image: Image = {
 /** The images that no node has, and for which the registry answers 503. A test that adds one removes it when it ends. */
 export const unavailableImages = new Set<string>();
 
+/** The image `volumes:N` declares `VOLUME /queue`. */
+function declaredVolumesOf(reference: string): Record<string, Record<string, never>> {
+  return reference.startsWith('volumes:') ? { '/queue': {} } : {};
+}
+
 /** An image store whose registry has every image except `unpullable`, and cannot be reached for `unreachable`. */
 export function fakeImages(process: SimProcess, stored: Set<string>): WorkerNodeOptions['images'] {
   return {
     resolve: (reference) => (stored.has(reference) && !unavailableImages.has(reference) ? image : undefined),
-    inspect: () => image,
+    inspect: (reference) => ({
+      ...image,
+      config: { ...image.config, config: { Volumes: declaredVolumesOf(reference) } },
+    }),
     remove: async (reference) => (stored.delete(reference) ? [{ untagged: reference }] : []),
     async pull(reference) {
       await process.perform(`pull ${reference}`, () => process.machine.world.between(0, stepMsMax));
@@ -107,7 +115,11 @@ export class FakeRuntime implements WorkerRuntime {
     return () => this.#listeners.delete(listener);
   }
 
-  async create(config: ContainerConfig): Promise<Container> {
+  async create(given: ContainerConfig): Promise<Container> {
+    const implied = Object.keys(declaredVolumesOf(given.image))
+      .filter((target) => !given.mounts?.some((mount) => mount.target === target))
+      .map((target): MountSpec => ({ type: 'volume', source: '', target }));
+    const config = implied.length === 0 ? given : { ...given, mounts: [...(given.mounts ?? []), ...implied] };
     const mounts = [];
     for (const mount of config.mounts ?? []) mounts.push(await this.#mount(mount));
     await this.#perform('create', config.name);

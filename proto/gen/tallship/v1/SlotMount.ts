@@ -6,10 +6,18 @@ export interface SlotMountInput {
   'serviceId'?: (string);
   'slot'?: (number);
   'target'?: (string);
+  /**
+   * Set if the slot's last container did not mount the volume: the exact image of that container. Only nodes know an image's `VOLUME` paths.
+   */
+  'unmountedByImage'?: (string);
 }
 
 export interface SlotMount {
   'serviceId': (string);
   'slot': (number);
   'target': (string);
+  /**
+   * Set if the slot's last container did not mount the volume: the exact image of that container. Only nodes know an image's `VOLUME` paths.
+   */
+  'unmountedByImage'?: (string);
 }
