@@ -20,7 +20,11 @@ export interface MoveStepsOptions extends ItemOptions {
   readonly clock: Clock;
   readonly disk?: { readonly minFree?: string | undefined };
   readonly storage: Pick<NodeStorage, 'anonymousOf' | 'inventory' | 'receive'>;
-  readonly content: { readonly files: Pick<Content['files'], 'exportRecords' | 'importRecords'> };
+  readonly content: {
+    readonly files: Pick<Content['files'], 'exportRecords' | 'importRecords'> & {
+      readonly unchanged: Pick<Content['files']['unchanged'], 'examine' | 'has'>;
+    };
+  };
 }
 
 type StepOf<Type> = MoveStep & { readonly type: Type };
@@ -186,7 +190,8 @@ export class MoveSteps {
   async #install(step: StepOf<'install'>, item: Item, streams: ByteStreams): Promise<string | undefined> {
     const { source, tree, staging } = item;
     const staged = step.files.includes(source) ? join(staging.root, singleFileName) : staging.root;
-    const keepAs = await nameToKeep(step, item, streams);
+    const name = await nameToKeep(step, item, streams);
+    const keepAs = name !== undefined && (await this.#isUnchanged(source)) ? undefined : name;
     await item.marker.write(staged, step.id, streams);
     const { volumes } = this.#options;
     if (keepAs !== undefined && !isBindSource(source)) {
@@ -201,6 +206,14 @@ export class MoveSteps {
       if (!isBindSource(source) && !this.#driver.exists(staged) && this.#driver.exists(tree.root)) volumes.load(source);
     }
     return keepAs && volumes.data.hostPathOf(kept);
+  }
+
+  /** Whether a project directory has nothing but a deploy's files, and so no writes to keep. */
+  async #isUnchanged(source: string): Promise<boolean> {
+    const { unchanged } = this.#options.content.files;
+    // Compare the files now, because the watch may not have reported the latest change yet.
+    if (unchanged.has(source)) await unchanged.examine(source);
+    return unchanged.has(source);
   }
 
   /** Deletes the copy on the target node, but only if this move put it there and nothing has used it. */

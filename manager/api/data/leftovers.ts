@@ -167,7 +167,7 @@ function detailsOf(view: View, candidate: Candidate): Leftover | undefined {
   return { kind: 'unused', origin, warnings: [...warnings, ...ofRemoved] };
 }
 
-function staleDetailsOf(view: View, { copy: { source }, node, kept }: Candidate): Leftover | undefined {
+function staleDetailsOf(view: View, { copy: { source }, node, entry, kept }: Candidate): Leftover | undefined {
   if (overlapsCurrent(view, source, node.id)) return undefined;
   const { copies = [], ownerNodeId = '' } = { ...view.get('VOLUME', source) };
   const unpinned = unpinnedUseOf(view, source);
@@ -178,9 +178,12 @@ function staleDetailsOf(view: View, { copy: { source }, node, kept }: Candidate)
     (one) => one.status.state === 'READY' && entryOn(view, one, source)?.state === 'STORAGE_USED',
   );
   const hostname = copyOn({ copies }, ownerNodeId)?.hostname ?? unpinned?.description.hostname;
+  // A node that is down may have writes that it could not report.
+  const hasWrites = entry.isUnchanged !== true || node.status.state !== 'READY';
   const warnings = [
-    ...(isSafe ? [] : ['no available node has a current copy, so this may be the only one']),
-    ...(kept.writesPassedOn ? [] : [onlyCopyWarning, ...undoWarnings(view, kept)]),
+    ...(hasWrites && !isSafe ? ['no available node has a current copy, so this may be the only one'] : []),
+    ...(hasWrites && !kept.writesPassedOn ? [onlyCopyWarning] : []),
+    ...(kept.writesPassedOn ? [] : undoWarnings(view, kept)),
   ];
   return {
     kind: 'stale',
