@@ -81,7 +81,7 @@ const lookupKeys: KeysOfKind = {
   KEPT_COPY: ({ location, of, form }) => [
     joinKey('location', location),
     joinKey('of', of.source),
-    ...(form === 'KEPT_UNMOUNTED' ? [joinKey('unmounted')] : []),
+    ...(form === 'KEPT_UNMOUNTED' ? [joinKey('unmounted', of.anonymous?.service ?? of.source)] : []),
   ],
   UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [

@@ -2,7 +2,7 @@
 import type { KeptCopy } from '../../../proto/gen/tallship/v1/KeptCopy.ts';
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, mountsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
+import { ancestorsOf, isEqual, mountsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { hasMountAt } from '../../volumes/inventory/anonymous.ts';
@@ -60,12 +60,21 @@ export function restoreVolumes(tx: Transaction, restored: Service): string[] {
 function forgetUsed(tx: Transaction, { id, spec, removing }: Service, operation: KeptOperation): void {
   const { view } = tx;
   const before = view.get('SERVICE', id)?.spec;
-  for (const record of view.lookup('KEPT_COPY', 'unmounted')) {
+  for (const record of unmountedNear(view, id, before === undefined ? [spec] : [before, spec])) {
     if (record.revision !== undefined && record.operation.stack !== stackOf(spec)) continue;
     if (!removing && dependsOnImage(view, record, spec)) continue;
     const wasMounted = before !== undefined && record.operation.id !== operation.id && mounts(view, before, record.of);
     if (wasMounted || (!removing && mounts(view, spec, record.of))) tx.remove('KEPT_COPY', record.id);
   }
+}
+
+/** The records of unmounted data that a service's specs may mount. A template can stand for any name. */
+function unmountedNear(view: View, id: string, specs: readonly ServiceSpec[]): KeptCopy[] {
+  if (specs.some(({ task }) => task.container.mounts.some(({ source }) => source.includes('{{'))))
+    return view.lookup('KEPT_COPY', 'unmounted');
+  const sources = specs.flatMap((spec) => mountsOf({ id, spec }, 1).map(({ source }) => source));
+  const keys = new Set([...specs.map(({ name }) => name), ...sources, ...sources.flatMap(ancestorsOf)]);
+  return [...keys].flatMap((key) => view.lookup('KEPT_COPY', 'unmounted', key));
 }
 
 /** Whether only the node can tell if the spec mounts an anonymous volume again. Its report then removes the record. */
