@@ -237,6 +237,104 @@ describe('project files on a node (needs root)', () => {
     assert.ok(!files.unchanged.has(source));
   });
 
+  const keptBack: Record<string, readonly [Tree, Tree]> = {
+    'keeps a file that the snapshot lacks': [{ page: '1', photo: '1' }, { page: '2' }],
+    'lacks a database that the snapshot has': [{ page: '1' }, { page: '1', store: 'SQLite format 3\0' }],
+    'has a directory where the snapshot has a file': [{ page: '/' }, { page: '1' }],
+  };
+  for (const [what, [first, second]] of Object.entries(keptBack)) {
+    it(`counts a directory as changed if it ${what}`, async () => {
+      await sync(first);
+      await sync(second);
+      assert.ok(!files.unchanged.has(source));
+    });
+  }
+
+  it('counts a directory as changed if it was seeded with another snapshot', async () => {
+    for (const page of ['1', '2']) await resolve({ page }, { dataRoot: source, seedOnly: true });
+    assert.ok(!files.unchanged.has(source));
+  });
+
+  it('judges the record of an earlier release by its snapshot', async () => {
+    await sync({ page: '1', photo: '1' });
+    for (const deletions of [[], ['photo']]) {
+      await sync({ page: '2' }, deletions);
+      const { digest, base } = JSON.parse((await files.exportRecords([source]))[source] ?? '');
+      await files.importRecords({ [source]: JSON.stringify({ digest, base }) });
+      await files.unchanged.examine(source);
+      assert.equal(files.unchanged.has(source), deletions.length > 0);
+    }
+  });
+
+  it('counts a directory as unchanged again once a kept file is deleted, or is back in the project', async () => {
+    const whole = { page: '2', photo: '1' };
+    await sync({ ...whole, page: '1' });
+    await sync({ page: '2' });
+    // A deploy sends no snapshot that is equivalent to the current one.
+    assert.equal((await files.preview(source, entriesOf(whole))).equivalentDigest, undefined);
+    await sync(whole);
+    assert.ok(files.unchanged.has(source));
+    await sync({ page: '3' });
+    await sync({ page: '3' }, ['photo']);
+    assert.ok(files.unchanged.has(source));
+  });
+
+  describe('a copy that a failover reuses', () => {
+    const old = { page: '1', old: '1', inner: '/', 'inner/old': '1' };
+    const current = { page: '2', inner: '2' };
+    const reuse = async (tree: Tree): Promise<void> => files.reuse(source, await storeTree(store, tree));
+    const contents = (): Tree => Object.fromEntries(listing().map((name) => [name, read(source, name)]));
+
+    for (const [kind, nodeId] of Object.entries({
+      'a deploy has filled': '',
+      'was mounted from the project': 'here',
+    })) {
+      it(`gets exactly the current files if it ${kind}, and keeps files again afterwards`, async () => {
+        await sync({ ...old, page: nodeId });
+        writeFileSync(join(source, 'page'), nodeId && '1');
+        await resolve(old, { nodeId, dataRoot: source });
+        await reuse(current);
+        assert.ok(files.unchanged.has(source));
+        await sync(current);
+        assert.deepEqual([listing(), files.unchanged.has(source)], [['inner', 'page'], true]);
+        assert.deepEqual(contents(), current);
+        await sync({ ...current, added: '3' });
+        await sync(current);
+        assert.equal(read(source, 'added'), '3');
+      });
+    }
+
+    it('loses no file that was written there', async () => {
+      await sync(old);
+      await reuse({ page: '2' });
+      for (const name of ['old', 'inner/own']) writeFileSync(join(source, name), 'c');
+      await sync({ page: '2' });
+      assert.deepEqual(
+        [read(source, 'old'), read(source, 'inner/own'), files.unchanged.has(source)],
+        ['c', 'c', false],
+      );
+      await assert.rejects(reuse(current), /has changed/);
+    });
+
+    it('loses no file to a snapshot other than that of the failover', async () => {
+      await sync(old);
+      await reuse(current);
+      await sync({ page: '3' });
+      assert.equal(read(source, 'old'), '1');
+    });
+
+    it('loses no edit in the project that only a failed deploy has sent', async () => {
+      await sync({ page: '1' });
+      await resolve({ page: '1', inner: '/' }, { nodeId: 'here', dataRoot: source });
+      const edited = { page: 'edited', draft: 'new' };
+      for (const [name, text] of Object.entries(edited)) writeFileSync(join(source, name), text);
+      await files.recordOrigin('shop/site', await storeTree(store, edited, [], []));
+      await reuse({ page: '2' });
+      await sync({ page: '2' });
+      assert.deepEqual([contents(), files.unchanged.has(source)], [edited, false]);
+    });
+  });
+
   it('applies an edit from the stale copy to a live bind that was restored on another node', async () => {
     await sync({ page: '1' });
     await resolve({ page: '1', other: '/' }, { nodeId: 'here', dataRoot: source });

@@ -27,7 +27,7 @@ import { flush, isDatabaseFile } from './disk.ts';
 import { fileNameOf, requireTree } from './manifest.ts';
 import { compareTrees, mergeTree, type MergeRequest, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
-import { isSeedOnly, mergeBase, stateFor, type SyncState } from './sync-state.ts';
+import { contentOf, isExact, isSeedOnly, mergeBase, stateFor, type SyncState } from './sync-state.ts';
 import { UnchangedPaths } from './unchanged-paths.ts';
 
 export interface ProjectFilesOptions {
@@ -71,7 +71,8 @@ export class ProjectFiles {
     this.unchanged = new UnchangedPaths({
       exclusively: (path, work) => this.#lock.run(path, work),
       locationOf: (path) => this.#locate(path, path),
-      stateOf: (path) => this.#state(path).then((state) => (state === noState ? undefined : state)),
+      stateOf: (path) =>
+        this.#state(path).then((state) => (state === noState ? undefined : this.#withExactness(state))),
       save: (path, state) => this.#save(path, state),
       clock: options.clock,
       log: options.log,
@@ -94,7 +95,7 @@ export class ProjectFiles {
     if (path === undefined || !store.has(digest) || requireTree(store.manifest(digest)).leftovers?.length !== 0) return;
     // The path is a stale copy in which containers have left nothing. It differs from its base only by the edits that are now deployed, so a
     // failover may return to it.
-    await this.#lock.run(path, () => this.#recordBase(path, { digest, seedOnly: false }));
+    await this.#lock.run(path, () => this.#recordBase(path, { digest, seedOnly: false }, true));
     await this.unchanged.examine(path);
   }
 
@@ -139,7 +140,6 @@ export class ProjectFiles {
     // Never list the root directory among the paths that containers left behind, because a mount needs it.
     const entries = wanted[0]?.type === 'directory' ? wanted.slice(1) : wanted;
     // Leave out owners and modes, which entrypoints change. Such a file is still the project's, and a node that lacks it needs it.
-    const contentOf = (entry: TreeEntry): TreeEntry => ({ ...entry, mode: 0, uid: 0, gid: 0 });
     const { base } = await this.#state(path);
     return compareTrees(base.map(contentOf), entries.map(contentOf)).flatMap(({ action, path: name }) =>
       action !== 'delete' && changedAtMs(name) <= usedAtMs ? name : [],
@@ -164,6 +164,20 @@ export class ProjectFiles {
       await this.#lock.run(path, () => writeFileAtomic(this.#recordPath('sync', path), text));
       this.unchanged.forget(path);
     }
+  }
+
+  /**
+   * Lets a failover use an unchanged earlier copy in place of an empty path, so that the next task with the snapshot `digest` finds exactly
+   * its files. Writes no files. Throws if the copy has changed.
+   */
+  async reuse(path: string, digest: string): Promise<void> {
+    await this.unchanged.examine(path);
+    if (!this.unchanged.has(path)) throw new AppError('failedPrecondition', `the earlier copy of ${path} has changed`);
+    await this.#lock.run(path, async () => {
+      const state = await this.#state(path);
+      // The user's edits in the project directory may be nowhere else if their deploy has failed.
+      if (state.digest !== digest && !state.isUploadOnly) await this.#save(path, { ...state, reusedFor: digest });
+    });
   }
 
   /** Points the mount of a writable project file at the existing copy that the task was scheduled to use. See `TaskStorage.required`. */
@@ -233,7 +247,9 @@ export class ProjectFiles {
     const conflicts = conflictsOf(changes);
     const removal = { ...this.#locate(path, root), base: state.base, wanted: [], deletions: [''] };
     const isModifiedFile = state.base[0]?.type === 'file' && conflictsOf((await mergeTree(removal)).changes).length > 0;
-    const isEquivalent = conflicts.length === 0 && state.isLive !== true && isEqual(base, state.base);
+    // A snapshot that has the files which the last one lacked changes nothing here, but lets another node be filled with the same.
+    const becomesExact = state.isExact === false && isExact(base, { entries: wanted, leftovers });
+    const isEquivalent = conflicts.length === 0 && state.isLive !== true && isEqual(base, state.base) && !becomesExact;
     const details = {
       ...(isEquivalent && { equivalentDigest: state.digest }),
       ...(state.wasWritten && { wasWritten: true }),
@@ -293,7 +309,11 @@ export class ProjectFiles {
     await this.#lock.run(root, async () => {
       const state = await this.#state(path);
       const isSeeding = state.isSeeding === true || isEmpty(path);
-      if (state.digest === digest || ((seedOnly || isSeedOnly(state)) && !isSeeding)) return;
+      if (state.digest === digest) return;
+      const isReused = state.reusedFor === digest;
+      const isFilling = isSeeding || isReused;
+      if ((seedOnly || isSeedOnly(state)) && !isFilling)
+        return state.isExact ? this.#save(path, { ...state, isExact: false }) : undefined;
       await fetch(digest);
       const location = this.#locate(path, root);
       if (!existsSync(location.anchor)) await this.#makePrivate(location.anchor);
@@ -304,23 +324,26 @@ export class ProjectFiles {
       const { base, changes } = await mergeTree({
         ...(isSeeding
           ? { ...location, base: [], wanted }
-          : this.#mergeRequest(path, root, stateFor(state, leftovers), wanted, hasHeader)),
-        deletions,
+          : this.#mergeRequest(
+              path,
+              root,
+              isReused ? { ...state, isLive: false } : stateFor(state, leftovers),
+              wanted,
+              hasHeader,
+            )),
+        deletions: isReused ? state.base.map((entry) => entry.path) : deletions,
         // When a single file is written for the first time, write it even if it is listed in `leftovers`, because the task would otherwise
         // have nothing to mount.
         leftovers: isSeeding && wanted[0]?.type === 'file' ? [] : leftovers,
         write: { blobPath: (blob) => store.blobPath(blob) },
       });
       const conflicts = conflictsOf(changes);
-      const isForContainers = isSeeding && wanted[0]?.type === 'directory' && (seedOnly || isBlank(wanted));
-      // A merge never writes the leftovers, so another node would lack those that are here.
-      const held = new Set(leftovers);
-      const isChanged = base.some((entry) => held.has(entry.path));
+      const isForContainers = isFilling && wanted[0]?.type === 'directory' && (seedOnly || isBlank(wanted));
       await this.#save(path, {
         digest: conflicts.length === 0 ? digest : '',
         base,
         isSeedOnly: isForContainers,
-        isChanged,
+        isExact: isExact(base, { entries: wanted, leftovers }),
       });
       if (conflicts.length > 0) log.warn({ path, conflicts }, 'kept files that changed both here and in the project');
     });
@@ -342,17 +365,24 @@ export class ProjectFiles {
    * Records the deployed snapshot as the merge base of a path that is mounted directly from the project. A later deploy from another
    * machine can then tell which files are unchanged.
    */
-  async #recordBase(path: string, { digest, seedOnly }: Pick<ProjectSource, 'digest' | 'seedOnly'>): Promise<void> {
+  async #recordBase(
+    path: string,
+    { digest, seedOnly }: Pick<ProjectSource, 'digest' | 'seedOnly'>,
+    isUploadOnly = false,
+  ): Promise<void> {
     const { store } = this.#options;
     const state = await this.#state(path);
-    if (!store.has(digest) || state.digest === digest) return;
+    if (!store.has(digest)) return;
+    if (state.digest === digest)
+      return state.isUploadOnly && !isUploadOnly ? this.#save(path, { ...state, isUploadOnly }) : undefined;
     const manifest = requireTree(store.manifest(digest));
     const base = manifest.entries;
-    if (base[0]?.type !== 'file') return this.#save(path, { digest, base, isLive: true, isSeedOnly: seedOnly });
+    const live = { digest, base, isLive: true, isExact: isExact(base, manifest), isUploadOnly };
+    if (base[0]?.type !== 'file') return this.#save(path, { ...live, isSeedOnly: seedOnly });
     const inode = statSync(path).ino;
     const isChanged = !isEqual(blobsOf(manifest), blobsOf({ kind: 'tree', entries: state.base }));
     const wasWritten = state.wasWritten === true || (state.inode === inode && isChanged);
-    await this.#save(path, { digest, base, isLive: true, inode, wasWritten });
+    await this.#save(path, { ...live, inode, wasWritten });
   }
 
   /**
@@ -372,6 +402,14 @@ export class ProjectFiles {
   async #state(path: string): Promise<SyncState> {
     const text = existsSync(path) ? await this.#read('sync', path) : undefined;
     return text === undefined ? noState : (JSON.parse(text) as SyncState);
+  }
+
+  /** Completes a state that lacks `isExact`: that of an earlier release, or of a path for which nothing was sent. */
+  #withExactness(state: SyncState): SyncState {
+    const { store } = this.#options;
+    if (state.isExact !== undefined) return state;
+    const snapshot = store.has(state.digest) ? requireTree(store.manifest(state.digest)) : { entries: [] };
+    return { ...state, isExact: isExact(state.base, snapshot) };
   }
 
   #save(path: string, state: SyncState): Promise<void> {

@@ -1,5 +1,6 @@
-import { isBlank, type TreeEntry } from '../../proto/model/images/content.ts';
+import { isBlank, type TreeEntry, type TreeManifest } from '../../proto/model/images/content.ts';
 import { isEqual } from '../../proto/model/index.ts';
+import { compareTrees } from './merge.ts';
 
 /** The record of which project files have been written to one writable path. */
 export interface SyncState {
@@ -19,8 +20,29 @@ export interface SyncState {
   readonly inode?: number;
   /** True if a file that is mounted directly from the project was changed in place before its base was recorded. */
   readonly wasWritten?: boolean;
-  /** True once the path is known to differ from what the snapshot would fill an empty one with. */
+  /** Whether the base has the files that the mount's snapshot would fill an empty path with. Earlier releases did not record this field. */
+  readonly isExact?: boolean;
+  /** True once the path is known to differ from the base. */
   readonly isChanged?: boolean;
+  /** True if the base is an upload of this path that no task here has mounted. Its deploy may have failed. */
+  readonly isUploadOnly?: boolean;
+  /** The snapshot for which a failover has reused the path in place of an empty one. Its merge may replace or delete any file of the base. */
+  readonly reusedFor?: string;
+}
+
+/** Whether `base` has exactly the files that the snapshot would fill an empty path with. Directories, owners and modes do not count. */
+export function isExact(base: readonly TreeEntry[], snapshot: Pick<TreeManifest, 'entries' | 'leftovers'>): boolean {
+  // A merge writes no leftovers, unless the snapshot is a single file.
+  const held = new Set(snapshot.leftovers);
+  const filled = snapshot.entries.filter(({ path }) => path === '' || !held.has(path));
+  const filesOf = (entries: readonly TreeEntry[]): TreeEntry[] =>
+    entries.filter(({ type }) => type !== 'directory').map(contentOf);
+  return compareTrees(filesOf(base), filesOf(filled)).length === 0;
+}
+
+/** The entry without its owner and mode. */
+export function contentOf(entry: TreeEntry): TreeEntry {
+  return { ...entry, mode: 0, uid: 0, gid: 0 };
 }
 
 export function isSeedOnly({ isSeedOnly: recorded, base }: SyncState): boolean {

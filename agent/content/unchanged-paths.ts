@@ -25,7 +25,7 @@ interface Followed {
 /** How long events are collected, so that a file which is rewritten with the same content is not caught half written. */
 const settleMs = 250;
 
-/** Knows which data paths of projects hold nothing but what deploys have put there. A path that it does not follow counts as changed. */
+/** Knows which data paths of projects hold exactly the files of their last snapshot. A path that it does not follow counts as changed. */
 export class UnchangedPaths {
   readonly #options: UnchangedPathsOptions;
   readonly #followed = new Map<string, Followed>();
@@ -76,7 +76,7 @@ export class UnchangedPaths {
     const state = await stateOf(path);
     if (state === undefined) this.#awaited.add(path);
     else this.#awaited.delete(path);
-    if (state === undefined || state.isChanged || state.isSeeding) return this.forget(path);
+    if (state?.isExact !== true || state.isChanged || state.isSeeding) return this.forget(path);
     const known = this.#followed.get(path);
     const followed = known?.state === JSON.stringify(state) ? known : this.#follow(path, state);
     let isUnchanged = false;

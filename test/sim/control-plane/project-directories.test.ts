@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { keepProjectData } from '../../../manager/volumes/index.ts';
+import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import { DataCluster, specOf } from './data-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+
+const conf = '/srv/shop/conf';
+const project = { key: 'shop/conf', nodeId: 'node1', dataRoot: conf, digest: 'sha256:1' };
+const asData: MountInput = { source: conf, createHostPath: true, project };
+/** What a deploy with `:ro` and `--relocate` sends. */
+const asContent: MountInput = { source: conf, readOnly: true, project: { ...project, dataRoot: '', replaces: [conf] } };
+
+/** The service `app`, which runs on node 1 with a writable project directory. */
+async function start(t: TestContext, state: 'unchanged' | 'changed'): Promise<DataCluster> {
+  const cluster = await DataCluster.start(t);
+  cluster.agent(1).disk.rows.set(conf, ['setting']);
+  if (state === 'unchanged') cluster.agent(1).unchanged.add(conf);
+  await cluster.deploy('app', [asData]);
+  const [copy] = cluster.sim.store.view().get('VOLUME', conf)?.copies ?? [];
+  assert.deepEqual([cluster.nodesOf('app'), copy?.isUnchanged === true], [[1], state === 'unchanged']);
+  return cluster;
+}
+
+async function relocate(cluster: DataCluster, mount: MountInput): Promise<void> {
+  await cluster.sim.store.update((tx) => {
+    const service = tx.view.byName('SERVICE', 'app') ?? assert.fail();
+    const spec = specOf('app', [mount]);
+    keepProjectData(tx, spec, service.spec);
+    tx.update('SERVICE', { ...service, previousSpec: service.spec, spec, specVersion: 0 });
+  });
+  await cluster.settle();
+}
+
+test('an unchanged directory pins its task in a drain', async (t) => {
+  const cluster = await start(t, 'unchanged');
+  await cluster.setAvailability(1, 'DRAIN');
+  cluster.assertWaits('app', /is on node1, which is drained/);
+  await cluster.setAvailability(1, 'ACTIVE');
+  assert.deepEqual([cluster.nodesOf('app'), cluster.copies()], [[1], [`${conf} node1 active`]]);
+});
+
+test('an unchanged directory becomes content while its service runs, and then pins it no longer', async (t) => {
+  const cluster = await start(t, 'unchanged');
+  await relocate(cluster, asContent);
+  assert.deepEqual([cluster.copies(), cluster.agent(1).disk.rows.get(conf)], [[`${conf} node1 stale`], ['setting']]);
+  const kept = cluster.sim.store.view().list('KEPT_COPY');
+  assert.deepEqual(
+    kept.map(({ location, form, operation }) => [location, form, operation.cause]),
+    [[conf, 'KEPT_STALE', 'CAUSE_CHOICE']],
+  );
+  await cluster.setAvailability(1, 'DRAIN');
+  assert.ok([2, 3].includes(cluster.nodesOf('app')[0] ?? 0));
+});
+
+test('a directory in use is not given up if it has changed, nor for other data', async (t) => {
+  const moved = { source: '/opt/conf', project: { ...project, dataRoot: '/opt/conf', replaces: [conf] } };
+  await assert.rejects(relocate(await start(t, 'changed'), asContent), /is in use on node1/);
+  await assert.rejects(relocate(await start(t, 'unchanged'), moved), /is in use on node1/);
+});
+
+test('a failover tells its target which snapshot an earlier copy there is to have', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: auto,
+    async prepare(cluster) {
+      cluster.agent(1).disk.rows.set(conf, ['setting']);
+      for (const agent of cluster.sim.agents) agent.unchanged.add(conf);
+      await cluster.deploy('db', ['data', asData]);
+    },
+  });
+  const told: unknown[] = [];
+  cluster.sim.replicas.beforeStep = (step, { nodeId }) => step.type === 'activate' && told.push([nodeId, step.reused]);
+  const failOver = async (node: number): Promise<void> => {
+    await cluster.wait(300);
+    await cluster.power(node, 'off');
+    await cluster.wait(90);
+  };
+  await failOver(1);
+  await cluster.deploy('db', ['data', { ...asData, project: { ...project, nodeId: '', digest: 'sha256:2' } }]);
+  await cluster.setAvailability(3, 'DRAIN');
+  await cluster.power(1, 'on');
+  await failOver(2);
+  assert.deepEqual(cluster.nodesOf('db'), [1]);
+  assert.deepEqual(told, [
+    ['node2', {}],
+    ['node1', { [conf]: 'sha256:2' }],
+  ]);
+});
