@@ -49,13 +49,7 @@ async function openHost(t: TestContext, disk?: string): Promise<Host> {
     clock: systemClock,
     runtime: { list: () => [], remove: () => assert.fail() },
     storage: { anonymousOf: () => ({}), inventory: () => inventory, receive: async () => undefined },
-    content: {
-      files: {
-        exportRecords: async () => ({}),
-        importRecords: async () => undefined,
-        unchanged: { has: () => false, examine: () => assert.fail() },
-      },
-    },
+    content: { files: { exportRecords: async () => ({}), importRecords: async () => undefined } },
   });
   const data = { id: 'm1', sources: ['data'], anonymous: {}, replaceable: ['data'] };
   return {

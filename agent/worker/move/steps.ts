@@ -20,11 +20,7 @@ export interface MoveStepsOptions extends ItemOptions {
   readonly clock: Clock;
   readonly disk?: { readonly minFree?: string | undefined };
   readonly storage: Pick<NodeStorage, 'anonymousOf' | 'inventory' | 'receive'>;
-  readonly content: {
-    readonly files: Pick<Content['files'], 'exportRecords' | 'importRecords'> & {
-      readonly unchanged: Pick<Content['files']['unchanged'], 'examine' | 'has'>;
-    };
-  };
+  readonly content: { readonly files: Pick<Content['files'], 'exportRecords' | 'importRecords'> };
 }
 
 type StepOf<Type> = MoveStep & { readonly type: Type };
@@ -190,8 +186,7 @@ export class MoveSteps {
   async #install(step: StepOf<'install'>, item: Item, streams: ByteStreams): Promise<string | undefined> {
     const { source, tree, staging } = item;
     const staged = step.files.includes(source) ? join(staging.root, singleFileName) : staging.root;
-    const name = await nameToKeep(step, item, streams);
-    const keepAs = name !== undefined && (await this.#isUnchanged(source)) ? undefined : name;
+    const keepAs = await nameToKeep(step, item, streams);
     await item.marker.write(staged, step.id, streams);
     const { volumes } = this.#options;
     if (keepAs !== undefined && !isBindSource(source)) {
@@ -206,14 +201,6 @@ export class MoveSteps {
       if (!isBindSource(source) && !this.#driver.exists(staged) && this.#driver.exists(tree.root)) volumes.load(source);
     }
     return keepAs && volumes.data.hostPathOf(kept);
-  }
-
-  /** Whether a project directory has nothing but a deploy's files, and so no writes to keep. */
-  async #isUnchanged(source: string): Promise<boolean> {
-    const { unchanged } = this.#options.content.files;
-    // Compare the files now, because the watch may not have reported the latest change yet.
-    if (unchanged.has(source)) await unchanged.examine(source);
-    return unchanged.has(source);
   }
 
   /** Deletes the copy on the target node, but only if this move put it there and nothing has used it. */

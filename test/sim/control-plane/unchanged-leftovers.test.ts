@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
-import { move } from './anonymous-queue.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 const conf = '/srv/shop/conf';
 const onlyCopy = 'it may have the only copy of some writes';
 
 for (const [name, isWritten] of [
-  ['an unchanged copy gets no warning once its host is back, and a move back replaces it', false],
-  ['a written copy keeps its warning, and a move back sets it aside', true],
+  ['an unchanged copy gets no warning once its host is back', false],
+  ['a written copy keeps its warning', true],
 ] as const)
   test(name, async (t) => {
     const project = { key: 'shop/conf', nodeId: 'node1', dataRoot: conf, digest: 'sha256:1' };
@@ -36,7 +35,4 @@ for (const [name, isWritten] of [
     await cluster.power(1, 'on');
     await cluster.wait(60);
     assert.deepEqual(warningsOnOldHost(), [isWritten ? [onlyCopy] : []]);
-    await move(cluster, 'data', 1);
-    await cluster.wait(60);
-    assert.deepEqual([cluster.nodesOf('db'), warningsOnOldHost()], [[1], isWritten ? [[onlyCopy]] : []]);
   });
