@@ -21,20 +21,25 @@ interface Expiry {
 
 /** The copies that the stacks list, and when they expire. */
 interface Listing {
+  /** The stamp of the kept copies from which it was made. */
+  readonly records: object;
   readonly names: ReadonlySet<string>;
   readonly expiries: readonly Expiry[];
 }
 
-/** A checkpoint's copies get and lose their records together with a change of its stack. */
+/** The listing of the last view. It is reused until a stack or the record of a copy changes. */
 const listingsByStamp = new WeakMap<object, Listing>();
 
 function listingOf(view: View): Listing {
+  const [known, records] = [listingsByStamp.get(view.stamp('STACK')), view.stamp('KEPT_COPY')];
+  if (known?.records === records) return known;
   const all = view
     .lookup('STACK', 'checkpoints')
     .flatMap(({ id: stack, checkpoints }) =>
       checkpoints.map((record) => ({ stack, id: record.id, copies: copiesOfCheckpoint(view, stack, record) })),
     );
   return {
+    records,
     names: new Set(all.flatMap(({ copies }) => copies.map(({ location }) => location))),
     expiries: all.flatMap(({ stack, id, copies }) => {
       const atMs = Math.min(...copies.flatMap(({ expiresAtMs }) => expiresAtMs ?? []));
@@ -45,7 +50,7 @@ function listingOf(view: View): Listing {
 
 /** `takingIds` are the checkpoints that are being taken. The names of their copies start with those IDs. */
 export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly string[]): [string, Job][] {
-  const listing = listingsByStamp.get(view.stamp('STACK')) ?? listingOf(view);
+  const listing = listingOf(view);
   listingsByStamp.set(view.stamp('STACK'), listing);
   const isWanted = (name: string): boolean => listing.names.has(name) || takingIds.some((id) => name.startsWith(id));
   const expiries = listing.expiries.map((one): [string, Job] => [

@@ -447,10 +447,13 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     const usage = { bytes: 5e9, inodes: 1, isEmpty: false, isSpecial: false };
     t.mock.method(shop.host.disk.driver, 'measure', async () => usage);
     assert.match(await shop.deploy(app('app:2')), /^no checkpoint of volume shop_data: .* more than 4GB/m);
-    assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /no checkpoint: .* more than 4GB/);
+    assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /can be restored: .* more than 4GB/);
     Object.assign(usage, { bytes: 1, inodes: 100_001 });
     await shop.deploy(app('app:3'));
-    assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /no checkpoint: .* more than 100000 files/);
+    assert.match(
+      await shop.run('stack rollback --with-data', { code: 1 }),
+      /can be restored: .* more than 100000 files/,
+    );
     assert.deepEqual(shop.copies(), []);
     await shop.deploy(app('app:4', undefined, labelled('always')));
     assert.equal(shop.copies().length, 1);
