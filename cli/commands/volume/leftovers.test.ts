@@ -13,10 +13,10 @@ const unused = (...warnings: string[]): VolumeCopyInput => ({ ...used, leftover:
 async function start(
   t: TestContext,
   answers: VolumeCopyInput[],
-  containers: string[] = [],
+  usage: object = {},
 ): Promise<{ env: Record<string, string>; isRemoved: () => boolean }> {
   const engine = await FakeEngine.start({
-    'GET /tallship/leftover': { sizeBytes: 2000, containers },
+    'GET /tallship/leftover': { sizeBytes: 2000, containers: [], ...usage },
     'DELETE /volumes/old': {},
     'DELETE /tallship/leftover': {},
   });
@@ -31,7 +31,7 @@ async function start(
 }
 
 test('a volume that a standalone container mounts is neither listed nor removed as a leftover', async (t) => {
-  const { env, isRemoved } = await start(t, [unused()], ['tool']);
+  const { env, isRemoved } = await start(t, [unused()], { containers: ['tool'] });
   assert.equal((await runTsctl('volume ls --leftover -q', { env })).out, '');
   assert.match((await runTsctl('volume rm --leftover --yes', { env })).err, /nothing to remove/);
   assert.match((await runTsctl('volume rm --leftover old', { env })).err, /container tool on h1 mounts it/);
@@ -47,6 +47,16 @@ test('a directory of an older agent is removed only by name, and with a warning'
   );
   assert.equal(isRemoved(), false);
   assert.match((await runTsctl('volume rm --yes /srv/media', { env })).err, /warning: .*no record of creating it/);
+  assert.equal(isRemoved(), true);
+});
+
+test("an unused directory is removed by its own name, but not by its operation's ID", async (t) => {
+  const leftover = { kind: 'unused', operation: { id: 'deploy1' } };
+  const { env, isRemoved } = await start(t, [{ ...used, source: '/srv/export', leftover }], { owner: 'cluster' });
+  const { err } = await runTsctl('volume rm --leftover --yes deploy1', { env });
+  assert.equal(isRemoved(), false);
+  const advice = /to remove it, run `tsctl (.*)`/.exec(err)?.[1] ?? assert.fail(err);
+  await runTsctl(`${advice} --yes`, { env });
   assert.equal(isRemoved(), true);
 });
 

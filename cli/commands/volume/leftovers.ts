@@ -196,15 +196,18 @@ function announce(context: Context, rows: readonly Row[], verb: string): void {
     note(context.io, printableCell(line));
 }
 
-/** All leftovers that can be removed now. A directory that is unused or in doubt must be named, because programs of its host may use it. */
+/** Why only its own name removes a leftover: programs of its host may use a directory that is unused or in doubt. */
+function reasonToName(row: Row): string | undefined {
+  const { source, hostname, leftover } = row;
+  if (row.owner === 'host' || isInDoubt(row)) return notCreated;
+  if (!isBindSource(source) || leftover.kind !== 'unused') return undefined;
+  return `to remove it, run ${command('--node', hostname, 'volume', 'rm', '--leftover', source)}`;
+}
+
+/** All leftovers that can be removed now. */
 async function chooseAll(context: Context): Promise<Row[]> {
   return (await findLeftovers(context)).filter((row) => {
-    const { source, hostname, leftover } = row;
-    const isOfHost = isBindSource(source) && leftover.kind === 'unused';
-    const reason =
-      obstacleTo(row) ??
-      (isInDoubt(row) ? notCreated : undefined) ??
-      (isOfHost ? `to remove it, run ${command('--node', hostname, 'volume', 'rm', '--leftover', source)}` : undefined);
+    const reason = obstacleTo(row) ?? reasonToName(row);
     if (reason !== undefined) noteKept(context, row, reason);
     return reason === undefined;
   });
@@ -225,11 +228,10 @@ async function chooseNamed(context: Context, names: readonly string[], force: bo
     return own;
   });
   const namedKeys = new Set(named.map(keyOf));
-  // An operation's ID does not stand for a directory that may belong to its host.
   const rows = (await withUsage(context, [...new Set(copies)])).filter((row) => {
-    if (namedKeys.has(keyOf(row)) || (row.owner !== 'host' && !isInDoubt(row))) return true;
-    noteKept(context, row, notCreated);
-    return false;
+    const reason = namedKeys.has(keyOf(row)) ? undefined : reasonToName(row);
+    if (reason !== undefined) noteKept(context, row, reason);
+    return reason === undefined;
   });
   for (const row of rows) {
     const reason = obstacleTo(row);
