@@ -98,9 +98,10 @@ export class Checkpoints implements CheckpointStore {
     const [path, data] = [this.pathOf(name), this.#dataOf(name)];
     // A snapshot is never lent, and seems to lack its data while the pool is not mounted.
     if (!this.#names.has(name) || pool?.holds(path) === true || driver.exists(data)) return;
-    if (from === undefined || !driver.exists(from)) return void (await this.remove(name));
-    driver.rename(from, data);
-    await fsyncPath(path);
+    if (from !== undefined && driver.exists(from)) {
+      driver.rename(from, data);
+      await fsyncPath(path);
+    } else await this.remove(name);
   }
 
   async remove(name: string): Promise<boolean> {

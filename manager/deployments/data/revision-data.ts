@@ -249,7 +249,7 @@ export function earlierFailureWarnings(
 function isFromBackup(view: View, { stack, summary }: Revision, item: Saved): boolean {
   const endedAtMs = view.get('REVISION', `${stack}/${summary.revision + 1}`)?.createdAtMs ?? Infinity;
   // A later restore changes data that was left where it is, but not a copy.
-  const untilMs = item.copy.form === 'KEPT_UNMOUNTED' ? Infinity : item.copy.keptAtMs;
+  const untilMs = item.copy.form === 'KEPT_UNMOUNTED' ? Infinity : item.record.takenAtMs;
   const last = view
     .list('RESTORE')
     .filter(({ status, startedAtMs }) => status.isSwitched && startedAtMs > endedAtMs && startedAtMs < untilMs)

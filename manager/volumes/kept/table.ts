@@ -19,7 +19,11 @@ export const checkpointLifeMs = 7 * 24 * 3600_000;
  */
 export function keep(tx: Transaction, copy: Kept): string | undefined {
   if (clusterVersion(tx.view) < 6) return undefined;
-  const { nodeId, form, location, of, operation, keptAtMs } = copy;
+  const { nodeId, form, location, of, operation } = copy;
+  const node = tx.view.get('NODE', nodeId);
+  const original = form === 'KEPT_SET_ASIDE' ? node && recordOn(tx.view, node, of.source) : undefined;
+  // Data that was unmounted before it was set aside has had no writes since.
+  const { keptAtMs } = original?.form === 'KEPT_UNMOUNTED' ? original : copy;
   const id = hash('sha256', `${operation.id} ${nodeId} ${form} ${location} ${of.source}`).slice(0, 25);
   forget(tx, nodeId, location, (earlier) => earlier.form === form && earlier.revision === undefined);
   tx.put('KEPT_COPY', { ...copy, id, keptAtMs: Math.floor(keptAtMs) });

@@ -8,7 +8,7 @@ import { specWith } from '../../../manager/deployments/data/upgrade.ts';
 import { returnsTo } from '../../../proto/model/data/database-upgrades.ts';
 import { imageLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { CheckpointCluster } from './checkpoint-cluster.ts';
+import { app, CheckpointCluster } from './checkpoint-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 import { follow, suggestions } from './follow-advice.ts';
 import { raft, service, Stack } from './stack.ts';
@@ -179,4 +179,18 @@ it('a deploy that returns to the original of a copy names the writes that it lea
   await shop.deploy(release('app:1', '/srv/files'), '--copy-data');
   assert.match(await shop.deploy(release('app:1')), /returns to volume shop_files, which lacks the writes to .*srv/);
   assert.doesNotMatch(await shop.deploy(release('app:1', '/srv/files')), /returns to/);
+});
+
+it('data that was unmounted before a rollback set it aside is shown with the time of its last write', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  for (const image of ['app:1', 'app:2']) await shop.deploy(app(image));
+  await shop.deploy(app('app:2', ['files:/data']), '--copy-data');
+  const timesOf = (form: string): number[] =>
+    shop.sim.store
+      .view()
+      .lookup('KEPT_COPY', 'of', 'shop_data')
+      .flatMap((one) => (one.form === form ? one.keptAtMs : []));
+  const [unmountedAtMs = assert.fail()] = timesOf('KEPT_UNMOUNTED');
+  await shop.run('stack rollback --with-data shop 1');
+  assert.deepEqual(timesOf('KEPT_SET_ASIDE'), [unmountedAtMs]);
 });

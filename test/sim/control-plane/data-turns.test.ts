@@ -128,7 +128,9 @@ describe("an upgrade and another stack's rollback with data", { concurrency: 4 }
           .view()
           .list('RESTORE')
           .some(({ status }) => status.isSwitched);
-      waiting.onTick = () => void (isReplaced() || assert.deepEqual(tasksOf(cluster, second), before));
+      waiting.onTick = () => {
+        if (!isReplaced()) assert.deepEqual(tasksOf(cluster, second), before);
+      };
       await waiting.until(() => order.every((stack) => lastOf(cluster, stack).state !== 'DEPLOYMENT_RUNNING'));
       for (const stack of order) assert.equal(lastOf(cluster, stack).state, 'DEPLOYMENT_SUCCEEDED');
       assert.deepEqual([cluster.images(), cluster.read('shop_data')], [['app:1', 'postgres:17'], '1 a']);

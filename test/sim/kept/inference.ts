@@ -32,7 +32,7 @@ export function checkInference(view: View, stacks: readonly string[], tally: Tal
   const bare = withoutRecords(view);
   for (const stack of stacks) {
     const history = historyOf(view, stack);
-    requireSame(history, historyOf(bare, stack));
+    requireSame(withoutTimes(history), withoutTimes(historyOf(bare, stack)));
     tally.add('checkpoints compared with the inference', history.revisions.filter((one) => one.checkpoint).length);
   }
   const [recorded, inferred] = [listVolumeCopies(view), listVolumeCopies(bare)];
@@ -43,6 +43,11 @@ export function checkInference(view: View, stacks: readonly string[], tally: Tal
     if (guess.operation !== undefined) requireSame(originOf(leftover, guess), originOf(guess, guess));
     tally.add(`leftovers whose operation the inference ${guess.operation ? 'knows too' : 'does not know'}`);
   }
+}
+
+/** Only a record knows that data was unmounted before it was set aside. The checkpoints' own rules compare its time with the disks. */
+function withoutTimes(history: object): unknown {
+  return JSON.parse(JSON.stringify(history, (key, value: unknown) => (key === 'takenAtMs' ? undefined : value)));
 }
 
 /** Leaves out what depends on the origin, and the standbys' ages, which come from the real clock. */

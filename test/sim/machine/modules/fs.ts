@@ -96,8 +96,8 @@ export function rmSync(path: string): void {
 }
 
 /** Simulated containers bind only directories, so there is no file to watch for writes. */
-export function statSync(): { isFile: () => false; uid: number; gid: number; mode: number } {
-  return { isFile: () => false, uid: 0, gid: 0, mode: 0o755 };
+export function statSync(): { isFile: () => false; uid: number; gid: number; mode: number; mtime: Date } {
+  return { isFile: () => false, uid: 0, gid: 0, mode: 0o755, mtime: new Date(0) };
 }
 
 function changeMountPoint(path: string): never {
