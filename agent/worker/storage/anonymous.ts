@@ -29,9 +29,10 @@ export class AnonymousVolumes {
 
   /** Records the anonymous volumes of a task's container. A container that has never started adds missing entries, but replaces none. */
   record(task: Task, { mounts, config, startedAt }: Container): void {
-    for (const name of startedAt === '' ? [] : this.namesOf(task)) {
-      const isMounted = mounts.some((mount) => mount.name === name);
-      this.#copies.update(name, { unmountedByImage: isMounted ? undefined : exactImageOf({ task: task.spec }) });
+    for (const [target, name] of startedAt === '' ? [] : Object.entries(this.#of(slotOf(task)))) {
+      // Another mount at the path says nothing about the image.
+      const mayBeDeclared = mounts.some(({ destination }) => destination === target);
+      this.#copies.update(name, { unmountedByImage: mayBeDeclared ? undefined : exactImageOf({ task: task.spec }) });
     }
     const own = mounts.filter(({ name }, at) => {
       const spec = config.mounts?.[at];

@@ -70,6 +70,13 @@ describe('an anonymous volume that its service has dropped', { concurrency: 4 },
     assert.deepEqual([queueOf(cluster, 'shop_app').name, leftoversOf(cluster), unmountedOf(cluster)], [name, [], []]);
   });
 
+  it("is needed by a revision whose image declares it, although another mount has covered the image's path", async (t) => {
+    const [shop, cluster] = await deployed(t, app('volumes:1', []));
+    await shop.deploy(app('volumes:1', ['data:/queue']));
+    await cluster.settle();
+    assert.partialDeepStrictEqual(leftoversOf(cluster), [{ warnings: ['revision 1 of stack shop needs it'] }]);
+  });
+
   it('is no leftover from the moment that another image may declare it', async (t) => {
     const cluster = await DataCluster.start(t);
     await cluster.deploy('db', [], { container: { image: 'volumes:1' } });

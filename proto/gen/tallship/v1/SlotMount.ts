@@ -7,7 +7,7 @@ export interface SlotMountInput {
   'slot'?: (number);
   'target'?: (string);
   /**
-   * Set if the slot's last container did not mount the volume: the exact image of that container. Only nodes know an image's `VOLUME` paths.
+   * Set if the slot's last container mounted nothing at the target: the exact image of that container. Only nodes know an image's `VOLUME` paths.
    */
   'unmountedByImage'?: (string);
 }
@@ -17,7 +17,7 @@ export interface SlotMount {
   'slot': (number);
   'target': (string);
   /**
-   * Set if the slot's last container did not mount the volume: the exact image of that container. Only nodes know an image's `VOLUME` paths.
+   * Set if the slot's last container mounted nothing at the target: the exact image of that container. Only nodes know an image's `VOLUME` paths.
    */
   'unmountedByImage'?: (string);
 }
