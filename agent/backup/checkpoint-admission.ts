@@ -56,7 +56,7 @@ export async function admit(
   parts: CaptureParts,
   step: CopyStep,
   signal: AbortSignal,
-): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle> }> {
+): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle>; staged: DiskUsage }> {
   const obstacles = new Map<Group, Obstacle>();
   const measured: { group: Group; costs: Cost[] }[] = [];
   const [staged, outcomes] = await Promise.all([
@@ -83,7 +83,7 @@ export async function admit(
     if (obstacle === undefined) taken = all;
     else obstacles.set(next.group, obstacle);
   }
-  return { admitted: taken.map(({ group }) => group), obstacles };
+  return { admitted: taken.map(({ group }) => group), obstacles, staged };
 }
 
 function groupsOf(parts: CaptureParts, step: CopyStep): Group[] {
@@ -120,8 +120,8 @@ function floorOf(space: Space, minFree: string | undefined): DiskUsage {
   return { bytes: bytes * margins.collection, inodes: inodes * margins.collection };
 }
 
-/** Evicts the checkpoints whose space the admission has counted as free, so that the disk monitor does not choose others later. */
-export async function evictForAdmitted(parts: CaptureParts): Promise<void> {
+/** Evicts the checkpoints whose space the admission has counted as free, so that no others are chosen later. */
+export async function evictForAdmitted(parts: CaptureParts, staged: DiskUsage): Promise<void> {
   const { volumes, disk } = parts;
   const root = storeOf(parts);
   const space = volumes.driver.spaceOf(root);
@@ -129,7 +129,7 @@ export async function evictForAdmitted(parts: CaptureParts): Promise<void> {
   // Ignore a lack of space, which other writers have caused since the admission.
   await volumes.room
     .guard(root, floorOf(space, disk?.minFree))
-    .secure(noUsage)
+    .secure(staged)
     .catch(() => undefined);
 }
 
