@@ -279,62 +279,6 @@ describe('project files on a node (needs root)', () => {
     assert.ok(files.unchanged.has(source));
   });
 
-  describe('a copy that a failover reuses', () => {
-    const old = { page: '1', old: '1', inner: '/', 'inner/old': '1' };
-    const current = { page: '2', inner: '2' };
-    const reuse = async (tree: Tree): Promise<void> => files.reuse(source, await storeTree(store, tree));
-    const contents = (): Tree => Object.fromEntries(listing().map((name) => [name, read(source, name)]));
-
-    for (const [kind, nodeId] of Object.entries({
-      'a deploy has filled': '',
-      'was mounted from the project': 'here',
-    })) {
-      it(`gets exactly the current files if it ${kind}, and keeps files again afterwards`, async () => {
-        await sync({ ...old, page: nodeId });
-        writeFileSync(join(source, 'page'), nodeId && '1');
-        await resolve(old, { nodeId, dataRoot: source });
-        await reuse(current);
-        assert.ok(files.unchanged.has(source));
-        await sync(current);
-        assert.deepEqual([listing(), files.unchanged.has(source)], [['inner', 'page'], true]);
-        assert.deepEqual(contents(), current);
-        await sync({ ...current, added: '3' });
-        await sync(current);
-        assert.equal(read(source, 'added'), '3');
-      });
-    }
-
-    it('loses no file that was written there', async () => {
-      await sync(old);
-      await reuse({ page: '2' });
-      for (const name of ['old', 'inner/own']) writeFileSync(join(source, name), 'c');
-      await sync({ page: '2' });
-      assert.deepEqual(
-        [read(source, 'old'), read(source, 'inner/own'), files.unchanged.has(source)],
-        ['c', 'c', false],
-      );
-      await assert.rejects(reuse(current), /has changed/);
-    });
-
-    it('loses no file to a snapshot other than that of the failover', async () => {
-      await sync(old);
-      await reuse(current);
-      await sync({ page: '3' });
-      assert.equal(read(source, 'old'), '1');
-    });
-
-    it('loses no edit in the project that only a failed deploy has sent', async () => {
-      await sync({ page: '1' });
-      await resolve({ page: '1', inner: '/' }, { nodeId: 'here', dataRoot: source });
-      const edited = { page: 'edited', draft: 'new' };
-      for (const [name, text] of Object.entries(edited)) writeFileSync(join(source, name), text);
-      await files.recordOrigin('shop/site', await storeTree(store, edited, [], []));
-      await reuse({ page: '2' });
-      await sync({ page: '2' });
-      assert.deepEqual([contents(), files.unchanged.has(source)], [edited, false]);
-    });
-  });
-
   it('applies an edit from the stale copy to a live bind that was restored on another node', async () => {
     await sync({ page: '1' });
     await resolve({ page: '1', other: '/' }, { nodeId: 'here', dataRoot: source });

@@ -95,7 +95,7 @@ export class ProjectFiles {
     if (path === undefined || !store.has(digest) || requireTree(store.manifest(digest)).leftovers?.length !== 0) return;
     // The path is a stale copy in which containers have left nothing. It differs from its base only by the edits that are now deployed, so a
     // failover may return to it.
-    await this.#lock.run(path, () => this.#recordBase(path, { digest, seedOnly: false }, true));
+    await this.#lock.run(path, () => this.#recordBase(path, { digest, seedOnly: false }));
     await this.unchanged.examine(path);
   }
 
@@ -164,20 +164,6 @@ export class ProjectFiles {
       await this.#lock.run(path, () => writeFileAtomic(this.#recordPath('sync', path), text));
       this.unchanged.forget(path);
     }
-  }
-
-  /**
-   * Lets a failover use an unchanged earlier copy in place of an empty path, so that the next task with the snapshot `digest` finds exactly
-   * its files. Writes no files. Throws if the copy has changed.
-   */
-  async reuse(path: string, digest: string): Promise<void> {
-    await this.unchanged.examine(path);
-    if (!this.unchanged.has(path)) throw new AppError('failedPrecondition', `the earlier copy of ${path} has changed`);
-    await this.#lock.run(path, async () => {
-      const state = await this.#state(path);
-      // The user's edits in the project directory may be nowhere else if their deploy has failed.
-      if (state.digest !== digest && !state.isUploadOnly) await this.#save(path, { ...state, reusedFor: digest });
-    });
   }
 
   /** Points the mount of a writable project file at the existing copy that the task was scheduled to use. See `TaskStorage.required`. */
@@ -310,9 +296,7 @@ export class ProjectFiles {
       const state = await this.#state(path);
       const isSeeding = state.isSeeding === true || isEmpty(path);
       if (state.digest === digest) return;
-      const isReused = state.reusedFor === digest;
-      const isFilling = isSeeding || isReused;
-      if ((seedOnly || isSeedOnly(state)) && !isFilling)
+      if ((seedOnly || isSeedOnly(state)) && !isSeeding)
         return state.isExact ? this.#save(path, { ...state, isExact: false }) : undefined;
       await fetch(digest);
       const location = this.#locate(path, root);
@@ -324,21 +308,15 @@ export class ProjectFiles {
       const { base, changes } = await mergeTree({
         ...(isSeeding
           ? { ...location, base: [], wanted }
-          : this.#mergeRequest(
-              path,
-              root,
-              isReused ? { ...state, isLive: false } : stateFor(state, leftovers),
-              wanted,
-              hasHeader,
-            )),
-        deletions: isReused ? state.base.map((entry) => entry.path) : deletions,
+          : this.#mergeRequest(path, root, stateFor(state, leftovers), wanted, hasHeader)),
+        deletions,
         // When a single file is written for the first time, write it even if it is listed in `leftovers`, because the task would otherwise
         // have nothing to mount.
         leftovers: isSeeding && wanted[0]?.type === 'file' ? [] : leftovers,
         write: { blobPath: (blob) => store.blobPath(blob) },
       });
       const conflicts = conflictsOf(changes);
-      const isForContainers = isFilling && wanted[0]?.type === 'directory' && (seedOnly || isBlank(wanted));
+      const isForContainers = isSeeding && wanted[0]?.type === 'directory' && (seedOnly || isBlank(wanted));
       await this.#save(path, {
         digest: conflicts.length === 0 ? digest : '',
         base,
@@ -365,19 +343,13 @@ export class ProjectFiles {
    * Records the deployed snapshot as the merge base of a path that is mounted directly from the project. A later deploy from another
    * machine can then tell which files are unchanged.
    */
-  async #recordBase(
-    path: string,
-    { digest, seedOnly }: Pick<ProjectSource, 'digest' | 'seedOnly'>,
-    isUploadOnly = false,
-  ): Promise<void> {
+  async #recordBase(path: string, { digest, seedOnly }: Pick<ProjectSource, 'digest' | 'seedOnly'>): Promise<void> {
     const { store } = this.#options;
     const state = await this.#state(path);
-    if (!store.has(digest)) return;
-    if (state.digest === digest)
-      return state.isUploadOnly && !isUploadOnly ? this.#save(path, { ...state, isUploadOnly }) : undefined;
+    if (!store.has(digest) || state.digest === digest) return;
     const manifest = requireTree(store.manifest(digest));
     const base = manifest.entries;
-    const live = { digest, base, isLive: true, isExact: isExact(base, manifest), isUploadOnly };
+    const live = { digest, base, isLive: true, isExact: isExact(base, manifest) };
     if (base[0]?.type !== 'file') return this.#save(path, { ...live, isSeedOnly: seedOnly });
     const inode = statSync(path).ino;
     const isChanged = !isEqual(blobsOf(manifest), blobsOf({ kind: 'tree', entries: state.base }));

@@ -24,10 +24,6 @@ export interface SyncState {
   readonly isExact?: boolean;
   /** True once the path is known to differ from the base. */
   readonly isChanged?: boolean;
-  /** True if the base is an upload of this path that no task here has mounted. Its deploy may have failed. */
-  readonly isUploadOnly?: boolean;
-  /** The snapshot for which a failover has reused the path in place of an empty one. Its merge may replace or delete any file of the base. */
-  readonly reusedFor?: string;
 }
 
 /** Whether `base` has exactly the files that the snapshot would fill an empty path with. Directories, owners and modes do not count. */

@@ -76,8 +76,7 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
         await b.snapshot('s3', at(2));
         assert.ok((await b.send(a, 's3', 's2', at(2))) < 20_000);
         await b.run({ type: 'seal', volume: at(2), snapshot: 's3' });
-        await a.run({ type: 'activate', ...role(3, 's3'), reused: { '/srv/conf': 'sha256:1' } });
-        assert.deepEqual([...a.reused], [['/srv/conf', 'sha256:1']]);
+        await a.run({ type: 'activate', ...role(3, 's3') });
         assert.deepEqual(await b.run({ type: 'demote', ...role(3, 's3') }), { kept: undefined });
         assert.deepEqual([a.sh('cat row'), b.volumes.list()], ['one\ntwo\nthree\n', []]);
       },

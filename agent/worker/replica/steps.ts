@@ -7,7 +7,6 @@ import type {
   RoleStep,
 } from '../../../proto/model/data/replication-steps.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { Content } from '../../content/index.ts';
 import type { ByteStreams } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import { Marker } from '../move/marker.ts';
@@ -21,7 +20,6 @@ import { receive, seal, send, takeSnapshots, type Freeze } from './snapshots.ts'
 export interface ReplicaStepsOptions extends ReplicaOptions {
   readonly runtime: ReplicaOptions['runtime'] & Pick<Runtime, 'whileFrozen'>;
   readonly storage: Pick<NodeStorage, 'receive'>;
-  readonly content: { readonly files: Pick<Content['files'], 'reuse'> };
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -105,8 +103,7 @@ export class ReplicaSteps {
   }
 
   async #changeRole(replica: Replica, step: RoleStep): Promise<ReplicationReply> {
-    const { volumes, storage, content } = this.#options;
-    for (const [path, digest] of Object.entries(step.reused ?? {})) await content.files.reuse(path, digest);
+    const { volumes, storage } = this.#options;
     await new Conversion(replica, this.#options.clock).discard();
     if (step.type === 'demote') await demote(replica, step);
     else await activate(replica, step);

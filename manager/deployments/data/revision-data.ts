@@ -100,7 +100,7 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
     gaps: [
       ...all.filter(({ obstacle }) => obstacle !== ''),
       ...unrecorded.map(({ data }) => ({ data, obstacle: noneKept })),
-    ].filter(({ data }) => !isRefilled(view, data)),
+    ].filter(({ data }) => !isRefilled(view, target, data)),
   };
 }
 
@@ -113,7 +113,7 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     const { data, obstacle } = item;
     const copy = copyOfItem(view, target.stack, record, item);
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
-    if (copy !== undefined && isRefilled(view, data) && explainLoss(view, copy) !== undefined) return [];
+    if (copy !== undefined && isRefilled(view, target, data) && explainLoss(view, copy) !== undefined) return [];
     return [{ record, data, nodeId: copy ? holderOf(view, copy) : presentNodeIdOf(view, item), copy, obstacle }];
   });
   const lost = new Map(listed.flatMap((one) => (one.copy && isForfeited(view, one.copy) ? [[one, one.copy]] : [])));
@@ -149,10 +149,17 @@ export function hasCheckpoint(view: View, revision: Revision): boolean {
   return 'saved' in dataOfRevision(view, revision);
 }
 
-/** Whether the data has only a deploy's files, which any rollback replaces with those of its revision. */
-function isRefilled(view: View, { source }: BackupSource): boolean {
+/**
+ * Whether the data has only a deploy's files, into which any rollback merges those of its revision. No rollback does that in the project
+ * directory itself, on the node from which `target` was deployed.
+ */
+function isRefilled(view: View, target: Revision, { source }: BackupSource): boolean {
   const copies = currentCopies(view.get('VOLUME', source) ?? { copies: [] });
-  return copies.length > 0 && copies.every(({ nodeId }) => isRefillable(source, nodeId, view));
+  const isProjectOn = (nodeId: string): boolean =>
+    target.services.some(({ task }) =>
+      task.container.mounts.some(({ project }) => project?.dataRoot === source && project.nodeId === nodeId),
+    );
+  return copies.length > 0 && copies.every(({ nodeId }) => isRefillable(source, nodeId, view) && !isProjectOn(nodeId));
 }
 
 function isMountedIn(view: View, { services }: Revision, data: BackupSource): boolean {
@@ -210,7 +217,7 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
   const direct = [...usersOf(view, graph, isListed), ...returning];
   const servers = direct.flatMap(({ spec }) => reachedBy(spec, graph));
   const related = localCopiesOf(view, [...stopOrder(graph, direct).flat(), ...servers])
-    .filter(({ data }) => !isListed(data.source) && isMountedIn(view, target, data) && !isRefilled(view, data))
+    .filter(({ data }) => !isListed(data.source) && isMountedIn(view, target, data) && !isRefilled(view, target, data))
     .map(
       (copy) =>
         `${describeCopy(copy)} is not in the checkpoint, so it keeps its later writes and may not match the restored data`,

@@ -93,7 +93,7 @@ export async function update({ store, signal }: StepContext, build: (tx: Transac
 export async function activate(
   context: StepContext,
   nodeId: string,
-  step: Pick<RoleStep, 'volume' | 'snapshot' | 'reused'>,
+  step: Pick<RoleStep, 'volume' | 'snapshot'>,
   { operation, startedAtMs }: { readonly operation: KeptOperation; readonly startedAtMs: number },
 ): Promise<void> {
   const [{ name }, hostname] = [step.volume, hostnameOf(context.store.view(), nodeId)];

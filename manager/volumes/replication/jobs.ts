@@ -15,7 +15,6 @@ import { hasNoWriter } from './fence.ts';
 import { canSend, explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
-import { reusedSnapshots } from './refill.ts';
 import { keepCurrent } from './schedule.ts';
 import { shortageOf } from './standbys.ts';
 import { activePromotion, edit, hasCleanupOn, standbyOn, withStandby } from './state.ts';
@@ -152,14 +151,12 @@ async function promote(context: JobContext, source: string, promotion: Promotion
   try {
     const disk = await inspectPool(context, toId, sources);
     await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
-    const group = groupOf(source, store.view());
-    const reused = group === undefined ? {} : reusedSnapshots(group, toId);
     for (const name of sources) {
       const { generation = 0, snapshotId: snapshot = '' } = store.view().get('REPLICATION', name)?.promotion ?? {};
       await activate(
         context,
         toId,
-        { volume: { name, generation }, snapshot, reused },
+        { volume: { name, generation }, snapshot },
         { operation: { id: promotion.id, cause: 'CAUSE_FAILOVER' }, startedAtMs: promotion.startedAtMs },
       );
     }

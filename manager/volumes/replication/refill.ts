@@ -4,7 +4,6 @@ import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { ownerOfSlot, type Node } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { entryOn, stateOn } from '../inventory/node-inventory.ts';
-import { pinningMountsOf } from '../inventory/users.ts';
 import { writtenFilesOf } from '../inventory/written-files.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 
@@ -35,35 +34,13 @@ export function obstacleToRefill(group: Refill, node: Node): string | undefined 
   return changed && `${node.description.hostname} has an earlier copy of ${changed} with changes`;
 }
 
-function reusedOn(node: Node, group: Refill): string[] {
-  return earlierCopiesOn(node, group).filter((source) => entryOn(group.view, node, source)?.isUnchanged);
-}
-
-/** The copies that a promotion reuses on the node, by path, each with the digest of the snapshot that would fill an empty one. */
-export function reusedSnapshots(group: Refill, nodeId: string): Record<string, string> {
-  const { view, members } = group;
-  const node = view.get('NODE', nodeId);
-  const reused = node === undefined ? [] : reusedOn(node, group);
-  const mounts = members.flatMap(({ serviceId, slot }) => {
-    const service = view.get('SERVICE', serviceId);
-    return service === undefined ? [] : pinningMountsOf(ownerOfSlot(service, slot), view, nodeId);
-  });
-  return Object.fromEntries(
-    mounts.flatMap(({ source, mount }) =>
-      reused.includes(source) && source === mount.source && mount.project?.digest
-        ? [[source, mount.project.digest]]
-        : [],
-    ),
-  );
-}
-
 /**
  * Makes the old owner's copies stale, because they may have writes that it could not report any more. The target uses an unchanged copy if
  * it has one. Otherwise the slots are left without a copy, and their next tasks fill one.
  */
 export function handOverRefillable(tx: Transaction, group: Refill, operation: KeptOperation, to: Node): void {
   const volumes = new Volumes(tx.view);
-  const reused = reusedOn(to, group);
+  const reused = earlierCopiesOn(to, group).filter((source) => entryOn(tx.view, to, source)?.isUnchanged);
   for (const source of new Set([...group.refillable, ...reused])) {
     const stored = withoutLineage(volumes.get(source));
     const old = copyOn(stored, group.ownerId);

@@ -43,8 +43,7 @@ export type CheckpointTransferStep = Step<'serve' | 'load', 'volume' | 'id' | 's
  *
  * `keep` makes the snapshot itself the volume `keepAs`, and leaves the writable volume alone.
  */
-export type RoleStep = Step<'activate' | 'demote' | 'keep', 'volume' | 'snapshot' | 'keepAs'> &
-  Partial<Fields<Request, 'reused'>>;
+export type RoleStep = Step<'activate' | 'demote' | 'keep', 'volume' | 'snapshot' | 'keepAs'>;
 
 export type ReplicationStep =
   /** Reports the node's state of the named volumes. It changes nothing, and does not create the storage pool. */

@@ -55,7 +55,6 @@ const contentOf = (unchanged: ReadonlySet<string>): WorkerNodeOptions['content']
     preview: () => unexpected('preview a project file'),
     exportRecords: async () => ({}),
     importRecords: async () => undefined,
-    reuse: async () => undefined,
     unchanged: { has: (path) => unchanged.has(path), examine: async () => undefined, subscribe: () => () => undefined },
   },
 });

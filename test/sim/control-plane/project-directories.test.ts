@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { keepProjectData } from '../../../manager/volumes/index.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import { CheckpointCluster } from './checkpoint-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
-import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { service, Stack } from './stack.ts';
 
 const conf = '/srv/shop/conf';
 const project = { key: 'shop/conf', nodeId: 'node1', dataRoot: conf, digest: 'sha256:1' };
@@ -59,30 +60,21 @@ test('a directory in use is not given up if it has changed, nor for other data',
   await assert.rejects(relocate(await start(t, 'unchanged'), moved), /is in use on node1/);
 });
 
-test('a failover tells its target which snapshot an earlier copy there is to have', async (t) => {
-  const cluster = await ReplicatedCluster.create(t, {
-    labels: auto,
-    async prepare(cluster) {
-      cluster.agent(1).disk.rows.set(conf, ['setting']);
-      for (const agent of cluster.sim.agents) agent.unchanged.add(conf);
-      await cluster.deploy('db', ['data', asData]);
-    },
+for (const nodeId of ['node1', ''])
+  test(`a rollback with data ${nodeId ? "warns of the project's own directory" : 'does not warn of a directory that it fills'}`, async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    shop.host.disk.rows.set(conf, ['setting']);
+    shop.host.unchanged.add(conf);
+    const stack = new Stack(shop.sim);
+    const mounts = [{ ...asData, type: 'BIND', target: '/conf', project: { ...project, nodeId } } as const];
+    for (const tag of [1, 2]) {
+      const web = service('s_web', `web:${tag}`);
+      const labels = { ...web.labels, 'tallship.checkpoint': 'never' };
+      const task = { ...web.task, container: { ...web.task?.container, mounts } };
+      const services = [service('s_db', `db:${tag}`, { volume: 's_data' }), { ...web, labels, task }];
+      await stack.mustDeploy({ services });
+      await shop.sim.clock.advance(6000);
+    }
+    const said = await shop.run('stack rollback --with-data s 1');
+    assert.equal(said.includes(`${conf} stays as it is now`), nodeId !== '', said);
   });
-  const told: unknown[] = [];
-  cluster.sim.replicas.beforeStep = (step, { nodeId }) => step.type === 'activate' && told.push([nodeId, step.reused]);
-  const failOver = async (node: number): Promise<void> => {
-    await cluster.wait(300);
-    await cluster.power(node, 'off');
-    await cluster.wait(90);
-  };
-  await failOver(1);
-  await cluster.deploy('db', ['data', { ...asData, project: { ...project, nodeId: '', digest: 'sha256:2' } }]);
-  await cluster.setAvailability(3, 'DRAIN');
-  await cluster.power(1, 'on');
-  await failOver(2);
-  assert.deepEqual(cluster.nodesOf('db'), [1]);
-  assert.deepEqual(told, [
-    ['node2', {}],
-    ['node1', { [conf]: 'sha256:2' }],
-  ]);
-});

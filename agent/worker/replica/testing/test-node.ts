@@ -37,7 +37,6 @@ export class TestNode {
   readonly containers: VolumeContainer[] = [];
   readonly freezes: (readonly string[])[] = [];
   onFreeze: (() => void) | undefined;
-  readonly reused = new Map<string, string>();
   readonly stateDirectory: string;
   readonly volumes: VolumeStore;
   readonly #steps: ReplicaSteps;
@@ -51,7 +50,6 @@ export class TestNode {
       clock: systemClock,
       log: { warn: () => undefined },
       storage: { receive: async () => undefined },
-      content: { files: { reuse: async (path, digest) => void this.reused.set(path, digest) } },
       runtime: {
         list: () => this.containers,
         remove: async (id) =>

@@ -36,11 +36,6 @@ export interface ReplicationStepRequestInput {
    * If true, a `snapshot` step freezes no container. If it would have to, it takes no snapshot and answers with `needs_freeze`.
    */
   'withoutFreeze'?: (boolean);
-  /**
-   * For a promotion's `activate`: the node's unchanged copies of project data that the tasks will use, each with the digest of the snapshot
-   * whose files it is to have, by path.
-   */
-  'reused'?: ({[key: string]: string});
 }
 
 export interface ReplicationStepRequest {
@@ -75,9 +70,4 @@ export interface ReplicationStepRequest {
    * If true, a `snapshot` step freezes no container. If it would have to, it takes no snapshot and answers with `needs_freeze`.
    */
   'withoutFreeze'?: (boolean);
-  /**
-   * For a promotion's `activate`: the node's unchanged copies of project data that the tasks will use, each with the digest of the snapshot
-   * whose files it is to have, by path.
-   */
-  'reused': ({[key: string]: string});
 }
