@@ -1,5 +1,4 @@
 /** Plans what a deploy or a rollback does with existing data: the checkpoint that it keeps, and the data that it replaces. */
-import { command } from '../../../proto/base/text/command-line.ts';
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
@@ -24,7 +23,8 @@ import { changedMounts, describeChange, planCopies, refuseSharedChanges } from '
 import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
-import { dataOfRevision, needsCopy, warningsOf, type Saved } from './revision-data.ts';
+import { requireRestart } from './restart.ts';
+import { dataOfRevision, needsCopy, warningsOf } from './revision-data.ts';
 import { leftBy } from './unmounted.ts';
 import {
   conversionWarningOf,
@@ -110,6 +110,7 @@ export function planDeployData(
   const carried = items.map(({ from }) => from);
   const users = usersOf(view, graph, (source) => carried.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
+  requireRestart(view, users, items);
   // A rollback cannot return to the original of a copy while a service still mounts it.
   const isUnusedOriginal = ({ data }: LocalCopy): boolean =>
     items.some(
@@ -229,8 +230,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   const sources = [...data.saved, ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
-  const isRunning = users.some(({ id }) => view.tasksOfService(id).some(({ status }) => status.state === 'RUNNING'));
-  if (isRunning) for (const one of data.saved) requireActiveNode(view, one);
+  requireRestart(view, users, data.saved);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
     items,
@@ -244,18 +244,6 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
     paused: order.toReversed(),
     warnings: warningsOf(view, target, data),
   };
-}
-
-/** Throws if the services that a rollback stops could not start again on the node that has the item. */
-function requireActiveNode(view: View, item: Saved): void {
-  const node = view.get('NODE', item.nodeId);
-  if (node === undefined || node.spec.availability === 'ACTIVE') return;
-  const { hostname } = node.description;
-  const activate = command('node', 'update', '--availability', 'active', hostname);
-  throw new AppError(
-    'failedPrecondition',
-    `the checkpoint of ${describeCopy(item)} is on ${hostname}, which accepts no tasks; first run ${activate}`,
-  );
 }
 
 /** The sources that a rollback with data restores, and those that it may leave because their services get their earlier data back. */

@@ -163,6 +163,19 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
   const separateMounts = (t: TestContext, { host }: CheckpointCluster): void =>
     host.inAgent(({ volumes }) => void t.mock.method(volumes.checkpoints, 'lend', () => false));
 
+  it('on a node under disk pressure, which would not start it again', async (t) => {
+    const shop = await start(t, app('app:1'));
+    await shop.deploy(app('app:2'));
+    const before = tasksOf(shop);
+    await shop.sim.store.update((tx) => {
+      const { id, description } = tx.get('NODE', 'node1') ?? assert.fail();
+      tx.patch('NODE', id, { description: { ...description, diskPressure: 'it is full' } });
+    });
+    assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /could not start again; it is full/);
+    assert.match(await shop.deploy(app('app:2', ['files:/data']), '--copy-data', 1), /could not start again/);
+    assert.deepEqual([tasksOf(shop), shop.read('shop_data')], [before, '2 a']);
+  });
+
   it('for a rollback', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
