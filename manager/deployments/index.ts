@@ -1,6 +1,7 @@
 export { changesFor, DeploymentUpdate, expectationOf } from './apply.ts';
 export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
+export { describeUncovered } from './data/checkpoint-plan.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
 export { revisionBeforeFailures, revisionsUntilCheckpoint, updateCheckpoints } from './data/checkpoints.ts';
 export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';

@@ -10,7 +10,13 @@ import type { Service } from '../../../proto/model/index.ts';
 import { isSpecChanged } from '../../../proto/model/services/up-to-date.ts';
 import { manualScaleWarnings } from '../../../proto/model/stacks/kept-scale.ts';
 import { toAppError, type AppError } from '../../../proto/rpc/index.ts';
-import { adaptedStack, deployChanges, deploySteps, describeCheckpoint } from '../../deployments/index.ts';
+import {
+  adaptedStack,
+  deployChanges,
+  deploySteps,
+  describeCheckpoint,
+  describeUncovered,
+} from '../../deployments/index.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import { falseProtections } from '../../routes/index.ts';
@@ -102,10 +108,12 @@ export async function describeDeployData(
   signal: AbortSignal,
 ): Promise<string[]> {
   const view = store.view();
-  if (servicesOfStack(view, stack).length === 0) return [];
-  const { steps, dataPlan } = deploySteps(view, stack, adaptedStack(view, stack, written), { ...forPlan, builds });
+  const [services, desired] = [servicesOfStack(view, stack), adaptedStack(view, stack, written)];
+  const uncovered = describeUncovered(view, services, desired.services);
+  if (services.length === 0) return uncovered;
+  const { steps, dataPlan } = deploySteps(view, stack, desired, { ...forPlan, builds });
   const ports = { store, clock: systemClock, steps: checkpointSteps ?? unaskedSteps };
-  return [...(await describeCheckpoint(ports, { stack, steps }, signal)), ...dataPlan.lines];
+  return [...(await describeCheckpoint(ports, { stack, steps }, signal)), ...uncovered, ...dataPlan.lines];
 }
 
 /** Refuses a requested rollback that would leave a service without its existing database, unless that is among the `carried` sources. */

@@ -2,7 +2,7 @@
 import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
-import { describeSource } from '../../../proto/model/index.ts';
+import { describeSource, mountsOf, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type StackGraph, type View } from '../../store/index.ts';
@@ -63,6 +63,22 @@ function choose(spec: ServiceSpec, uses: readonly Use[], hasSnapshot: boolean, i
   if (uses.some(({ reach }) => reach === 'direct')) return { type: 'wanted' };
   if (hasSnapshot) return { type: known.length > 0 ? 'wanted' : 'precaution' };
   return omitted(`: it is not replicated, so it would have to be copied; to copy it, ${advice}`);
+}
+
+/** A line of the plan for the existing data that no service of the stack mounts yet, such as what `stack rm` has kept. */
+export function describeUncovered(view: View, services: readonly Service[], specs: readonly ServiceSpec[]): string[] {
+  const sources = new Set(
+    specs.flatMap((spec) =>
+      mountsOf({ id: '', spec }, 1).flatMap(({ source, mount }) => (mount.readOnly ? [] : source)),
+    ),
+  );
+  const existing = [...sources].filter(
+    (source) =>
+      view.get('VOLUME', source)?.copies.some(({ state }) => state === 'COPY_PRESENT') &&
+      !services.some(({ spec }) => mountsOf({ id: '', spec }, 1).some((one) => one.source === source)),
+  );
+  const names = existing.map((source) => describeSource(source)).join(', ');
+  return existing.length === 0 ? [] : [`  ! no checkpoint of ${names}: no service of the stack uses it yet`];
 }
 
 /** Throws if a label requires a checkpoint, and no node could keep any of it. */

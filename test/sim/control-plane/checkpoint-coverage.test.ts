@@ -173,3 +173,11 @@ it('a later checkpoint does not stand for the data from before a release that ke
   assert.match(await shop.run('stack rollback --with-data shop 1', { code: 1 }), /has no checkpoint/);
   await shop.run('stack rollback --with-data shop 2');
 });
+
+it('the plan says that data which a removed stack has left gets no checkpoint', async (t) => {
+  const shop = await start(t, app('app:1'));
+  await shop.run('stack rm shop');
+  await shop.sim.clock.advance(6000);
+  assert.match(await shop.deploy(app('app:2')), /! no checkpoint of volume shop_data/);
+  assert.doesNotMatch(await shop.deploy(app('app:3')), /no checkpoint/);
+});
