@@ -87,7 +87,9 @@ export async function admit(
 }
 
 function groupsOf(parts: CaptureParts, step: CopyStep): Group[] {
-  return groupByWriters(parts, step.copies, (copy) => copy).map((copies) => {
+  const written = step.copies.filter(({ isUnchanged }) => !isUnchanged);
+  const unchanged = step.copies.filter(({ isUnchanged }) => isUnchanged);
+  return [...groupByWriters(parts, written, (copy) => copy), ...unchanged.map((copy) => [copy])].map((copies) => {
     const required = copies.filter((copy) => copy.isRequired ?? step.isRequired);
     const limitOf = (copy: CheckpointCopy): number => copy.freezeTimeoutMs ?? step.freezeTimeoutMs;
     const isRequired = required.length > 0;

@@ -102,6 +102,15 @@ describe("a node's checkpoint", { skip }, () => {
     assert.deepEqual([Object.keys(obstacles), rows(), staged()], [['media', 'keys'], ['data'], []]);
   });
 
+  it('has the database although the disk has no room for an unchanged directory of its service', async (t) => {
+    const { keep, rows, parts } = await start(t);
+    t.mock.method(parts.volumes.driver, 'measure', async () => ({ bytes: 2 ** 50, inodes: 1 }));
+    for (const isUnchanged of [false, true]) {
+      await keep({ data: { services: ['db'] }, keys: { services: ['db'], isUnchanged } });
+      assert.deepEqual(rows(), isUnchanged ? ['data'] : []);
+    }
+  });
+
   it('makes way for the local copy of a backup', async (t) => {
     const { node, parts, keep, rows } = await start(t);
     node.sh('head -c 60M /dev/urandom >large; sync -f .', 'media');

@@ -22,6 +22,7 @@ import {
 } from '../../store/jobs.ts';
 import { explainBlocked } from '../../volumes/hold.ts';
 import { localSource } from '../../volumes/inventory/node-inventory.ts';
+import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { describeCopy, listsCheckpoint } from '../../volumes/kept/index.ts';
 import { DeploymentUpdate } from '../apply.ts';
 import { awaitedJob } from '../job-wait.ts';
@@ -148,6 +149,7 @@ async function askNodes(
       name: copy.name,
       services: [...new Set(copy.uses.map(({ service }) => service))],
       isRequired: copy.isRequired,
+      isUnchanged: isRefillable(copy.data.source, nodeId, view),
       freezeTimeoutMs: freezeTimeoutOf(view, copy),
     }));
     // An agent before format version 6 applies these two settings to all of its copies.

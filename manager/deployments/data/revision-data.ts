@@ -121,6 +121,7 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
   const graph = graphOf(view, target.stack);
   // A service's data belongs with its other data on that node, and with the data of the services that it uses.
   const needs = (one: Entry, other: Entry): boolean =>
+    !isRefillable(other.data.source, other.nodeId, view) &&
     target.services
       .filter((spec) => mounts(view, spec, one.data))
       .some(

@@ -21,6 +21,10 @@ export interface CheckpointCopyInput {
    * How long the containers that write to the source may be frozen.
    */
   'freezeTimeoutMs'?: (number | string | Long);
+  /**
+   * True if no container has written to the source, so that the other data of its containers is of use without it.
+   */
+  'isUnchanged'?: (boolean);
 }
 
 export interface CheckpointCopy {
@@ -41,4 +45,8 @@ export interface CheckpointCopy {
    * How long the containers that write to the source may be frozen.
    */
   'freezeTimeoutMs'?: (number);
+  /**
+   * True if no container has written to the source, so that the other data of its containers is of use without it.
+   */
+  'isUnchanged'?: (boolean);
 }
