@@ -91,18 +91,20 @@ export function revisionAfterRollback(view: View, deployment: Deployment): Revis
   return left !== undefined && isVerified(left.summary) ? left : undefined;
 }
 
-/**
- * Names the checkpoint of `target` after a failed deploy whose way back is a plain rollback: an automatic one, or one after a release that
- * shows no sign of using the data.
- */
+/** Whether a failed deploy has run an image that may have changed the data of `target`'s checkpoint, even if it shows no sign of using it. */
+export function mayNeedCheckpoint(view: View, deployment: Deployment, target: Revision): boolean {
+  return (
+    needsCheckpoint(view, deployment, target) ||
+    (hasCheckpoint(view, target) && triedImages(view, deployment, target).length > 0)
+  );
+}
+
+/** The warning of an automatic rollback to `target`, which never restores data. */
 export function warningsOfPlainRollback(view: View, deployment: Deployment, target: Revision): string[] {
-  const isUnnamed = needsCheckpoint(view, deployment, target)
-    ? wantsStackRollback(deployment)
-    : hasCheckpoint(view, target) && triedImages(view, deployment, target).length > 0;
-  if (!isUnnamed) return [];
+  if (!mayNeedCheckpoint(view, deployment, target)) return [];
   const undo = rollbackWithData(target.stack, target.summary.revision);
   return [
-    `the failed release may have changed the data, which a plain rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
+    `the failed release may have changed the data, which the rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
   ];
 }
 

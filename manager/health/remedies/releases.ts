@@ -17,6 +17,7 @@ import {
   isVerifiedLate,
   lastRelease,
   lateRevisionOf,
+  mayNeedCheckpoint,
   needsCheckpoint,
   rollbackWithData,
 } from '../../deployments/index.ts';
@@ -108,7 +109,9 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   const causeKind = causeOf(fault, view.get('TASK', taskId));
   if (isUndone(deployment)) {
     const hasLog = fault.kind === 'requests-failed' || causeKind === 'exited' || causeKind === 'aborted';
-    return [afterUndo(view, deployment, { hasLog, saved })];
+    const restored = isOutdated ? undefined : view.get('REVISION', `${stack}/${rollback?.revision}`);
+    const isAtRisk = restored !== undefined && mayNeedCheckpoint(view, deployment, restored);
+    return [afterUndo(view, deployment, { hasLog, saved: isAtRisk ? restored : saved })];
   }
   const job = lateJob(view, deployment)?.spec.name;
   if (job !== undefined)
@@ -139,7 +142,14 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   if (retry) return [{ remedy: inspect, hint: `to ${retry.purpose}, run \`${commandOf(repeat)}\`` }, retry];
   if (target === undefined) return withoutWorkingRevision(view, deployment);
   const hazard = dataChanger(view, deployment, target);
-  if (hazard === undefined) return [{ remedy: plain, purpose: 'roll back' }];
+  if (hazard === undefined) {
+    const first = { remedy: plain, purpose: 'roll back' };
+    if (!mayNeedCheckpoint(view, deployment, target)) return [first];
+    // The checkpoint comes second, because it sets writes aside, and the release may not use the data at all.
+    const withData = toCheckpoint(view, target);
+    const hint = `if the release has changed the data, run \`${commandOf(withData.remedy)}\`, which sets the later writes aside`;
+    return [{ ...first, hint }, withData];
+  }
   const hint = `${describeRollbackHazard(hazard.spec.name)}; if it can, run \`${commandOf(plain)}\``;
   return [{ remedy: inspect, hint }, ...risky];
 }

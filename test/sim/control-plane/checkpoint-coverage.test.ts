@@ -79,9 +79,9 @@ describe('a new image for a service without data', { concurrency: 4 }, () => {
     it(`names its precaution after a failure, but does not restore it ${flags}`, async (t) => {
       const shop = await startReplicated(t, { db, web: { image: 'web' } });
       const said = await shop.deploy({ db, web: { image: 'app:2-bad' } }, flags, code);
-      assert.doesNotMatch(said, /with its data/);
+      if (flags === '') assert.match(said, /^to roll back, run: tsctl stack rollback shop 1\nto return to/m);
       shop.write('shop_data', 'damage');
-      await shop.run(advised(said, 'warning: the failed release may have changed the data'));
+      await shop.run(advised(said, flags === '' ? 'with its data' : 'may have changed the data'));
       assert.deepEqual([shop.read('shop_data'), shop.images()], ['a', ['db', 'web']]);
     });
 
