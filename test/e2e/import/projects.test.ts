@@ -218,7 +218,7 @@ describe('stack import', { skip }, () => {
       /runs under Docker on old \(3 of its 4/,
     );
     assert.equal(await hosts.containers(), running);
-    assert.match(await hosts.shell('tsctl volume ls --leftover'), /notes_data/);
+    assert.match(await hosts.shell('tsctl volume ls --leftover -o wide'), /notes_data/);
     await hosts.followAdvice(await hosts.fails(importCommand));
     await hosts.shell(`${importCommand} --dry-run`);
     await hosts.onOld('compose down -t 0');
