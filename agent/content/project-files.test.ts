@@ -208,16 +208,17 @@ describe('project files on a node (needs root)', () => {
     await untilChanged();
   });
 
-  it("remembers a write, except in the project's own directory, where the user may take it back", async () => {
+  it('counts a directory as unchanged again once a write has been taken back', async () => {
     for (const nodeId of ['', 'here']) {
       await resolve({ ...site, page: nodeId }, { dataRoot: source });
       if (nodeId !== '') writeFileSync(join(source, 'page'), '1');
       await resolve(site, { nodeId, dataRoot: source });
       writeFileSync(join(source, 'row'), 'c');
       await files.unchanged.examine(source);
+      assert.ok(!files.unchanged.has(source));
       rmSync(join(source, 'row'));
-      await files.unchanged.examine(source);
-      assert.equal(files.unchanged.has(source), nodeId === 'here');
+      await resolve(site, { nodeId, dataRoot: source });
+      assert.ok(files.unchanged.has(source));
     }
   });
 

@@ -73,7 +73,6 @@ export class ProjectFiles {
       locationOf: (path) => this.#locate(path, path),
       stateOf: (path) =>
         this.#state(path).then((state) => (state === noState ? undefined : this.#withExactness(state))),
-      save: (path, state) => this.#save(path, state),
       clock: options.clock,
       log: options.log,
     });

@@ -22,8 +22,6 @@ export interface SyncState {
   readonly wasWritten?: boolean;
   /** Whether the base has the files that the mount's snapshot would fill an empty path with. Earlier releases did not record this field. */
   readonly isExact?: boolean;
-  /** True once the path is known to differ from the base. */
-  readonly isChanged?: boolean;
 }
 
 /** Whether `base` has exactly the files that the snapshot would fill an empty path with. Directories, owners and modes do not count. */

@@ -9,7 +9,6 @@ export interface UnchangedPathsOptions {
   readonly locationOf: (path: string) => TreeLocation;
   /** The sync state of a path, or undefined if no deploy has filled it. */
   readonly stateOf: (path: string) => Promise<SyncState | undefined>;
-  readonly save: (path: string, state: SyncState) => Promise<void>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -72,11 +71,10 @@ export class UnchangedPaths {
   }
 
   async #compare(path: string): Promise<void> {
-    const { stateOf, save } = this.#options;
-    const state = await stateOf(path);
+    const state = await this.#options.stateOf(path);
     if (state === undefined) this.#awaited.add(path);
     else this.#awaited.delete(path);
-    if (state?.isExact !== true || state.isChanged || state.isSeeding) return this.forget(path);
+    if (state?.isExact !== true || state.isSeeding) return this.forget(path);
     const known = this.#followed.get(path);
     const followed = known?.state === JSON.stringify(state) ? known : this.#follow(path, state);
     let isUnchanged = false;
@@ -88,8 +86,6 @@ export class UnchangedPaths {
     // A path that was forgotten during the check has other data now.
     if (known !== this.#followed.get(path)) return end(followed);
     this.#set(path, isUnchanged ? followed : undefined);
-    // In the project's own directory the change may be the user's, who can take it back. The next task examines it again.
-    if (!isUnchanged && state.isLive !== true) await save(path, { ...state, isChanged: true });
   }
 
   #follow(path: string, state: SyncState): Followed {
