@@ -4,7 +4,7 @@ import type { CheckpointPart } from '../../../proto/gen/tallship/v1/CheckpointPa
 import type { Tally } from '../tally.ts';
 import { Violation } from '../violation.ts';
 import type { Act } from './player.ts';
-import { placeOf, type Played, type Scene } from './scene.ts';
+import { isEvictedByRival, placeOf, type Played, type Scene } from './scene.ts';
 import type { Offer, Site } from './site.ts';
 import { capacityMiB, reserveMiB, sizeMiBOf, type Copy } from './small-disk.ts';
 import { replicated, roles } from './steps.ts';
@@ -62,11 +62,6 @@ function copyOf(site: Site, scene: Scene, offer: Offer, part: CheckpointPart): C
     .toSorted((a, b) => a.rows.length - b.rows.length)[0];
 }
 
-/** The copies that a command on another stack may have evicted while this act ran. */
-function evictedByRivals({ acts, after }: Played, { stack }: Act): readonly Copy[] {
-  return acts.some((other) => other.stack !== stack && other.origin !== undefined) ? after.evicted : [];
-}
-
 function checkPromise(played: Played, act: Act, tally: Tally): void {
   const { site, before, after, hasFault } = played;
   const { stack, revision, plan = '', text, code, line } = act;
@@ -75,6 +70,7 @@ function checkPromise(played: Played, act: Act, tally: Tally): void {
     throw new Violation('a plan says whether there is a checkpoint', `"${line}" has the plan:\n${plan}`);
   const offer = after.offers.find((one) => one.stack === stack && one.revision === revision);
   const isNew = (copy: Copy): boolean => !before.checkpoints.some(({ name }) => name === copy.name);
+  const evicted = after.evicted.filter((copy) => isNew(copy) && isEvictedByRival(played, act, copy));
   const promised = /\+ checkpoint of (.*)/.exec(plan)?.[1] ?? '';
   for (const [subject, data] of site.writers.dataBySubject) {
     const isNamedIn = (list: string): boolean => `${list}, `.includes(`${subject}, `) || list.includes(`${subject}:`);
@@ -82,7 +78,7 @@ function checkPromise(played: Played, act: Act, tally: Tally): void {
     const isWithdrawn = [...text.matchAll(/no checkpoint of (.*)/g)].some(([, list = '']) => isNamedIn(list));
     if (offer?.checkpoint.parts.some((part) => part.subject === subject)) tally.add('promises kept');
     else if (isWithdrawn) tally.add('promises withdrawn by the deploy');
-    else if (evictedByRivals(played, act).some((one) => serviceOf(one.data) === serviceOf(data) && isNew(one)))
+    else if (evicted.some((one) => serviceOf(one.data) === serviceOf(data)))
       tally.add('promised copies evicted at once');
     else throw new Violation('a promised checkpoint exists', `${subject} has none after "${line}":\n${text}`);
   }
@@ -106,7 +102,7 @@ function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): v
   }
   if (hasFault) return;
   const copies = parts.map((part) => copyOf(site, before, target, part) ?? assert.fail());
-  if (evictedByRivals(played, act).some((one) => copies.some((copy) => placeOf(copy) === placeOf(one))))
+  if (copies.some((copy) => isEvictedByRival(played, act, copy)))
     return tally.add('rollbacks refused after an eviction');
   // Only an original needs room, because a release that has failed gets a copy of it. The checkpoints beside it may be copied first.
   const first = played.earlier.findLast(({ atMs }) => atMs < target.checkpoint.takenAtMs) ?? assert.fail();

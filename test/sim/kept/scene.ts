@@ -3,13 +3,15 @@ import type { Act } from './player.ts';
 import { hostnames, type Listed, type Offer, type Site } from './site.ts';
 import type { Copy } from './small-disk.ts';
 import { stacks } from './steps.ts';
-import { services } from './writers.ts';
+import { services, stackOf } from './writers.ts';
 
 export interface Scene {
   readonly atMs: number;
   readonly checkpoints: readonly Copy[];
   /** The copies of checkpoints that a node has deleted since the last scene, although the leader still wants them. */
   readonly evicted: readonly Copy[];
+  /** The stacks that have taken space on a disk since the last scene, by hostname. */
+  readonly growers: ReadonlyMap<string, readonly string[]>;
   /** The other copies that no container uses. */
   readonly unused: readonly Copy[];
   /** `SmallDisk.roomMiB`, by hostname. */
@@ -34,14 +36,20 @@ export interface Played {
 export async function observe(site: Site): Promise<Scene> {
   const offers = (await Promise.all(stacks.map((stack) => site.offersOf(stack)))).flat();
   const [listed, copies] = [await site.leftovers(), site.copies()];
+  for (const disk of site.disks) disk.freeMiB();
+  const growers = new Map(site.disks.map(({ host, grown }) => [host.nodeId, [...grown].map(stackOf)]));
   const records = site.cluster.view().list('KEPT_COPY');
   const evicted = site.disks
     .flatMap(({ seen }) => [...seen.values()])
     .filter((copy) => !copies.some((one) => placeOf(one) === placeOf(copy)))
     .filter(({ name }) => records.some(({ location }) => name.endsWith(location)));
-  for (const { seen } of site.disks) seen.clear();
+  for (const { seen, grown } of site.disks) {
+    seen.clear();
+    grown.clear();
+  }
   return {
     evicted,
+    growers,
     atMs: site.cluster.clock.now(),
     checkpoints: copies.filter(({ isCheckpoint }) => isCheckpoint),
     unused: copies.filter((copy) => !copy.isCheckpoint && !site.isInUse(copy)),
@@ -50,6 +58,19 @@ export async function observe(site: Site): Promise<Scene> {
     offers,
     listed,
   };
+}
+
+/** The acts of other stacks that have taken space on a host while an act ran. */
+export function rivalsOn({ acts, after }: Played, { stack }: Act, hostname: string): Act[] {
+  return acts.filter((other) => other.stack !== stack && after.growers.get(hostname)?.includes(other.stack));
+}
+
+/** Whether a copy was evicted on a host to which another stack's command has copied data. Data that only grows evicts nothing. */
+export function isEvictedByRival(played: Played, act: Act, copy: Copy): boolean {
+  return (
+    played.after.evicted.some((one) => placeOf(one) === placeOf(copy)) &&
+    rivalsOn(played, act, copy.hostname).some(({ origin }) => origin !== undefined)
+  );
 }
 
 export function placeOf({ name, hostname }: Pick<Copy, 'name' | 'hostname'>): string {

@@ -32,7 +32,10 @@ export class SmallDisk {
   peakMiB = 0;
   /** The checkpoints' copies that were there whenever the agent asked for the free space, as it does before an eviction. */
   readonly seen = new Map<string, Copy>();
+  /** The data that has taken more of the disk from one such question to the next. */
+  readonly grown = new Set<string>();
   readonly host: SimulatedHost;
+  #usedMiBByData = new Map<string, number>();
 
   constructor(host: SimulatedHost) {
     this.host = host;
@@ -56,6 +59,9 @@ export class SmallDisk {
   freeMiB(): number {
     const plain = this.copies().filter(({ isPooled }) => !isPooled);
     for (const copy of plain) if (copy.isCheckpoint) this.seen.set(copy.name, copy);
+    const byData = new Map([...Map.groupBy(plain, ({ data }) => data)].map(([data, own]) => [data, sum(own)]));
+    for (const [data, ownMiB] of byData) if (ownMiB > (this.#usedMiBByData.get(data) ?? 0)) this.grown.add(data);
+    this.#usedMiBByData = byData;
     const usedMiB = sum(plain);
     this.peakMiB = Math.max(this.peakMiB, usedMiB);
     return capacityMiB - usedMiB;
