@@ -4,7 +4,7 @@ import type { CheckpointPart } from '../../../proto/gen/tallship/v1/CheckpointPa
 import type { Tally } from '../tally.ts';
 import { Violation } from '../violation.ts';
 import type { Act } from './player.ts';
-import { isEvictedByRival, placeOf, type Played, type Scene } from './scene.ts';
+import { isEvictedByRival, placeOf, rivalsOn, type Played, type Scene } from './scene.ts';
 import type { Offer, Site } from './site.ts';
 import { capacityMiB, reserveMiB, sizeMiBOf, type Copy } from './small-disk.ts';
 import { replicated, roles } from './steps.ts';
@@ -76,8 +76,10 @@ function checkPromise(played: Played, act: Act, tally: Tally): void {
     const isNamedIn = (list: string): boolean => `${list}, `.includes(`${subject}, `) || list.includes(`${subject}:`);
     if (!isNamedIn(promised)) continue;
     const isWithdrawn = [...text.matchAll(/no checkpoint of (.*)/g)].some(([, list = '']) => isNamedIn(list));
+    const { hostname } = site.writers.of(data).findLast(({ atMs }) => atMs <= before.atMs) ?? assert.fail();
+    const mayWithdraw = hasFault || rivalsOn(played, act, hostname).length > 0;
     if (offer?.checkpoint.parts.some((part) => part.subject === subject)) tally.add('promises kept');
-    else if (isWithdrawn) tally.add('promises withdrawn by the deploy');
+    else if (isWithdrawn && mayWithdraw) tally.add('promises withdrawn by the deploy');
     else if (evicted.some((one) => serviceOf(one.data) === serviceOf(data)))
       tally.add('promised copies evicted at once');
     else throw new Violation('a promised checkpoint exists', `${subject} has none after "${line}":\n${text}`);
