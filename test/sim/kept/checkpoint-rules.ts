@@ -12,6 +12,8 @@ import { serviceOf, stackOf } from './writers.ts';
 
 /** How long after the time that is shown a copy may have been made. A power failure of another host can delay it. */
 const delayMsMax = 60_000;
+const promises = /\+ checkpoint of (.*)/g;
+const gaps = /no checkpoint of (.*)/g;
 
 export function checkCheckpoints(played: Played, tally: Tally): void {
   const { site, acts, after } = played;
@@ -62,24 +64,37 @@ function copyOf(site: Site, scene: Scene, offer: Offer, part: CheckpointPart): C
     .toSorted((a, b) => a.rows.length - b.rows.length)[0];
 }
 
+/** Whether one of the lists that a pattern finds in a text has a subject. */
+function names(text: string, lists: RegExp, subject: string): boolean {
+  return [...text.matchAll(lists)].some(
+    ([, list]) => `${list}, `.includes(`${subject}, `) || list?.includes(`${subject}:`),
+  );
+}
+
+/** Each new image may change its stack's database, which needs only a snapshot if it is replicated. */
+function checkPlan(site: Site, { stack, plan = '', line }: Act): void {
+  const subject = `volume ${site.sourceOf(`${stack}_db`)}`;
+  if (names(plan, promises, subject)) return;
+  if (replicated.includes(stack))
+    throw new Violation('a replicated volume gets a checkpoint', `"${line}" has the plan:\n${plan}`);
+  if (!names(plan, gaps, subject) && !names(plan, gaps, `${stack}_db`))
+    throw new Violation('a plan says whether there is a checkpoint', `"${line}" has the plan:\n${plan}`);
+}
+
 function checkPromise(played: Played, act: Act, tally: Tally): void {
   const { site, before, after, hasFault } = played;
   const { stack, revision, plan = '', text, code, line } = act;
   if (code !== 0) return;
-  if (act.kind === 'deploy' && !/checkpoint/.test(plan) && !hasFault)
-    throw new Violation('a plan says whether there is a checkpoint', `"${line}" has the plan:\n${plan}`);
+  if (act.kind === 'deploy' && !hasFault) checkPlan(site, act);
   const offer = after.offers.find((one) => one.stack === stack && one.revision === revision);
   const isNew = (copy: Copy): boolean => !before.checkpoints.some(({ name }) => name === copy.name);
   const evicted = after.evicted.filter((copy) => isNew(copy) && isEvictedByRival(played, act, copy));
-  const promised = /\+ checkpoint of (.*)/.exec(plan)?.[1] ?? '';
   for (const [subject, data] of site.writers.dataBySubject) {
-    const isNamedIn = (list: string): boolean => `${list}, `.includes(`${subject}, `) || list.includes(`${subject}:`);
-    if (!isNamedIn(promised)) continue;
-    const isWithdrawn = [...text.matchAll(/no checkpoint of (.*)/g)].some(([, list = '']) => isNamedIn(list));
+    if (!names(plan, promises, subject)) continue;
     const { hostname } = site.writers.of(data).findLast(({ atMs }) => atMs <= before.atMs) ?? assert.fail();
     const mayWithdraw = hasFault || rivalsOn(played, act, hostname).length > 0;
     if (offer?.checkpoint.parts.some((part) => part.subject === subject)) tally.add('promises kept');
-    else if (isWithdrawn && mayWithdraw) tally.add('promises withdrawn by the deploy');
+    else if (names(text, gaps, subject) && mayWithdraw) tally.add('promises withdrawn by the deploy');
     else if (evicted.some((one) => serviceOf(one.data) === serviceOf(data)))
       tally.add('promised copies evicted at once');
     else throw new Violation('a promised checkpoint exists', `${subject} has none after "${line}":\n${text}`);
