@@ -29,11 +29,19 @@ export function checkCheckpoints(played: Played, tally: Tally): void {
     if (act.plan !== undefined) checkPromise(played, act, tally);
     if (act.target !== undefined) checkRollback(played, act, act.target, tally);
     if (act.kind === 'checkpoint-rm' && act.revision === 0 && act.code === 0) checkDeletion(played, act);
-    if (act.code !== 0 && !played.hasFault) checkUnharmed(played, act);
+    if (isRelease(act)) checkWayBack(played, act, tally);
+    if (played.hasFault) continue;
+    if (act.hasCrashed !== true && act.code !== 0) checkUnharmed(played, act);
+    if (act.kind === 'bad-release' && act.code === 0) throw new Violation('a bad release fails', act.text);
   }
   checkJumps(played);
   checkFollowing(played, tally);
   tally.add('checkpoint copies evicted', after.evicted.length);
+}
+
+/** Whether an act is a deploy that needs room for nothing but its checkpoint. */
+function isRelease({ kind }: Act): boolean {
+  return kind === 'deploy' || kind === 'bad-release';
 }
 
 function describe({ stack, revision }: Offer, { subject, hostname }: CheckpointPart): string {
@@ -84,8 +92,8 @@ function checkPlan(site: Site, { stack, plan = '', line }: Act): void {
 function checkPromise(played: Played, act: Act, tally: Tally): void {
   const { site, before, after, hasFault } = played;
   const { stack, revision, plan = '', text, code, line } = act;
-  if (code !== 0) return;
-  if (act.kind === 'deploy' && !hasFault) checkPlan(site, act);
+  if (code !== 0 && act.hasCrashed !== true) return;
+  if (isRelease(act) && !hasFault) checkPlan(site, act);
   const offer = after.offers.find((one) => one.stack === stack && one.revision === revision);
   const isNew = (copy: Copy): boolean => !before.checkpoints.some(({ name }) => name === copy.name);
   const evicted = after.evicted.filter((copy) => isNew(copy) && isEvictedByRival(played, act, copy));
@@ -99,6 +107,26 @@ function checkPromise(played: Played, act: Act, tally: Tally): void {
       tally.add('promised copies evicted at once');
     else throw new Violation('a promised checkpoint exists', `${subject} has none after "${line}":\n${text}`);
   }
+}
+
+/** The data may be damaged since a release has failed, so no checkpoint of it is worth the one from before that failure. */
+function checkWayBack(played: Played, act: Act, tally: Tally): void {
+  const { site, before, after, hasFault } = played;
+  const offer = before.offers.find(({ stack, isWayBack }) => stack === act.stack && isWayBack);
+  if (offer === undefined) return;
+  const copies = offer.checkpoint.parts.map((part) => copyOf(site, before, offer, part) ?? assert.fail());
+  if (copies.some((copy) => isEvictedByRival(played, act, copy))) return tally.add('ways back evicted by a rival');
+  const shown = after.offers.find(({ stack, revision }) => stack === offer.stack && revision === offer.revision);
+  for (const part of offer.checkpoint.parts) {
+    // A fault may take the data to another host, which hides a checkpoint but does not delete it.
+    const isShown = hasFault || shown?.checkpoint.parts.some(({ subject }) => subject === part.subject);
+    if (!isShown || copyOf(site, after, offer, part) === undefined)
+      throw new Violation(
+        'a deploy leaves the way back',
+        `"${act.line}" has cost ${describe(offer, part)}:\n${act.text}`,
+      );
+  }
+  tally.add('ways back that a deploy has left');
 }
 
 function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): void {

@@ -18,6 +18,8 @@ export interface Act extends Said {
   readonly plan?: string;
   /** The revision that a deploy has left, or whose checkpoint was deleted. It is 0 for `--all`. */
   readonly revision?: number;
+  /** Whether a bad release has got as far as its crash. */
+  readonly hasCrashed?: boolean;
   readonly target?: Offer;
   /** The operation whose leftovers were removed. */
   readonly operationId?: string;
@@ -76,6 +78,7 @@ export class Player {
     const role = site.sourceOf(`${stack}_${command.role}`) === undefined ? 'db' : command.role;
     const service = `${stack}_${role}`;
     const source = site.sourceOf(service) ?? assert.fail();
+    const image = site.imageOf(service);
     const type = (line: string, more: Partial<Act>) => async () => ({ line, ...more, ...(await site.tsctl(line)) });
     const newMount = (): NonNullable<Change['mounts']> => {
       const name = `${source.replace(`${stack}_`, '').replace(/\d+$/, '')}${(this.#mounts += 1)}`;
@@ -85,6 +88,13 @@ export class Player {
     switch (command.kind) {
       case 'deploy':
         return this.#deploy(stack, { images: choice < 0.5 ? roles : [command.role] }, 'deploy');
+      case 'bad-release': {
+        const deploy = this.#deploy(stack, { images: [role], isBad: true }, 'deploy');
+        return async () => {
+          const result = await deploy();
+          return { ...result, hasCrashed: site.crashed.has(site.imageOf(service)) && site.imageOf(service) !== image };
+        };
+      }
       case 'upgrade':
         return this.#deploy(stack, { images: choice < 0.5 ? roles : ['db'] }, 'upgrade', '--upgrade-service db');
       case 'copy-data':

@@ -4,9 +4,11 @@ import { inspect } from 'node:util';
 import type { Container } from '../../../agent/runtime/index.ts';
 import type { CheckpointSummary } from '../../../proto/gen/tallship/v1/CheckpointSummary.ts';
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
+import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { Installation } from '../incidents/installation.ts';
+import type { Run } from '../incidents/programs.ts';
 import type { Server } from '../incidents/server.ts';
 import type { World } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
@@ -27,6 +29,8 @@ export interface Offer {
   readonly stack: Stack;
   readonly revision: number;
   readonly checkpoint: CheckpointSummary;
+  /** Whether this is the last healthy revision, and a later one has failed. */
+  readonly isWayBack: boolean;
 }
 
 export type Listed = Leftover & { readonly source: string; readonly hostname: string };
@@ -34,6 +38,8 @@ export type Listed = Leftover & { readonly source: string; readonly hostname: st
 /** What a deploy changes in the services that run. */
 export interface Change {
   readonly images?: readonly Role[];
+  /** Whether each new image crashes after its first write. It runs from then on, so that the stack can take other commands. */
+  readonly isBad?: boolean;
   readonly mounts?: Partial<Record<Role, readonly string[]>>;
 }
 
@@ -47,6 +53,8 @@ export class Site {
   readonly cluster: Installation;
   readonly disks: readonly SmallDisk[];
   readonly writers = new Writers();
+  /** The bad images that have crashed. */
+  readonly crashed = new Set<string>();
   #releases = 0;
 
   private constructor(cluster: Installation, disks: readonly SmallDisk[]) {
@@ -84,13 +92,13 @@ export class Site {
   }
 
   /** The Compose file of what runs now, with a change. */
-  fileOf(stack: Stack, { images = [], mounts = {} }: Change): object {
+  fileOf(stack: Stack, { images = [], mounts = {}, isBad = false }: Change): object {
     const [db = assert.fail(), app = assert.fail()] = roles.map((role) => {
       const { image = '', mounts: present = [] } = { ...this.instanceOf(`${stack}_${role}`)?.task.spec.container };
       const volumes = present.map(({ source, target }) =>
         source === '' ? target : `${source.replace(`${stack}_`, '')}:${target}`,
       );
-      return { image: images.includes(role) ? this.#newImage(role) : image, volumes: mounts[role] ?? volumes };
+      return { image: images.includes(role) ? this.#newImage(role, isBad) : image, volumes: mounts[role] ?? volumes };
     });
     const names = [...db.volumes, ...app.volumes].filter((one) => !one.startsWith('/')).map((one) => one.split(':')[0]);
     const copies = { 'tallship.copies': '2', 'tallship.copies.interval': '5s' };
@@ -103,10 +111,15 @@ export class Site {
   }
 
   async offersOf(stack: Stack): Promise<Offer[]> {
-    const history: (Omit<Offer, 'checkpoint'> & Partial<Offer>)[] = JSON.parse(
+    const history: Pick<StackRevision, 'revision' | 'status' | 'checkpoint'>[] = JSON.parse(
       await this.cluster.tsctl(`stack history -o json ${stack}`),
     );
-    return history.flatMap(({ revision, checkpoint }) => (checkpoint ? { stack, revision, checkpoint } : []));
+    const lastWith = (wanted: string): number =>
+      Math.max(0, ...history.flatMap(({ revision, status }) => (status === wanted ? revision : [])));
+    return history.flatMap(({ revision, checkpoint }) => {
+      const isWayBack = revision === lastWith('healthy') && revision < lastWith('failed');
+      return checkpoint ? { stack, revision, checkpoint, isWayBack } : [];
+    });
   }
 
   async leftovers(): Promise<Listed[]> {
@@ -120,6 +133,10 @@ export class Site {
       if (task !== undefined && container !== undefined) return { hostname: host.nodeId, task, container };
     }
     return undefined;
+  }
+
+  imageOf(service: string): string {
+    return this.cluster.view().byName('SERVICE', service)?.spec.task.container.image ?? '';
   }
 
   /** The volume or directory that a service has at `/data`. */
@@ -169,9 +186,15 @@ export class Site {
     ];
   }
 
-  #newImage(role: Role): string {
+  #newImage(role: Role, isBad: boolean): string {
     const image = `${role}:${(this.#releases += 1)}`;
-    this.cluster.programs.set(image, { step: (run) => this.writers.write(run, this.cluster.clock.now()) });
+    const step = (run: Run): void => {
+      this.writers.write(run, this.cluster.clock.now());
+      if (!isBad || this.crashed.has(image)) return;
+      this.crashed.add(image);
+      run.exit(1);
+    };
+    this.cluster.programs.set(image, { step });
     return image;
   }
 }

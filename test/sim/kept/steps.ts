@@ -51,8 +51,10 @@ const weights = {
   'checkpoint-rm': 1,
   'leftover-rm': 3,
 } as const;
-export type CommandKind = keyof typeof weights;
-export const commandKinds = Object.keys(weights) as CommandKind[];
+const drawnKinds = Object.keys(weights) as (keyof typeof weights)[];
+/** A bad release is a deploy whose new image writes to its data, and then crashes. */
+export const commandKinds = [...drawnKinds, 'bad-release'] as const;
+export type CommandKind = (typeof commandKinds)[number];
 
 export const faultKinds = ['reboot', 'power-failure', 'failover'] as const;
 export type FaultKind = (typeof faultKinds)[number];
@@ -64,8 +66,17 @@ export function chosen<T>(items: readonly T[], choice: number): T | undefined {
 export function generateSteps(seed: number, count: number): Step[] {
   const random = createRandom(seed);
   const pick = <T>(items: readonly T[]): T => chosen(items, random()) ?? assert.fail();
-  const kinds = commandKinds.flatMap((kind) => Array.from({ length: weights[kind] }, () => kind));
-  const commandOn = (stack: Stack, kind = pick(kinds)): Command => ({
+  const kinds = drawnKinds.flatMap((kind) => Array.from({ length: weights[kind] }, () => kind));
+  const lastKinds = new Map<Stack, CommandKind>();
+  // In an odd seed, half of the deploys are bad, and the user often tries again at once.
+  const kindFor = (stack: Stack): CommandKind => {
+    const drawn = pick(kinds);
+    const isBad = seed % 2 === 1 && (drawn === 'deploy' || lastKinds.get(stack) === 'bad-release') && random() < 0.5;
+    const kind = isBad ? 'bad-release' : drawn;
+    lastKinds.set(stack, kind);
+    return kind;
+  };
+  const commandOn = (stack: Stack, kind = kindFor(stack)): Command => ({
     kind,
     stack,
     role: pick(roles),
