@@ -100,7 +100,8 @@ export class Player {
       case 'copy-data':
         return this.#deploy(stack, { mounts: newMount() }, 'deploy', '--copy-data');
       case 'rollback': {
-        const target = chosen(await site.offersOf(stack), choice);
+        const offers = await site.offersOf(stack);
+        const target = offers.find(({ revision }) => revision === command.revision) ?? chosen(offers, choice);
         const origin = `before the rollback to revision ${target?.revision}`;
         return target && type(`stack rollback --with-data --force ${stack} ${target.revision}`, { target, origin });
       }

@@ -8,9 +8,9 @@ import { checkCheckpoints } from './checkpoint-rules.ts';
 import { checkInference } from './inference.ts';
 import { LeftoverRules } from './leftover-rules.ts';
 import { Player, sizeMiBFor, type Act } from './player.ts';
-import { observe } from './scene.ts';
+import { observe, type Scene } from './scene.ts';
 import { Site } from './site.ts';
-import { generateSteps, stacks } from './steps.ts';
+import { generateSteps, stacks, type Command, type Step } from './steps.ts';
 
 export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 16): Promise<Outcome> {
   const world = new World(seed);
@@ -26,10 +26,11 @@ export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 
   try {
     await site.deployAll(() => sizeMiBFor(world.random()));
     const scenes = [await observe(site)];
-    for (const [at, { commands, fault }] of generateSteps(seed, stepCount).entries()) {
+    const steps = [generateSteps(seed, stepCount), finalRollbacks(scenes)].values().flatMap((some) => some);
+    for (const { commands, fault } of steps) {
       const running = [...commands.map((one) => player.run(one)), ...(fault ? [player.strike(fault)] : [])];
       const acts = (await Promise.all(running)).flat();
-      transcript.push(...acts.map((act) => `  step ${at}: ${describeAct(act)}`));
+      transcript.push(...acts.map((act) => `  step ${scenes.length - 1}: ${describeAct(act)}`));
       for (const { kind, code } of acts) tally.add(code === 0 ? kind : `${kind} (refused or failed)`);
       await site.settle();
       const after = await observe(site);
@@ -52,6 +53,25 @@ export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 
   const [ofAgent] = await site.cluster.close();
   violation ??= ofAgent && describe(ofAgent);
   return { violation, digest: world.digest, summary: `${stepCount} steps, ${Math.round(world.nowMs / 1000)} s`, tally };
+}
+
+/**
+ * Rolls back to each checkpoint that the random steps have left, as long as the latest scene shows it. The oldest goes first, because it is
+ * the first to be evicted. The checkpoints that these rollbacks add are not tried, because each would add another.
+ */
+function* finalRollbacks(scenes: readonly Scene[]): Generator<Step> {
+  const keyOf = ({ stack, revision }: Pick<Command, 'stack' | 'revision'>): string => `${stack}/${revision}`;
+  const untried = new Set(scenes.at(-1)?.offers.map(keyOf));
+  for (;;) {
+    const offers = (scenes.at(-1)?.offers ?? []).filter((offer) => untried.has(keyOf(offer)));
+    const commands = [...Map.groupBy(offers, ({ stack }) => stack)].map(([stack, own]): Command => {
+      const revision = Math.min(...own.map((one) => one.revision));
+      return { kind: 'rollback', stack, revision, role: 'db', choice: 0, afterMs: 0 };
+    });
+    if (commands.length === 0) return;
+    for (const command of commands) untried.delete(keyOf(command));
+    yield { commands };
+  }
 }
 
 function describeAct({ line, stack, code, text }: Act): string {

@@ -25,6 +25,8 @@ export interface Command {
   readonly stack: Stack;
   readonly role: Role;
   readonly choice: number;
+  /** The target of a rollback, instead of the one that `choice` picks. */
+  readonly revision?: number;
   readonly afterMs: number;
 }
 
