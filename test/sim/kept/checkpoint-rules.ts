@@ -158,7 +158,8 @@ function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): v
     const roomMiB = Math.min(...[before, after].map((scene) => scene.roomMiB.get(hostname) ?? 0));
     return roomMiB - neededMiB < reserveMiB && roomMiB < (first.roomMiB.get(hostname) ?? 0);
   });
-  if (!lacksRoom) throw new Violation('a shown checkpoint can be restored', `"${act.line}" has failed:\n${act.text}`);
+  if (!lacksRoom || !/not enough space/.test(act.text))
+    throw new Violation('a shown checkpoint can be restored', `"${act.line}" has failed:\n${act.text}`);
   tally.add('rollbacks refused for lack of room to copy an original');
 }
 
@@ -167,10 +168,10 @@ function checkDeletion({ after }: Played, { stack, line }: Act): void {
   if (left.length > 0) throw new Violation('a removal is complete', `"${line}" has left ${left.join(', ')}`);
 }
 
-/** While all hosts work, only a command that needs room or a turn may fail, and it must do so before it stops a service. */
+/** While all hosts work, a command may fail only for lack of room, and before it stops a service. `checkRollback` judges a rollback's reason. */
 function checkUnharmed({ before, after }: Played, { kind, stack, line, text }: Act): void {
-  if (!['upgrade', 'copy-data', 'rollback', 'move'].includes(kind))
-    throw new Violation('a command works', `"${line}" has failed:\n${text}`);
+  const lacksRoom = ['upgrade', 'copy-data', 'move'].includes(kind) && /not enough space/.test(text);
+  if (!lacksRoom && kind !== 'rollback') throw new Violation('a command works', `"${line}" has failed:\n${text}`);
   for (const service of roles.map((role) => `${stack}_${role}`))
     if (before.taskIds.get(service) !== after.taskIds.get(service))
       throw new Violation('a command that fails stops no service', `"${line}" has stopped ${service}:\n${text}`);
