@@ -64,7 +64,13 @@ export class LeftoverRules {
       const isThere = after.unused.some((one) => placeOf(one) === place && one.rows === copy.rows);
       if (isThere && removal?.code === 0) throw new Violation('a removal is complete', `${place} is still there`);
       if (isThere) continue;
-      if (removal !== undefined) tally.add('leftovers removed');
+      // A removal that fails may delete only what it reports, and a copy whose host has gone down before it could answer.
+      const isRemoved =
+        removal !== undefined &&
+        (removal.code === 0 ||
+          removal.text.split('\n').includes(copy.name) ||
+          acts.some(({ hostname }) => hostname === copy.hostname));
+      if (isRemoved) tally.add('leftovers removed');
       else if (act.kind !== 'move' && !site.copies().some((one) => !one.isCheckpoint && one.rows.startsWith(copy.rows)))
         throw new Violation('no kept copy is lost', `${place} is gone`);
     }

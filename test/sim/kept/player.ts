@@ -23,6 +23,8 @@ export interface Act extends Said {
   readonly target?: Offer;
   /** The operation whose leftovers were removed. */
   readonly operationId?: string;
+  /** The host that a fault has struck. */
+  readonly hostname?: string;
 }
 
 type Result = Omit<Act, 'kind' | 'stack'>;
@@ -56,7 +58,10 @@ export class Player {
     const struck = replicated
       .filter((one) => site.instanceOf(`${one}_db`)?.hostname === hostname)
       .map((one) => ({ stack: one, service: `${one}_db`, source: site.sourceOf(`${one}_db`) }));
-    const [server, done] = [site.server(hostname), { kind, line: `${kind} of ${hostname}`, code: 0, text: '' }];
+    const [server, done] = [
+      site.server(hostname),
+      { kind, hostname, line: `${kind} of ${hostname}`, code: 0, text: '' },
+    ];
     await site.cluster.wait(afterMs);
     if (kind === 'reboot') await server.shutDown();
     else server.ingress.powerOff();
