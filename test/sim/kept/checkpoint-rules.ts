@@ -28,7 +28,7 @@ export function checkCheckpoints(played: Played, tally: Tally): void {
   for (const act of acts) {
     if (act.plan !== undefined) checkPromise(played, act, tally);
     if (act.target !== undefined) checkRollback(played, act, act.target, tally);
-    if (act.kind === 'checkpoint-rm' && act.revision === 0 && act.code === 0) checkDeletion(played, act);
+    if (act.kind === 'checkpoint-rm' && act.code === 0) checkDeletion(played, act, tally);
     if (isRelease(act)) checkWayBack(played, act, tally);
     if (played.hasFault) continue;
     if (act.hasCrashed !== true && act.code !== 0) checkUnharmed(played, act);
@@ -163,9 +163,27 @@ function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): v
   tally.add('rollbacks refused for lack of room to copy an original');
 }
 
-function checkDeletion({ after }: Played, { stack, line }: Act): void {
-  const left = after.checkpoints.filter(({ data }) => stackOf(data) === stack).map(placeOf);
+/** `stack checkpoint rm` deletes the copies of its revision on all hosts, and no others. */
+function checkDeletion(played: Played, act: Act, tally: Tally): void {
+  const { site, earlier, before, after } = played;
+  const { stack, revision, line } = act;
+  const revisionOf = ({ name }: Copy): number =>
+    earlier[earlier.findIndex(({ checkpoints }) => checkpoints.some((one) => one.name === name)) - 1]?.revisions.get(
+      stack,
+    ) ?? assert.fail(name);
+  // A revision after which the data stayed as it was has the checkpoint of a later one.
+  const offer = before.offers.find((one) => one.stack === stack && one.revision === revision);
+  const shown = offer?.checkpoint.parts.flatMap((part) => copyOf(site, before, offer, part) ?? []) ?? [];
+  const first = Math.min(...shown.filter(({ isCheckpoint }) => isCheckpoint).map(revisionOf));
+  const isMeant = (copy: Copy): boolean => revision === 0 || [revision, first].includes(revisionOf(copy));
+  const isOwn = ({ data }: Copy): boolean => stackOf(data) === stack;
+  const left = after.checkpoints.filter((copy) => isOwn(copy) && isMeant(copy)).map(placeOf);
   if (left.length > 0) throw new Violation('a removal is complete', `"${line}" has left ${left.join(', ')}`);
+  for (const copy of before.checkpoints.filter((one) => isOwn(one) && !isMeant(one))) {
+    if (after.checkpoints.some(({ name }) => name === copy.name)) tally.add('copies that a removal has left alone');
+    else if (!isEvictedByRival(played, act, copy))
+      throw new Violation('a removal deletes no other checkpoint', `"${line}" has deleted ${placeOf(copy)}`);
+  }
 }
 
 /** While all hosts work, a command may fail only for lack of room, and before it stops a service. `checkRollback` judges a rollback's reason. */

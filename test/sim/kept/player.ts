@@ -135,7 +135,7 @@ export class Player {
   #deploy(stack: Stack, change: Change, noun: string, ...flags: string[]): () => Promise<Result> {
     const site = this.#site;
     const file = site.fileOf(stack, change);
-    const revision = site.cluster.view().lookup('REVISION', 'stack', stack).at(-1)?.summary.revision ?? 0;
+    const revision = site.revisionOf(stack);
     return async () => {
       const { text: plan } = await site.deploy(stack, file, ...flags, '--dry-run');
       const line = ['stack deploy', ...flags, stack, JSON.stringify(change)].join(' ');

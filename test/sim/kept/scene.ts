@@ -18,6 +18,8 @@ export interface Scene {
   readonly roomMiB: ReadonlyMap<string, number>;
   /** By service. */
   readonly taskIds: ReadonlyMap<string, string>;
+  /** The last revision, by stack. */
+  readonly revisions: ReadonlyMap<string, number>;
   readonly offers: readonly Offer[];
   readonly listed: readonly Listed[];
 }
@@ -55,6 +57,7 @@ export async function observe(site: Site): Promise<Scene> {
     unused: copies.filter((copy) => !copy.isCheckpoint && !site.isInUse(copy)),
     roomMiB: new Map(hostnames.map((hostname) => [hostname, site.disk(hostname).roomMiB()])),
     taskIds: new Map(services.map((service) => [service, site.instanceOf(service)?.task.id ?? ''])),
+    revisions: new Map(stacks.map((stack) => [stack, site.revisionOf(stack)])),
     offers,
     listed,
   };

@@ -135,6 +135,10 @@ export class Site {
     return undefined;
   }
 
+  revisionOf(stack: Stack): number {
+    return this.cluster.view().lookup('REVISION', 'stack', stack).at(-1)?.summary.revision ?? 0;
+  }
+
   imageOf(service: string): string {
     return this.cluster.view().byName('SERVICE', service)?.spec.task.container.image ?? '';
   }
