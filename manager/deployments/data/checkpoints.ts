@@ -113,15 +113,20 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
 }
 
 /**
- * The checkpoints that no later one may push out: that of the last healthy revision, and that from before the failed releases whose data
- * it has. The later ones may have only damaged data.
+ * The checkpoints that no later one may push out: those of the last healthy revision, and those from before the failed releases whose data
+ * it has. A rollback takes each volume or directory from the first checkpoint that has it, and the later ones may have only damaged data.
  */
 export function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack)): Checkpoint[] {
   const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => isVerified(summary));
   const copied = all.filter(hasCopies);
   return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target = Infinity) => {
-    const first = copied.find((one) => one.revision >= target);
-    return copied.findLast((one) => one.revision === first?.revision) ?? [];
+    const copies = copied
+      .filter(({ revision }) => revision >= target)
+      .flatMap((record) => record.items.flatMap(({ name, data }) => (name === '' ? [] : { record, data })));
+    const firsts = [...Map.groupBy(copies, ({ data }) => data.source).values()].flatMap(
+      (own) => own.findLast(({ record }) => record.revision === own[0]?.record.revision)?.record ?? [],
+    );
+    return [...new Set(firsts)];
   });
 }
 

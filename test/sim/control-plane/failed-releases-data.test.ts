@@ -1,0 +1,17 @@
+/** What later deploys do with a stack whose release has failed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { app, start } from './checkpoint-cluster.ts';
+
+test('each volume keeps its checkpoint from before the first release that failed on it', async (t) => {
+  const both = (first: string, second: string): object => ({
+    ...app(first),
+    other: { image: second, volumes: ['files:/files'] },
+  });
+  const shop = await start(t, both('app:1', 'app:1'));
+  shop.write('shop_files', 'b');
+  await shop.deploy(both('app:2-bad', 'app:1'), '', 1);
+  for (const schema of [2, 3, 4, 5]) await shop.deploy(both('app:2-bad', `app:${schema}-bad`), '', 1);
+  await shop.run('stack rollback --with-data shop 1');
+  assert.deepEqual([shop.read('shop_data'), shop.read('shop_files')], ['1 a', '1 b']);
+});
