@@ -258,7 +258,10 @@ export class DeploymentUpdate {
     resume(this.#tx, id);
     const service = this.#tx.get('SERVICE', id);
     if (service !== undefined) retryPreparationFor(this.#tx, service);
-    if (service?.update.state === 'UPDATE_PAUSED' && isSafeToRetry(service, this.#tx.view.tasksOfService(id)))
+    // A service that this deploy has stopped has no replica that a retry could take down.
+    const isSafe = (one: Service): boolean =>
+      this.#deployment.pausedIds.includes(id) || isSafeToRetry(one, this.#tx.view.tasksOfService(id));
+    if (service?.update.state === 'UPDATE_PAUSED' && isSafe(service))
       this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
     for (const task of service && this.#deployment.options.rerunsExited ? exitedTasks(this.#tx.view, service) : [])
       this.#tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN' });

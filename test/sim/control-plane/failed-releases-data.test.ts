@@ -15,3 +15,20 @@ test('each volume keeps its checkpoint from before the first release that failed
   await shop.run('stack rollback --with-data shop 1');
   assert.deepEqual([shop.read('shop_data'), shop.read('shop_files')], ['1 a', '1 b']);
 });
+
+test('a deploy that stops a service to copy data tries its paused update again', async (t) => {
+  const services = (image: string, volume = 'data'): object => ({
+    ...app('app:1', [`${volume}:/data`]),
+    web: { image, depends_on: ['app'] },
+  });
+  const shop = await start(t, services('web:1'));
+  const { fate } = shop.sim;
+  let crashedId: string | undefined;
+  shop.sim.fate = (task) => {
+    if (task.spec.container.image === 'web:2') crashedId ??= task.id;
+    return task.id === crashedId && task.status.state === 'RUNNING' ? 'FAILED' : fate(task);
+  };
+  await shop.deploy(services('web:2'), '', 1);
+  assert.match(await shop.deploy(services('web:2', 'files'), '--copy-data'), /paused -> tried again/);
+  assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1', 'web:2'], '1 a']);
+});
