@@ -1,5 +1,6 @@
 /** Types the commands of a step, and causes its fault. */
 import assert from 'node:assert/strict';
+import { checkpointLifeMs } from '../../../manager/volumes/kept/index.ts';
 import { hostnames, type Change, type Offer, type Said, type Site } from './site.ts';
 import { reserveMiB, sizeMiBOf } from './small-disk.ts';
 import { chosen, replicated, roles, type Command, type Fault, type Stack } from './steps.ts';
@@ -115,7 +116,10 @@ export class Player {
         return type(`volume move ${source} ${chosen(others, choice)}`, { service, origin: 'before the move' });
       }
       case 'checkpoint-rm': {
-        const expiring = (await site.offersOf(stack)).filter(({ checkpoint }) => checkpoint.expiresAtMs !== undefined);
+        // The command refuses a checkpoint whose oldest part is a leftover, which does not expire.
+        const expiring = (await site.offersOf(stack)).filter(
+          ({ checkpoint }) => checkpoint.expiresAtMs === checkpoint.takenAtMs + checkpointLifeMs,
+        );
         const revision = chosen([...expiring.map((one) => one.revision), 0], choice) ?? 0;
         return type(`stack checkpoint rm --yes ${stack} ${revision || '--all'}`, { revision });
       }
@@ -123,9 +127,7 @@ export class Player {
         const isOwn = ({ source: name, hostname }: Record<'source' | 'hostname', string>): boolean =>
           site.copies().some((one) => one.name === name && one.hostname === hostname && stackOf(one.data) === stack);
         const operationId = chosen((await site.leftovers()).filter(isOwn), choice)?.operation?.id;
-        return operationId === undefined
-          ? undefined
-          : type(`volume rm --leftover --yes ${operationId}`, { operationId });
+        return operationId === undefined ? undefined : () => this.#removeLeftovers(operationId);
       }
       case 'resize':
         return this.#resize(service, sizeMiBFor(choice));
@@ -141,6 +143,16 @@ export class Player {
       const line = ['stack deploy', ...flags, stack, JSON.stringify(change)].join(' ');
       return { line, plan, revision, origin: `before the ${noun}`, ...(await site.deploy(stack, file, ...flags)) };
     };
+  }
+
+  /** An operation's ID spares an unused directory, so this also types the command that is advised for it. */
+  async #removeLeftovers(operationId: string): Promise<Result> {
+    const line = `volume rm --leftover --yes ${operationId}`;
+    const all = [await this.#site.tsctl(line)];
+    for (const [, advice] of all[0]?.text.matchAll(/to remove it, run `tsctl (.*?)`/g) ?? [])
+      all.push(await this.#site.tsctl(`${advice} --yes`));
+    const code = all.find((said) => said.code !== 0)?.code ?? 0;
+    return { line, operationId, code, text: all.map(({ text }) => text).join('') };
   }
 
   /** The data grows only into free space, because no simulated agent runs the monitor that would evict a checkpoint for it. */
