@@ -30,9 +30,9 @@ export function sizeMiBOf(rows: string): number {
 export class SmallDisk {
   /** The most that the disk has held. */
   peakMiB = 0;
-  /** The checkpoints' copies that were there whenever the agent asked for the free space, as it does before an eviction. */
+  /** The checkpoints' copies that were there whenever the agent asked for the free space or deleted data. */
   readonly seen = new Map<string, Copy>();
-  /** The data that has taken more of the disk from one such question to the next. */
+  /** The data that has taken more of the disk from one such moment to the next. */
   readonly grown = new Set<string>();
   readonly host: SimulatedHost;
   #usedMiBByData = new Map<string, number>();
@@ -40,8 +40,13 @@ export class SmallDisk {
   constructor(host: SimulatedHost) {
     this.host = host;
     const { driver } = host.disk;
-    const measure = driver.measure.bind(driver);
+    const [measure, remove] = [driver.measure.bind(driver), driver.remove.bind(driver)];
     Object.assign(driver, {
+      // Look before each deletion too, because an upgrade's copies come and go between two questions for the free space.
+      remove: (...paths: string[]) => {
+        if (paths.some((path) => this.#below(path).length > 0)) this.freeMiB();
+        return remove(...paths);
+      },
       measure: async (path: string) => ({ ...(await measure(path)), bytes: sum(this.#below(path)) * mebibyte }),
       spaceOf: (path: string) => {
         const disk = { bsize: mebibyte, files: 0, ffree: 0 };
