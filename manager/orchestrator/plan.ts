@@ -221,7 +221,7 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
       addedAllowance -= 1;
       allowance -= 1;
     }
-    const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty) : slot;
+    const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty, base.outage) : slot;
     const first = plan.actions.length;
     // Replace all unhealthy members of a group at once, regardless of update parallelism, because members may need a quorum to become
     // healthy.

@@ -80,15 +80,20 @@ function couldBePlaced(
 
 /**
  * Returns the slot without the new tasks that ended while the old task still ran. While an update is paused, the slot is planned from its
- * old task.
+ * old task. A lost task has not run beside one that has had its data on another node, and may have migrated that data.
  */
-export function withoutFailedSuccessors(slot: Slot, isDirty: IsDirty): Slot {
+export function withoutFailedSuccessors(slot: Slot, isDirty: IsDirty, outage: Pick<OutageFacts, 'mayWriteData'>): Slot {
   const old = slot.tasks.find(isDirty);
   if (old === undefined) return slot;
   const untilMs = slot.ended.includes(old) ? old.status.atMs : Infinity;
+  const hasTakenOver = (task: Task): boolean =>
+    slot.lost.includes(old) &&
+    task.nodeId !== old.nodeId &&
+    task.status.state !== 'REJECTED' &&
+    outage.mayWriteData(task);
   const failed = slot.tasks
     .slice(0, slot.tasks.indexOf(old))
-    .filter((task) => slot.ended.includes(task) && task.status.atMs < untilMs);
+    .filter((task) => slot.ended.includes(task) && task.status.atMs < untilMs && !hasTakenOver(task));
   const isKept = (task: Task): boolean => !failed.includes(task);
   return { ...slot, tasks: slot.tasks.filter(isKept), ended: slot.ended.filter(isKept) };
 }
