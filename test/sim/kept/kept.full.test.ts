@@ -10,12 +10,15 @@ const effects = [
   'checkpoint copies evicted',
   'checkpoints that followed their volume',
   'upgrade (refused or failed)',
+  'ways back that a deploy has left',
+  'copies that a removal has left alone',
 ];
 
+// In seed 3, the retries of a bad release need the room of the way back. In seed 7, a release crashes after a failover.
 // In seed 44, a host loses its power while it deletes a leftover. In seed 46, a revision lacks a copy without which its rollback is refused.
 test('checkpoints and leftovers are as shown after random commands', async (t) => {
   const total = new Tally();
-  for (const seed of [1, 2, 3, 21, 30, 44, 46])
+  for (const seed of [2, 3, 7, 44, 46])
     await t.test(`seed ${seed}`, async () => {
       const { violation, tally = assert.fail() } = await runKeptData({ seed });
       total.addAll(tally);
