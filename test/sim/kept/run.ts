@@ -31,8 +31,11 @@ export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 
       const running = [...commands.map((one) => player.run(one)), ...(fault ? [player.strike(fault)] : [])];
       const acts = (await Promise.all(running)).flat();
       transcript.push(...acts.map((act) => `  step ${scenes.length - 1}: ${describeAct(act)}`));
-      for (const { kind, code } of acts) tally.add(code === 0 ? kind : `${kind} (refused or failed)`);
+      for (const { kind, code, hasCrashed } of acts)
+        tally.add(code === 0 || hasCrashed ? kind : `${kind} (refused or failed)`);
       await site.settle();
+      // A bad image that a fault has kept from running must not fail a later command.
+      site.doomed.clear();
       const after = await observe(site);
       const played = {
         site,

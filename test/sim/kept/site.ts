@@ -53,6 +53,8 @@ export class Site {
   readonly cluster: Installation;
   readonly disks: readonly SmallDisk[];
   readonly writers = new Writers();
+  /** The bad images that crash when they next run. */
+  readonly doomed = new Set<string>();
   /** The bad images that have crashed. */
   readonly crashed = new Set<string>();
   #releases = 0;
@@ -192,9 +194,10 @@ export class Site {
 
   #newImage(role: Role, isBad: boolean): string {
     const image = `${role}:${(this.#releases += 1)}`;
+    if (isBad) this.doomed.add(image);
     const step = (run: Run): void => {
       this.writers.write(run, this.cluster.clock.now());
-      if (!isBad || this.crashed.has(image)) return;
+      if (!this.doomed.delete(image)) return;
       this.crashed.add(image);
       run.exit(1);
     };
