@@ -80,14 +80,15 @@ function couldBePlaced(
 
 /**
  * Returns the slot without the new tasks that ended while the old task still ran. While an update is paused, the slot is planned from its
- * old task. A lost task has not run beside one that has had its data on another node, and may have migrated that data.
+ * old task. Once that task is lost or gone, a new one that has run on another node counts, because it may have taken over and migrated the
+ * data.
  */
 export function withoutFailedSuccessors(slot: Slot, isDirty: IsDirty, outage: Pick<OutageFacts, 'mayWriteData'>): Slot {
   const old = slot.tasks.find(isDirty);
   if (old === undefined) return slot;
   const untilMs = slot.ended.includes(old) ? old.status.atMs : Infinity;
   const hasTakenOver = (task: Task): boolean =>
-    slot.lost.includes(old) &&
+    !slot.runners.includes(old) &&
     task.nodeId !== old.nodeId &&
     task.status.state !== 'REJECTED' &&
     outage.mayWriteData(task);
