@@ -474,11 +474,10 @@ export class DeploymentUpdate {
     if (options.rollbackOnFailure && hasReplacedData)
       this.#warn([`stack ${status.stack} is not rolled back, because that would discard the writes to its new data`]);
     this.#adviseCheckpoint(working);
-    if (!rollsBack) return this.#end('failed');
-    if (working !== undefined) {
+    if (working !== undefined && (rollsBack || isBackAt(working)))
       this.#warn(warningsOfPlainRollback(view, this.#deployment, working));
-      return this.beginRollback(working);
-    }
+    if (!rollsBack) return this.#end('failed');
+    if (working !== undefined) return this.beginRollback(working);
     this.#warn([`stack ${status.stack} is not rolled back, because it has no earlier revision that worked`]);
     this.#end('failed');
   }

@@ -93,15 +93,18 @@ export function revisionAfterRollback(view: View, deployment: Deployment): Revis
 
 /** Whether a failed deploy has run an image that may have changed the data of `target`'s checkpoint, even if it shows no sign of using it. */
 export function mayNeedCheckpoint(view: View, deployment: Deployment, target: Revision): boolean {
-  return (
-    needsCheckpoint(view, deployment, target) ||
-    (hasCheckpoint(view, target) && triedImages(view, deployment, target).length > 0)
-  );
+  return hasCheckpoint(view, target) && triedImages(view, deployment, target).length > 0;
 }
 
-/** The warning of an automatic rollback to `target`, which never restores data. */
+/**
+ * The warning of an automatic rollback to `target`, by the stack or by its services, which never restores data. If only services have
+ * rolled back, the deploy's error already names a checkpoint that is needed.
+ */
 export function warningsOfPlainRollback(view: View, deployment: Deployment, target: Revision): string[] {
-  if (!mayNeedCheckpoint(view, deployment, target)) return [];
+  const isUnnamed = needsCheckpoint(view, deployment, target)
+    ? wantsStackRollback(deployment)
+    : mayNeedCheckpoint(view, deployment, target);
+  if (!isUnnamed) return [];
   const undo = rollbackWithData(target.stack, target.summary.revision);
   return [
     `the failed release may have changed the data, which the rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,

@@ -85,6 +85,15 @@ describe('a new image for a service without data', { concurrency: 4 }, () => {
       assert.deepEqual([shop.read('shop_data'), shop.images()], ['a', ['db', 'web']]);
     });
 
+  it('names its precaution after the service has rolled itself back', async (t) => {
+    const deploy = { update_config: { failure_action: 'rollback' } };
+    const shop = await startReplicated(t, { db, web: { image: 'web', deploy } });
+    const said = await shop.deploy({ db, web: { image: 'app:2-bad', deploy } }, '', 1);
+    shop.write('shop_data', 'damage');
+    await shop.run(advised(said, 'may have changed the data'));
+    assert.deepEqual([shop.read('shop_data'), shop.images()], ['a', ['db', 'web']]);
+  });
+
   it('pushes out no other checkpoint with its precautions', async (t) => {
     const services = (web: number, site: number): object => ({
       db,
