@@ -1,5 +1,6 @@
 /** Keeps a deployment from stopping services that could not start again. */
 import { command } from '../../../proto/base/text/command-line.ts';
+import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
@@ -22,8 +23,10 @@ export function requireRestart(
   }
 }
 
-function remedyFor({ spec, description: { hostname, diskPressure } }: Node): string | undefined {
-  if (spec.availability !== 'ACTIVE')
+function remedyFor(node: Node): string | undefined {
+  const { hostname, diskPressure } = node.description;
+  if (node.spec.availability !== 'ACTIVE')
     return `first run ${command('node', 'update', '--availability', 'active', hostname)}`;
-  return diskPressure && `${diskPressure}; first free space there, as ${command('status')} advises`;
+  if (diskPressure !== undefined) return `${diskPressure}; first free space there, as ${command('status')} advises`;
+  return acceptsTasks(node) ? undefined : `to see why, run ${command('status')}`;
 }

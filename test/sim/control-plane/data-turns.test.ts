@@ -176,6 +176,18 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     assert.deepEqual([tasksOf(shop), shop.read('shop_data')], [before, '2 a']);
   });
 
+  it('nor does a command whose node is shutting down', async (t) => {
+    const shop = await start(t, app('app:1'));
+    await shop.deploy(app('app:2'));
+    const before = tasksOf(shop);
+    await shop.sim.store.update((tx) => {
+      const { id, status } = tx.get('NODE', 'node1') ?? assert.fail();
+      tx.patch('NODE', id, { status: { ...status, shutdown: { startedAtMs: Math.floor(tx.nowMs) } } });
+    });
+    assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /accepts no tasks, so its services could/);
+    assert.deepEqual([tasksOf(shop), shop.read('shop_data')], [before, '2 a']);
+  });
+
   it('for a rollback', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
