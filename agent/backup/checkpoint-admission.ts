@@ -56,7 +56,7 @@ export async function admit(
   parts: CaptureParts,
   step: CopyStep,
   signal: AbortSignal,
-): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle>; staged: DiskUsage }> {
+): Promise<{ admitted: Group[]; obstacles: Map<Group, Obstacle> }> {
   const obstacles = new Map<Group, Obstacle>();
   const measured: { group: Group; costs: Cost[] }[] = [];
   const [staged, outcomes] = await Promise.all([
@@ -83,7 +83,7 @@ export async function admit(
     if (obstacle === undefined) taken = all;
     else obstacles.set(next.group, obstacle);
   }
-  return { admitted: taken.map(({ group }) => group), obstacles, staged };
+  return { admitted: taken.map(({ group }) => group), obstacles };
 }
 
 function groupsOf(parts: CaptureParts, step: CopyStep): Group[] {
@@ -122,8 +122,8 @@ function floorOf(space: Space, minFree: string | undefined): DiskUsage {
   return { bytes: bytes * margins.collection, inodes: inodes * margins.collection };
 }
 
-/** Evicts the checkpoints whose space the admission has counted as free, so that no others are chosen later. */
-export async function evictForAdmitted(parts: CaptureParts, staged: DiskUsage): Promise<void> {
+/** Evicts what the new copies have taken the place of, before the disk monitor would choose the oldest checkpoint instead. */
+export async function evictForAdmitted(parts: CaptureParts): Promise<void> {
   const { volumes, disk } = parts;
   const root = storeOf(parts);
   const space = volumes.driver.spaceOf(root);
@@ -131,7 +131,7 @@ export async function evictForAdmitted(parts: CaptureParts, staged: DiskUsage): 
   // Ignore a lack of space, which other writers have caused since the admission.
   await volumes.room
     .guard(root, floorOf(space, disk?.minFree))
-    .secure(staged)
+    .secure(noUsage)
     .catch(() => undefined);
 }
 

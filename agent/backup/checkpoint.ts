@@ -65,11 +65,11 @@ export class CheckpointSteps {
     const names = step.copies.map(({ name }) => name);
     return this.#lock.run(names[0] ?? '', async () => {
       for (const name of names) await checkpoints.remove(name);
-      const { admitted, obstacles, staged } = await admit(this.#parts, step, signal);
+      const { admitted, obstacles } = await admit(this.#parts, step, signal);
       // Hold the checkpoint, so that none of its copies evicts another.
       checkpoints.hold(holder, names);
       const { capturedAtMs, failures } = await this.#keepAll(admitted, startedAtMs, signal);
-      if (capturedAtMs !== undefined && step.spared?.length) await evictForAdmitted(this.#parts, staged);
+      if (capturedAtMs !== undefined && step.spared?.length) await evictForAdmitted(this.#parts);
       const reply = replyOf(new Map([...obstacles, ...failures]));
       if (capturedAtMs === undefined) return reply;
       return { ...reply, capturedAfterMs: Math.max(0, Math.floor(capturedAtMs - startedAtMs)) };

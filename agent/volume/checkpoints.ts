@@ -27,6 +27,7 @@ export class Checkpoints implements CheckpointStore {
   /** How many restores are reading each copy. */
   readonly #readers = new Map<string, number>();
   readonly #holds = new Map<string, readonly string[]>();
+  readonly #evictedLast = new Map<string, readonly string[]>();
   readonly #listeners = new Set<() => void>();
 
   constructor(options: CheckpointsOptions) {
@@ -43,17 +44,25 @@ export class Checkpoints implements CheckpointStore {
     return [...this.#names].toSorted();
   }
 
-  /** The copies that may be deleted for space, oldest first. */
+  /** The copies that may be deleted for space, in the order of their eviction. */
   evictable(): string[] {
     const held = new Set([...this.#readers.keys(), ...[...this.#holds.values()].flat()].map(checkpointOf));
-    return this.list().filter((name) => !held.has(checkpointOf(name)));
+    const last = new Set([...this.#evictedLast.values()].flat());
+    return this.list()
+      .filter((name) => !held.has(checkpointOf(name)))
+      .toSorted((a, b) => Number(last.has(a)) - Number(last.has(b)));
   }
 
   hold(holder: string, names: readonly string[]): void {
     this.#holds.set(holder, [...new Set([...(this.#holds.get(holder) ?? []), ...names])]);
   }
 
+  evictLast(holder: string, names: readonly string[]): void {
+    this.#evictedLast.set(holder, names);
+  }
+
   release(holder: string): void {
+    this.#evictedLast.delete(holder);
     this.#holds.delete(holder);
   }
 

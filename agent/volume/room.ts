@@ -84,7 +84,7 @@ export class CheckpointRoom implements Room {
     });
   }
 
-  /** The copies whose deletion meets the demand, or none if all would not. A newer copy is spared before an older one. */
+  /** The copies whose deletion meets the demand, or none if all would not. A later candidate is spared before an earlier one. */
   #choose({ paths, fits }: Demand, candidates: readonly Candidate[]): readonly Candidate[] {
     const suffice = (some: readonly Candidate[]): boolean =>
       fits(paths.map((_, index) => this.#sizeOf(some.filter(({ at }) => at === index))));
@@ -117,7 +117,7 @@ export class CheckpointRoom implements Room {
     }
   }
 
-  /** The copies that are on the file system of one of the paths, oldest first. */
+  /** The copies that are on the file system of one of the paths, in the order of their eviction. */
   #candidates(paths: readonly string[], names = this.#options.checkpoints.evictable()): Candidate[] {
     const { checkpoints, driver, pool, root } = this.#options;
     const spaces = paths.map((path) => driver.spaceOf(path));

@@ -64,6 +64,8 @@ export interface CheckpointStore {
   read<T>(name: string, work: (path: string) => Promise<T>): Promise<T>;
   /** Keeps all copies of the named copies' checkpoints from being evicted, until `release(holder)` or the end of the agent. */
   hold(holder: string, names: readonly string[]): void;
+  /** Has the named copies evicted after all others, for as long as `hold` would keep them. */
+  evictLast(holder: string, names: readonly string[]): void;
   release(holder: string): void;
   /** Moves a copy's data to `to`, until `endLoan`. The copy stays listed meanwhile. Returns false if `to` is on another mount. */
   lend(name: string, to: string): boolean;

@@ -14,6 +14,8 @@ export interface Replacement {
   readonly stage: 'preparing' | 'stopping' | 'stopped';
   /** Until when the request waits for its turn. */
   readonly waitsUntilMs: number;
+  /** The copies of checkpoints that have the data from before a failed release. */
+  readonly evictedLast: readonly string[];
 }
 
 /** The methods that write do nothing if the request has ended, except `complete`. */

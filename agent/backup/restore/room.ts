@@ -21,16 +21,19 @@ export class StagingRoom {
     this.#parts = parts;
   }
 
-  /** Keeps the item's checkpoint from being evicted for the restore's other items. */
+  /** Keeps the item's checkpoint from being evicted for the restore's other items, and has `evictedLast` go after all other copies. */
   hold(reference: ItemReference): void {
-    this.#parts.volumes.checkpoints.hold(keyOf(reference), [reference.item.from]);
+    const { checkpoints } = this.#parts.volumes;
+    const { item, evictedLast = [] } = reference;
+    if (item.origin === 'ORIGIN_CHECKPOINT') checkpoints.hold(keyOf(reference), [item.from]);
+    if (evictedLast.length > 0) checkpoints.evictLast(keyOf(reference), evictedLast);
   }
 
   /** Makes room for the item in its cleared place, or throws. */
   async claim(reference: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
     const { volumes, disk } = this.#parts;
     const { from, fromSubpath = '' } = reference.item;
-    this.release(reference);
+    this.endClaim(reference);
     const isSnapshot = place.entry !== undefined && fromSubpath === '' && !isBindSource(from) && volumes.isPooled(from);
     if (isSnapshot) return volumes.pool?.reserve(0);
     const space = volumes.driver.spaceOf(place.staging);
@@ -47,8 +50,12 @@ export class StagingRoom {
     this.#claims.set(keyOf(reference), own);
   }
 
-  release(reference: ItemReference): void {
+  endClaim(reference: ItemReference): void {
     this.#claims.delete(keyOf(reference));
+  }
+
+  release(reference: ItemReference): void {
+    this.endClaim(reference);
     this.#parts.volumes.checkpoints.release(keyOf(reference));
   }
 }

@@ -222,7 +222,8 @@ export class RestoreSteps {
   }
 
   async #prepare(step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
-    if (step.item.origin === 'ORIGIN_CHECKPOINT') return this.#room.hold(step);
+    this.#room.hold(step);
+    if (step.item.origin === 'ORIGIN_CHECKPOINT') return;
     await this.#clear(step, place);
     if (step.item.data.isFile) writeFileSync(place.incoming, '');
     else this.#driver.create(place.incoming, 0o755);
@@ -234,7 +235,7 @@ export class RestoreSteps {
 
   async #clone(step: ItemReference, place: Place, signal: AbortSignal): Promise<RestoreReply> {
     this.#requireVacant(step, place);
-    if (readsLiveData(step.item)) this.#room.release(step);
+    this.#room.endClaim(step);
     if (step.item.origin === 'ORIGIN_UPGRADE')
       return this.#reported(await copyOrigin(this.#options, step, place, signal));
     if (existsSync(this.#journalPath(step))) return {};

@@ -19,7 +19,7 @@ import {
   copyConflictOf,
   namesIn,
   revisionBeforeFailures,
-  revisionsUntilCheckpoint,
+  revisionsOfWaysBack,
   updateCheckpoints,
   versionConflictOf,
   type RecordOptions,
@@ -223,7 +223,7 @@ function recordSpecs(
   const needed = [
     keep,
     last?.summary.revision,
-    ...revisionsUntilCheckpoint(tx.view, stack, healthy.at(-1)?.beforeFailures),
+    ...healthy.slice(-1).flatMap((one) => revisionsOfWaysBack(tx.view, one)),
   ];
   const expendable = records.filter((one) => !healthy.includes(one) && !needed.includes(one.summary.revision));
   for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);

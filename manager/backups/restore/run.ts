@@ -65,8 +65,9 @@ export function runItemStep(
   restore: Restore,
   item: RestoreItem,
   signal: AbortSignal,
+  evictedLast: readonly string[] = [],
 ): Promise<RestoreReply> {
-  const step = { type, ...referenceOf(restore, item) };
+  const step = { type, ...referenceOf(restore, item), ...(evictedLast.length > 0 && { evictedLast }) };
   return runStep(ports, [{ nodeId: item.nodeId, step }], stepLimitsMs[type === 'clone' ? 'data' : 'other'], signal);
 }
 
@@ -115,12 +116,13 @@ export class RestoreRun {
     if (request?.stage === 'preparing') {
       const { items } = this.#restore.status;
       const checkpoints = items.filter(({ origin }) => origin === 'ORIGIN_CHECKPOINT');
-      await this.#onEachNode(checkpoints, (item) => this.#call('clear', item));
+      const clear = (item: RestoreItem): Promise<RestoreReply> => this.#call('clear', item, request.evictedLast);
+      await this.#onEachNode(checkpoints, clear);
       await this.#onEachNode(
         items.filter((item) => !readsLiveData(item)),
         (item) => this.#stageItem(item),
       );
-      await this.#onEachNode(items.filter(readsLiveData), (item) => this.#call('clear', item));
+      await this.#onEachNode(items.filter(readsLiveData), clear);
       await store.update((tx) => replacements.proceed(tx, underway(tx, this.#id).id), request.actor);
     }
     await untilStored((view) => requestIn(view)?.stage === 'stopped', { store, clock, signal: this.#signal });
@@ -341,8 +343,8 @@ export class RestoreRun {
     );
   }
 
-  #call(type: ItemAction, item: RestoreItem): Promise<RestoreReply> {
-    return this.#retrying(() => runItemStep(this.#options, type, this.#restore, item, this.#signal));
+  #call(type: ItemAction, item: RestoreItem, evictedLast?: readonly string[]): Promise<RestoreReply> {
+    return this.#retrying(() => runItemStep(this.#options, type, this.#restore, item, this.#signal, evictedLast));
   }
 
   #retrying<T>(work: () => Promise<T>): Promise<T> {

@@ -78,7 +78,7 @@ export function describeUncovered(view: View, services: readonly Service[], spec
       !services.some(({ spec }) => mountsOf({ id: '', spec }, 1).some((one) => one.source === source)),
   );
   const names = existing.map((source) => describeSource(source)).join(', ');
-  return existing.length === 0 ? [] : [`  ! no checkpoint of ${names}: no service of the stack uses it yet`];
+  return existing.length === 0 ? [] : [`  ! no checkpoint of ${names}: no service of the stack uses that data yet`];
 }
 
 /** Throws if a label requires a checkpoint, and no node could keep any of it. */

@@ -29,7 +29,7 @@ import { awaitedJob } from '../job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
 import { errorOf } from '../plan.ts';
 import { cleanupJobsOf } from './checkpoint-cleanup.ts';
-import { addCheckpoint, waysBackOf } from './checkpoints.ts';
+import { addCheckpoint, earlierWaysBackOf } from './checkpoints.ts';
 import { contains, localCopiesOf, type LocalCopy } from './local-copies.ts';
 import { predatesRestore } from './replaced.ts';
 
@@ -137,11 +137,7 @@ async function askNodes(
     all.filter(({ obstacle }) => obstacle === ''),
     ({ nodeId }) => nodeId,
   );
-  const last = view.lookup('REVISION', 'stack', stack).at(-1)?.summary.revision;
-  // The new checkpoint takes the place of an earlier one of the same revision.
-  const spared = waysBackOf(view, stack).flatMap(({ revision, items }) =>
-    revision === last ? [] : items.flatMap(({ name }) => name || []),
-  );
+  const spared = earlierWaysBackOf(view, stack);
   const answers = [...byNode].map(async ([nodeId, own]) => {
     const node = view.get('NODE', nodeId);
     const copies = own.map((copy) => ({

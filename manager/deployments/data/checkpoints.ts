@@ -2,11 +2,13 @@
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
 import { updateStack } from '../stack.ts';
 import { hasOtherImage } from './affected.ts';
@@ -54,7 +56,7 @@ export function revisionBeforeFailures(
   const healthy = history.findLast(({ summary }) => isVerified(summary));
   // Prefer the inherited revision, because the healthy one's own checkpoint may already be damaged.
   const candidates = [healthy?.beforeFailures, healthy === history.at(-1) ? undefined : healthy?.summary.revision];
-  const number = candidates.find((one) => revisionsUntilCheckpoint(view, stack, one).length > 0);
+  const number = candidates.find((one) => hasCopiesFor(view, stack, one));
   // A new image that works has accepted the data as it is.
   const isNewRelease = view
     .get('REVISION', `${stack}/${number}`)
@@ -62,12 +64,11 @@ export function revisionBeforeFailures(
   return isNewRelease === true && restored === 0 ? undefined : number;
 }
 
-/** The revisions that a rollback to `revision` reads: those up to the first with a checkpoint. Empty if that checkpoint has no copies. */
-export function revisionsUntilCheckpoint(view: View, stack: string, revision = Infinity): number[] {
+/** Whether the first checkpoint since `revision` still has copies. */
+function hasCopiesFor(view: View, stack: string, revision = Infinity): boolean {
   const records = checkpointsOf(view, stack).filter((one) => one.revision >= revision && one.items.length > 0);
   const next = records.findLast((one) => one.revision === records[0]?.revision);
-  if (next === undefined || !hasCopies(next)) return [];
-  return Array.from({ length: next.revision - revision + 1 }, (_, at) => revision + at);
+  return next !== undefined && hasCopies(next);
 }
 
 /** Adds a deployment's checkpoint, by default for the stack's last revision, and records its copies. */
@@ -96,7 +97,16 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
       });
     const name = copy?.form === 'KEPT_CHECKPOINT' ? copy.location : '';
     const kept = copy?.form === 'KEPT_SET_ASIDE' ? copy.location : '';
-    return { data, nodeId, name, kept, obstacle, ...(copyId !== undefined && { copyId }) };
+    const wasUnchanged = clusterVersion(tx.view) >= 6 && isRefillable(data.source, nodeId, tx.view);
+    return {
+      data,
+      nodeId,
+      name,
+      kept,
+      obstacle,
+      ...(copyId !== undefined && { copyId }),
+      ...(wasUnchanged && { wasUnchanged }),
+    };
   });
   const added = { ...content, revision, items, ...(clusterVersion(tx.view) >= 6 && { operationId: operation.id }) };
   // A deploy that ended before it changed the stack has left older copies of the same revision. To restore some of each deploy would
@@ -116,18 +126,36 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
  * The checkpoints that no later one may push out: those of the last healthy revision, and those from before the failed releases whose data
  * it has. A rollback takes each volume or directory from the first checkpoint that has it, and the later ones may have only damaged data.
  */
-export function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack)): Checkpoint[] {
+function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack)): Checkpoint[] {
   const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => isVerified(summary));
-  const copied = all.filter(hasCopies);
-  return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target = Infinity) => {
-    const copies = copied
-      .filter(({ revision }) => revision >= target)
-      .flatMap((record) => record.items.flatMap(({ name, data }) => (name === '' ? [] : { record, data })));
-    const firsts = [...Map.groupBy(copies, ({ data }) => data.source).values()].flatMap(
-      (own) => own.findLast(({ record }) => record.revision === own[0]?.record.revision)?.record ?? [],
-    );
-    return [...new Set(firsts)];
+  return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target) => checkpointsFor(all, target));
+}
+
+/** The copies in the ways back to revisions before the last. Those of the last revision are of data that no release has changed since. */
+export function earlierWaysBackOf(view: View, stack: string): string[] {
+  const last = view.lookup('REVISION', 'stack', stack).at(-1)?.summary.revision;
+  return waysBackOf(view, stack).flatMap(({ revision, items }) =>
+    revision === last ? [] : items.flatMap(({ name }) => name || []),
+  );
+}
+
+/** The revisions that a rollback with data reads on the ways back to the last `healthy` revision. */
+export function revisionsOfWaysBack(view: View, { stack, summary, beforeFailures }: Revision): number[] {
+  return [summary.revision, beforeFailures ?? []].flat().flatMap((target) => {
+    const last = Math.max(target - 1, ...checkpointsFor(checkpointsOf(view, stack), target).map((one) => one.revision));
+    return Array.from({ length: last - target + 1 }, (_, at) => target + at);
   });
+}
+
+/** For each volume or directory, the first checkpoint since `target` that has a copy of it. */
+function checkpointsFor(all: readonly Checkpoint[], target = Infinity): Checkpoint[] {
+  const copies = all
+    .filter(({ revision }) => revision >= target)
+    .flatMap((record) => record.items.flatMap(({ name, data }) => (name === '' ? [] : { record, data })));
+  const firsts = [...Map.groupBy(copies, ({ data }) => data.source).values()].flatMap(
+    (own) => own.findLast(({ record }) => record.revision === own[0]?.record.revision)?.record ?? [],
+  );
+  return [...new Set(firsts)];
 }
 
 /** Gives up the copies and the records that are no longer needed. */

@@ -9,6 +9,7 @@ import { operationIdOf } from '../../volumes/kept/index.ts';
 import { DeploymentUpdate } from '../apply.ts';
 import { errorOf } from '../plan.ts';
 import type { StackWriter } from '../writer.ts';
+import { earlierWaysBackOf } from './checkpoints.ts';
 import { predatesRestore } from './replaced.ts';
 
 /** How long a deployment without STEP_PREPARE_DATA waits for its turn. Its services are down meanwhile. */
@@ -26,7 +27,8 @@ function requestOf(view: View, deployment: Deployment): Replacement | undefined 
   const stage = prepareAt === 0 ? 'preparing' : at === 0 ? 'stopped' : 'stopping';
   const waitsUntilMs =
     stepStartedAtMs + (stage === 'preparing' ? options.timeoutMs || defaultTimeoutMs : stoppedWaitMs);
-  return { id, deploymentId: deployment.id, actor: status.actor, change, stage, waitsUntilMs };
+  const evictedLast = earlierWaysBackOf(view, status.stack);
+  return { id, deploymentId: deployment.id, actor: status.actor, change, stage, waitsUntilMs, evictedLast };
 }
 
 export function replacementsOf(writer: StackWriter): Replacements {

@@ -38,6 +38,8 @@ interface Entry {
   readonly copy: Kept | undefined;
   /** Why there is no copy. */
   readonly obstacle: string;
+  /** Whether the data had only a deploy's files then, and has only such files now, so that a rollback needs no copy. */
+  readonly isNeedless: boolean;
 }
 
 /** A copy that a rollback can restore, on the node `nodeId`. */
@@ -98,9 +100,9 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
   return {
     saved: all.flatMap(({ copy, ...one }) => (copy && one.obstacle === '' ? { ...one, copy } : [])),
     gaps: [
-      ...all.filter(({ obstacle }) => obstacle !== ''),
-      ...unrecorded.map(({ data }) => ({ data, obstacle: noneKept })),
-    ].filter(({ data }) => !isRefilled(view, target, data)),
+      ...all.filter(({ obstacle, isNeedless }) => obstacle !== '' && !isNeedless),
+      ...unrecorded.flatMap(({ data }) => (isRefilled(view, target, data) ? [] : { data, obstacle: noneKept })),
+    ],
   };
 }
 
@@ -113,8 +115,10 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     const { data, obstacle } = item;
     const copy = copyOfItem(view, target.stack, record, item);
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
-    if (copy !== undefined && isRefilled(view, target, data) && explainLoss(view, copy) !== undefined) return [];
-    return [{ record, data, nodeId: copy ? holderOf(view, copy) : presentNodeIdOf(view, item), copy, obstacle }];
+    const isNeedless = item.wasUnchanged === true && isRefilled(view, target, data);
+    if (copy !== undefined && isNeedless && explainLoss(view, copy) !== undefined) return [];
+    const nodeId = copy ? holderOf(view, copy) : presentNodeIdOf(view, item);
+    return [{ record, data, nodeId, copy, obstacle, isNeedless }];
   });
   const lost = new Map(listed.flatMap((one) => (one.copy && isForfeited(view, one.copy) ? [[one, one.copy]] : [])));
   if (lost.size === 0) return listed;

@@ -22,7 +22,7 @@ export const restoreProtocol: StepProtocol<RestoreStep, RestoreReply> = {
 };
 
 /** One item of a restore, with the volume name or host path that it has on the node. */
-export interface ItemReference extends Fields<Request, 'id' | 'suffix'> {
+export interface ItemReference extends Fields<Request, 'id' | 'suffix'>, Partial<Fields<Request, 'evictedLast'>> {
   readonly item: Pick<RestoreItem, 'data' | 'origin' | 'from' | 'bytes' | 'fromSubpath'>;
 }
 

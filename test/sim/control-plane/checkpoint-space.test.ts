@@ -162,21 +162,22 @@ describe('a checkpoint', () => {
     assert.match(await shop.deploy(services(2), '--upgrade-data --dry-run'), /\+ checkpoint of volume shop_data/);
   });
 
-  it('of damaged data makes way for an upgrade, rather than the one from before the failure', async (t) => {
-    const db = (tag: number): object => ({
-      db: { image: `postgres:${tag}`, volumes: ['files:/var/lib/postgresql/data'] },
+  for (const freeGB of [20, 21])
+    it(`of damaged data makes way for an upgrade, rather than the one from before the failure (${freeGB} GB)`, async (t) => {
+      const db = (tag: number): object => ({
+        db: { image: `postgres:${tag}`, volumes: ['files:/var/lib/postgresql/data'] },
+      });
+      const shop = await startSized(t, freeGB);
+      await shop.deploy({ ...app('app:1'), ...db(15) });
+      shop.write('shop_files', 'row');
+      for (const image of ['app:2-bad', 'app:3-bad']) await shop.deploy({ ...app(image), ...db(15) }, '', 1);
+      const before = shop.copies();
+      await shop.deploy({ ...app('app:4'), ...db(16) }, '--upgrade-data');
+      assert.deepEqual(
+        before.map((name) => shop.copies().includes(name)),
+        [true, false],
+      );
     });
-    const shop = await startSized(t, 26);
-    await shop.deploy({ ...app('app:1'), ...db(15) });
-    shop.write('shop_files', 'row');
-    for (const image of ['app:2-bad', 'app:3-bad']) await shop.deploy({ ...app(image), ...db(15) }, '', 1);
-    const before = shop.copies();
-    await shop.deploy({ ...app('app:4'), ...db(16) }, '--upgrade-data');
-    assert.deepEqual(
-      before.map((name) => shop.copies().includes(name)),
-      [true, false],
-    );
-  });
 
   it('is not promised by a plan whose node does not answer', async (t) => {
     const shop = await start(t, {});

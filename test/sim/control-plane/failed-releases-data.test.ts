@@ -1,6 +1,8 @@
-/** What later deploys do with a stack whose release has failed. */
+/** What the status and later deploys do with a stack whose release has failed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { notificationsService } from '../../../manager/api/health/notifications.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { app, start } from './checkpoint-cluster.ts';
 
 test('each volume keeps its checkpoint from before the first release that failed on it', async (t) => {
@@ -11,7 +13,8 @@ test('each volume keeps its checkpoint from before the first release that failed
   const shop = await start(t, both('app:1', 'app:1'));
   shop.write('shop_files', 'b');
   await shop.deploy(both('app:2-bad', 'app:1'), '', 1);
-  for (const schema of [2, 3, 4, 5]) await shop.deploy(both('app:2-bad', `app:${schema}-bad`), '', 1);
+  // More releases fail than a stack has revisions or checkpoints.
+  for (let build = 0; build < 10; build += 1) await shop.deploy(both('app:2-bad', `app:2-bad${build}`), '', 1);
   await shop.run('stack rollback --with-data shop 1');
   assert.deepEqual([shop.read('shop_data'), shop.read('shop_files')], ['1 a', '1 b']);
 });
@@ -31,4 +34,15 @@ test('a deploy that stops a service to copy data tries its paused update again',
   await shop.deploy(services('web:2'), '', 1);
   assert.match(await shop.deploy(services('web:2', 'files'), '--copy-data'), /paused -> tried again/);
   assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1', 'web:2'], '1 a']);
+});
+
+test('nothing advises restoring the data after the rollback of an image that never ran', async (t) => {
+  const shop = await start(t, app('app:1'));
+  const { detector } = await Notified.start(t, shop.sim.store, shop.sim.clock, shop.sim);
+  shop.services = { Notifications: notificationsService(shop.sim.store, () => detector) };
+  const tooLarge = { deploy: { resources: { reservations: { memory: '9000G' } } } };
+  const said = await shop.deploy(app('app:2', undefined, tooLarge), '--rollback-on-failure --timeout 20s', 6);
+  const status = await shop.run('status', { code: 1 });
+  assert.match(status, /rolled back/);
+  assert.doesNotMatch(said + status, /--with-data/);
 });

@@ -78,3 +78,25 @@ for (const nodeId of ['node1', ''])
     const said = await shop.run('stack rollback --with-data s 1');
     assert.equal(said.includes(`${conf} stays as it is now`), nodeId !== '', said);
   });
+
+for (const hadUploads of [true, false])
+  test(`a rollback ${hadUploads ? 'warns' : 'does not warn'} of an uncopied directory that ${hadUploads ? 'has lost its' : 'never had'} uploads`, async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    // The simulated agent fails to copy a host directory.
+    shop.host.disk.rows.set(conf, ['setting']);
+    if (!hadUploads) shop.host.unchanged.add(conf);
+    const stack = new Stack(shop.sim);
+    const mounts = [{ ...asData, type: 'BIND', target: '/conf', project: { ...project, nodeId: '' } } as const];
+    for (const tag of [1, 2]) {
+      const web = service('s_web', `web:${tag}`);
+      const task = { ...web.task, container: { ...web.task?.container, mounts } };
+      await stack.mustDeploy({ services: [service('s_db', `db:${tag}`, { volume: 's_data' }), { ...web, task }] });
+      await shop.sim.clock.advance(6000);
+    }
+    shop.host.unchanged.add(conf);
+    shop.host.reportDisk();
+    await shop.sim.clock.advance(6000);
+    assert.equal(shop.sim.store.view().get('VOLUME', conf)?.copies[0]?.isUnchanged, true);
+    const said = await shop.run('stack rollback --with-data s 1');
+    assert.equal(said.includes(`${conf} stays as it is now`), hadUploads, said);
+  });

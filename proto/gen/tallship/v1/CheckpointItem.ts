@@ -26,6 +26,10 @@ export interface CheckpointItemInput {
    * The ID of the copy's KeptCopy, which `name` and `kept` repeat. Read the copy with `copyOfItem`.
    */
   'copyId'?: (string);
+  /**
+   * Whether the data had only a deploy's files when the checkpoint was taken.
+   */
+  'wasUnchanged'?: (boolean);
 }
 
 /**
@@ -51,4 +55,8 @@ export interface CheckpointItem {
    * The ID of the copy's KeptCopy, which `name` and `kept` repeat. Read the copy with `copyOfItem`.
    */
   'copyId'?: (string);
+  /**
+   * Whether the data had only a deploy's files when the checkpoint was taken.
+   */
+  'wasUnchanged'?: (boolean);
 }

@@ -34,6 +34,10 @@ export interface RestoreStepRequestInput {
    * For `runs`: leave out a run whose manifest is lost, instead of failing.
    */
   'skipsLost'?: (boolean);
+  /**
+   * For `clear`: the copies of checkpoints that the node evicts after all others, until the item is finished or reverted.
+   */
+  'evictedLast'?: (string)[];
 }
 
 export interface RestoreStepRequest {
@@ -64,4 +68,8 @@ export interface RestoreStepRequest {
    * For `runs`: leave out a run whose manifest is lost, instead of failing.
    */
   'skipsLost'?: (boolean);
+  /**
+   * For `clear`: the copies of checkpoints that the node evicts after all others, until the item is finished or reverted.
+   */
+  'evictedLast': (string)[];
 }
