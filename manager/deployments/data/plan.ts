@@ -18,7 +18,7 @@ import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, undoAdviceFor } from './replaced.ts';
-import { causesAmong, stopOrder, usersOf } from './affected.ts';
+import { causesAmong, outgoingServices, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
 import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
@@ -229,7 +229,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   const left = leftBy(view, graph.services, specs).map(leftItem);
   const sources = [...data.saved, ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
-  const order = stopOrder(graph, users);
+  const order = stopOrder(graph, users, outgoingServices(view, graph, specs));
   requireRestart(view, users, data.saved);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
