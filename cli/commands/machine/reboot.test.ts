@@ -13,6 +13,7 @@ const volumes = {
   copies: [
     { source: 'rows', nodeId: 'vm1', services: ['db', 'mixed'], protection: { standbys: [{ nodeId: 'vm2' }] } },
     { source: '/srv/files', nodeId: 'vm1', services: ['mixed'] },
+    { source: '/srv/conf', nodeId: 'vm1', services: ['db', 'proxy'], isRefillable: true },
   ],
   anonymous: ['cache', 'db'].map((serviceId) => ({ serviceId, nodeId: 'vm1' })),
 };
@@ -51,7 +52,7 @@ function run(name: string, given: ServiceSpecInput = {}, nodeIds = ['vm1']): voi
   for (const nodeId of nodeIds) manager.put('TASK', { ...task, nodeId, status: { state: 'RUNNING', healthy: true } });
 }
 
-for (const name of ['web', 'db', 'mixed', 'cache']) run(name);
+for (const name of ['web', 'db', 'mixed', 'cache', 'proxy']) run(name);
 run('exporter', { mode: 'GLOBAL' }, ['vm1', 'vm2']);
 run('fenced', { labels: { 'tallship.outage-policy': 'fence' } }, ['vm2']);
 run('migrate', { labels: { [oneOffLabel]: 'true' } });
@@ -69,6 +70,7 @@ test('a dry run lists the services that pause', async () => {
     'vm1: mixed stops until the host is back: /srv/files has no standby copy',
     'vm1: patient stops until the host is back: its outage policy is wait',
     'vm1: pinned stops until the host is back: no other node can run it',
+    'vm1: proxy stops until the host is back: /srv/conf has no standby copy',
     'vm1: the managers have no quorum until the host is back',
   ]);
   assert.ok(!existsSync(join(cwd, 'changed')));

@@ -40,7 +40,10 @@ function stops(reason: string): string {
 function pauseOf(task: Task, service: Service, { nodes, volumes, departure }: Workload): string | undefined {
   const { spec } = service;
   if (optionsOf(service).oneOff) return 'is cancelled: it is a one-off command';
-  const data = volumes.copies.filter(({ nodeId, services }) => nodeId === task.nodeId && services.includes(spec.name));
+  const used = volumes.copies.filter(({ nodeId, services }) => nodeId === task.nodeId && services.includes(spec.name));
+  // Unchanged project files follow a replicated volume. Without one, they keep the service on its node like any data.
+  const written = used.filter(({ isRefillable }) => isRefillable !== true);
+  const data = written.length > 0 ? written : used;
   const single = data.find(({ protection }) => (protection?.standbys.length ?? 0) === 0);
   if (single !== undefined) return stops(`${single.source} has no standby copy`);
   const hasAnonymous = volumes.anonymous.some(

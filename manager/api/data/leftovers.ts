@@ -7,6 +7,7 @@ import { leftoverIdOf } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
 import { isNeededByUndo } from '../../backups/restore/index.ts';
+import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { dataOfRevision } from '../../deployments/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
@@ -89,6 +90,7 @@ function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] 
       ...(mount && { replica: `${mount.service}.${mount.slot}` }),
       ...(isIdle && { status: 'unassigned' }),
       ...(leftover && { leftover }),
+      ...(isRefillable(source, nodeId, view) && { isRefillable: true }),
     };
   });
 }

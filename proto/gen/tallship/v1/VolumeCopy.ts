@@ -66,6 +66,10 @@ export interface VolumeCopyInput {
    * Why services cannot use the copy, and the present ways out. Only ListVolumes sets it.
    */
   'problem'?: (string);
+  /**
+   * True for a project directory or file that any node can fill again from the deploy's files. Only ListVolumes sets it.
+   */
+  'isRefillable'?: (boolean);
 }
 
 /**
@@ -128,4 +132,8 @@ export interface VolumeCopy {
    * Why services cannot use the copy, and the present ways out. Only ListVolumes sets it.
    */
   'problem'?: (string);
+  /**
+   * True for a project directory or file that any node can fill again from the deploy's files. Only ListVolumes sets it.
+   */
+  'isRefillable'?: (boolean);
 }
