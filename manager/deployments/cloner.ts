@@ -178,7 +178,7 @@ class CloneJob {
     const roots = projectsDirectories(view).map((directory) => managedPathOf(directory, this.#stack));
     const isOwn = (path: string): boolean => roots.some((root) => isWithin(path, root));
     const recorded = view.list('VOLUME').filter(({ id }) => isOwn(id));
-    const serviceIds = view.get('STACK', this.#stack)?.preview?.removedServiceIds ?? [];
+    const serviceIds = view.get('STACK', this.#stack)?.preview?.removedServiceIds ?? deployment.steps[0]?.ids ?? [];
     const images = builtImagesOf(view, this.#stack);
     const deleteAll = async (): Promise<undefined> => {
       if (view.cluster()?.epoch !== deployment.steps[0]?.epoch)

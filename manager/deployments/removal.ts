@@ -13,7 +13,7 @@ import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { describeRelease, releaseNetwork } from '../../proto/model/network/shared-network.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { projectsDirectories, type Transaction, type View } from '../store/index.ts';
+import { clusterVersion, projectsDirectories, type Transaction, type View } from '../store/index.ts';
 import { announceServices, existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../volumes/index.ts';
 import { currentPreviewOf, markRemoving } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
@@ -183,20 +183,21 @@ export function beginRemoval(
     remove(networks),
     remove(files),
     { action: 'STEP_DELETE_VOLUMES', ids: volumes, copies: copies.map(keyOf), epoch },
-    ...(deletesFiles ? [{ action: 'STEP_DELETE_FILES', epoch } as const] : []),
+    ...(deletesFiles
+      ? [{ action: 'STEP_DELETE_FILES', epoch, ...(!preview && serviceIds.length > 0 && { ids: serviceIds }) } as const]
+      : []),
     remove(rotated),
   ];
   const later = isDetached && !preview ? [] : rest.filter(({ ids }) => ids?.length !== 0);
   return [remove(services), ...later].map(completeStep);
 }
 
-/** Whether the stack is the copy of a rehearsal that has ended, and has project files on a node. They are its own, like a preview's. */
+/** Whether the stack is the copy of a rehearsal that has ended, and may have files on a node. They are its own, like a preview's. */
 function hasRehearsalFiles(view: View, stack: string, services: readonly Service[]): boolean {
   const copy = view.get('BACKUP_CONFIG', backupConfigId)?.rehearsalCopy;
-  if (copy?.name !== stack || copy.error === undefined) return false;
+  if (copy?.name !== stack || copy.error === undefined || clusterVersion(view) < 6) return false;
   const roots = projectsDirectories(view).map((directory) => managedPathOf(directory, stack));
-  const mounts = services.flatMap(({ spec }) => spec.task.container.mounts);
-  return [...mounts, ...listCopies(view)].some(({ source }) => roots.some((root) => isWithin(source, root)));
+  return services.length > 0 || listCopies(view).some(({ source }) => roots.some((root) => isWithin(source, root)));
 }
 
 /** Carries out STEP_REMOVE, and returns its results. Objects that are gone already are no error. */

@@ -113,3 +113,19 @@ test('a host that is lost with the only copy of a volume', async (t) => {
   cluster.host(2).powerOff();
   await followRemedy(cluster, 'tasks-failing', 'backup restore --dry-run', { shows: /shop_data.*node1/ });
 });
+
+test('a rehearsal leaves no anonymous volume behind', async (t) => {
+  const cluster = await Installation.start(t, 1);
+  await cluster.deploy({ services: { db: { image: 'db', volumes: ['/data'] } } });
+  const { disk } = cluster.host(1);
+  await cluster.wait(6000);
+  let volume = '';
+  cluster.host(1).inAgent(({ volumes }) => void (volume = volumes.list()[0]?.name ?? ''));
+  await cluster.wait(1000);
+  disk.rows.set(volume, ['saved']);
+  await cluster.tsctl(configure);
+  await cluster.tsctl('backup run');
+  assert.match(await cluster.tsctl('backup rehearse'), /passed/);
+  await cluster.wait(30_000);
+  cluster.host(1).inAgent(({ volumes }) => assert.deepEqual([volumes.list().length, volumes.trash.isEmpty], [1, true]));
+});

@@ -19,7 +19,7 @@ export interface DeploymentStepInput {
   'settleMs'?: (number | string | Long);
   /**
    * The IDs of the objects to remove, stop or start. For STEP_RESTORE and STEP_RECORD, the services that keep running, or that keep their
-   * retained settings.
+   * retained settings. For STEP_DELETE_FILES, the services of a rehearsal, whose anonymous volumes are not kept as deleted volumes.
    */
   'ids'?: (string)[];
   /**
@@ -77,7 +77,7 @@ export interface DeploymentStep {
   'settleMs': (number);
   /**
    * The IDs of the objects to remove, stop or start. For STEP_RESTORE and STEP_RECORD, the services that keep running, or that keep their
-   * retained settings.
+   * retained settings. For STEP_DELETE_FILES, the services of a rehearsal, whose anonymous volumes are not kept as deleted volumes.
    */
   'ids': (string)[];
   /**

@@ -50,7 +50,7 @@ export const StepAction = {
    */
   STEP_CLONE_DATA: 'STEP_CLONE_DATA',
   /**
-   * Deletes a preview's project directories and unfinished clones on every node.
+   * Deletes the project directories, deleted volumes and unfinished clones of a preview or a rehearsal on every node.
    */
   STEP_DELETE_FILES: 'STEP_DELETE_FILES',
   /**
@@ -129,7 +129,7 @@ export type StepActionInput =
   | 'STEP_CLONE_DATA'
   | 35
   /**
-   * Deletes a preview's project directories and unfinished clones on every node.
+   * Deletes the project directories, deleted volumes and unfinished clones of a preview or a rehearsal on every node.
    */
   | 'STEP_DELETE_FILES'
   | 36
