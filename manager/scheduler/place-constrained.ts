@@ -1,4 +1,5 @@
 import { optionsOf, type Node, type Service, type Task, type VolumeUser } from '../../proto/model/index.ts';
+import { lackingPlacement } from '../../proto/model/services/constraint.ts';
 import { isExpectedBack } from '../../proto/model/cluster/shutdown.ts';
 import type { DataConstraint, DataPass, View } from '../store/index.ts';
 import { failuresMax, findCandidates, mayShareRoom, takeFor, type Candidates } from './candidates.ts';
@@ -48,7 +49,7 @@ export class ConstrainedPlacer {
       const message = `waiting for the previous task to stop on ${own.description.hostname}`;
       return { type: 'explain', task, message, stopFirst: true };
     }
-    const wait = own !== undefined && own === home ? this.#explainWaitFor(own) : undefined;
+    const wait = own !== undefined && own === home ? this.#explainWaitFor(own, constraint) : undefined;
     if (wait !== undefined) return { type: 'explain', task, message: wait };
     const candidates = this.#candidatesAmong(this.#preferred(constraint));
     const node = takeFor(task, this.#service, candidates, model, view)?.node;
@@ -107,7 +108,7 @@ export class ConstrainedPlacer {
    * Returns why a task must wait for the node that has its anonymous volumes, or undefined if it may go elsewhere. A pause, a reboot,
    * sickness or a resource shortage is temporary, and is no reason to start with empty volumes on another node.
    */
-  #explainWaitFor(node: Node): string | undefined {
+  #explainWaitFor(node: Node, { nodes }: DataConstraint): string | undefined {
     const load = this.#pass.model.nodes.get(node.id);
     if (load === undefined || node.spec.availability === 'DRAIN' || optionsOf(this.#service).disposable)
       return undefined;
@@ -128,7 +129,9 @@ export class ConstrainedPlacer {
     };
     const obstacle = permanentRejection(node, requirements) ?? temporaryRejection(load, node, requirements);
     if (obstacle === undefined) return undefined;
-    return `its anonymous volumes are on ${description.hostname}, which ${obstacle.one}; fix that, or drain the node to start without them`;
+    const mayLeave = nodes.some((one) => one.id !== node.id && lackingPlacement(one, requirements) === undefined);
+    const remedy = `fix that${mayLeave ? ', or drain the node to start without them' : ''}`;
+    return `its anonymous volumes are on ${description.hostname}, which ${obstacle.one}; ${remedy}`;
   }
 
   #fitsAfterPredecessors(task: Task, node: Node): boolean {

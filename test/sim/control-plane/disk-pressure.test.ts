@@ -10,7 +10,9 @@ test('disk pressure does not separate a task from its anonymous volumes', async 
   const { description } = store.view().get('NODE', 'node3') ?? assert.fail();
   await store.update((tx) => tx.patch('NODE', 'node3', { description: { ...description, diskPressure: 'full' } }));
   await cluster.deploy('db', ['']);
-  cluster.assertWaits('db', /anonymous volumes are on node3, which is under disk pressure/);
+  cluster.assertWaits('db', /anonymous volumes are on node3, which is under disk pressure; fix that, or drain/);
+  await cluster.deploy('db', [''], { on: 3 });
+  cluster.assertWaits('db', /under disk pressure; fix that$/);
   await store.update((tx) => tx.patch('NODE', 'node3', { description }));
   await cluster.settle();
   assert.deepEqual(cluster.nodesOf('db'), [3]);
