@@ -58,7 +58,11 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   const { status, hasReplacedData = false } = deployment;
   const data = dataOfRevision(view, target);
   if (!('saved' in data)) return false;
-  if (status.rollback !== undefined) return hasReplacedData !== (target.summary.revision === status.rollback.revision);
+  if (status.rollback !== undefined)
+    return (
+      hasReplacedData !== (target.summary.revision === status.rollback.revision) &&
+      (deployment.isWithData === true || hasStartedTask(view, deployment))
+    );
   const graph = graphOf(view, status.stack);
   const usesSavedData = ({ spec }: Service): boolean =>
     reachedBy(spec, graph).some((other) => data.saved.some((one) => mounts(view, other.spec, one.data)));
@@ -66,6 +70,13 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
     (service) => usesSavedData(service) || mayHaveChangedData(view, service, imageIn(target, service.spec.name)),
   );
   return hasReplacedData || hasChangedData || dataChanger(view, deployment, target) !== undefined;
+}
+
+/** Whether a task has started since the deployment began. If none has, the data is not why the deployment failed. */
+function hasStartedTask(view: View, { status, createdAtMs }: Deployment): boolean {
+  return view
+    .lookup('SERVICE', 'stack', status.stack)
+    .some(({ id }) => view.tasksOfService(id).some((task) => task.createdAtMs >= createdAtMs && hasStarted(task)));
 }
 
 /**

@@ -26,10 +26,13 @@ function listing(clock: Clock): Listing<StackRevision> {
   };
 }
 
-function checkpointColumn(clock: Clock): Column<StackRevision> {
+function checkpointColumn(clock: Clock, isTemplate: boolean): Column<StackRevision> {
   return {
     title: 'CHECKPOINT',
-    value: ({ checkpoint }) => (checkpoint === undefined ? '' : ago(checkpoint.takenAtMs, clock.now())),
+    value({ checkpoint }) {
+      if (checkpoint === undefined) return '';
+      return `${ago(checkpoint.takenAtMs, clock.now())}${checkpoint.isPartial === true && !isTemplate ? ' (partial)' : ''}`;
+    },
   };
 }
 
@@ -45,7 +48,9 @@ export function historyCommand(context: Context): Command {
       const hasColumn = flags.format !== undefined || revisions.some(({ checkpoint }) => checkpoint !== undefined);
       const { clock } = context.io;
       const usual = listing(clock);
-      const columns = hasColumn ? [...usual.columns, checkpointColumn(clock)] : usual.columns;
+      const columns = hasColumn
+        ? [...usual.columns, checkpointColumn(clock, flags.format !== undefined)]
+        : usual.columns;
       await printList(context.io, { ...usual, columns }, revisions, flags);
     },
   );

@@ -17,7 +17,7 @@ import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '
 import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { dataOfRevision, needsCopy } from './revision-data.ts';
+import { dataOfRevision, hasCheckpoint, needsCopy } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
@@ -78,7 +78,8 @@ export function undoAdviceFor(view: View, { stack, summary }: Revision): string 
       one.revision === revision - 1 &&
       copiesOfCheckpoint(view, stack, one).some(({ form }) => form === 'KEPT_SET_ASIDE'),
   );
-  return restored === summary.revision && hasSetAside
+  const left = view.get('REVISION', `${stack}/${revision - 1}`);
+  return restored === summary.revision && hasSetAside && left !== undefined && hasCheckpoint(view, left)
     ? `; the undo of the last rollback is \`${rollbackWithData(stack, revision - 1)}\`, which sets the later writes aside`
     : '';
 }

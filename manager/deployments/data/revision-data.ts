@@ -287,5 +287,6 @@ export function summaryOf(view: View, revision: Revision): CheckpointSummary | u
       takenAtMs: one.copy.keptAtMs,
     })),
     warnings: warningsOf(view, revision, data),
+    ...(data.gaps.length > 0 && { isPartial: true }),
   };
 }

@@ -46,3 +46,58 @@ test('nothing advises restoring the data after the rollback of an image that nev
   assert.match(status, /rolled back/);
   assert.doesNotMatch(said + status, /--with-data/);
 });
+
+for (const [kind, before] of [
+  ['new image', { web: { image: 'web:1' } }],
+  ['added service', {}],
+] as const)
+  test(`a rollback stops a release's ${kind} before it restores data that the release shows no sign of using`, async (t) => {
+    const other = { mail: { image: 'mail' } };
+    const shop = await start(t, { ...app('app:1'), ...before, ...other });
+    await shop.deploy({ ...app('app:2'), web: { image: 'web:2' }, ...other });
+    const said = await shop.run('stack rollback --with-data shop 1');
+    assert.match(said, /^shop_web: stopped$[^]*^shop: replacing the data$/m);
+    assert.doesNotMatch(said, /shop_mail: stop/);
+    assert.deepEqual(
+      [shop.read('shop_data'), shop.images()],
+      ['1 a', ['app:1', 'mail', ...('web' in before ? ['web:1'] : [])]],
+    );
+  });
+
+test('a rollback whose task cannot be placed gets no advice to restore the data', async (t) => {
+  const shop = await start(t, app('app:1'));
+  await shop.deploy(app('app:2'));
+  await shop.run('node update --availability pause node1');
+  const said = await shop.run('stack rollback --timeout 20s shop 1', { code: 7 });
+  assert.doesNotMatch(said, /--with-data/);
+});
+
+test('an undo is offered only while its data exists', async (t) => {
+  const shop = await start(t, app('app:1'));
+  await shop.deploy(app('app:2'));
+  await shop.run('stack rollback --with-data shop 1');
+  await shop.run('stack checkpoint rm --yes --all shop');
+  const refusal = (): Promise<string> => shop.run('stack rollback --with-data shop 1', { code: 1 });
+  assert.match(await refusal(), /the undo of the last rollback/);
+  const { location } =
+    shop.sim.store
+      .view()
+      .list('KEPT_COPY')
+      .find(({ form }) => form === 'KEPT_SET_ASIDE') ?? assert.fail();
+  shop.host.inAgent(({ volumes }) => volumes.remove(location));
+  await shop.sim.clock.advance(6000);
+  assert.doesNotMatch(await refusal(), /undo/);
+});
+
+test('the history marks a checkpoint that has lost a part', async (t) => {
+  const both = (tag: number): object => ({
+    ...app(`app:${tag}`),
+    other: { image: `app:${tag}`, volumes: ['files:/files'] },
+  });
+  const shop = await start(t, both(1));
+  await shop.deploy(both(2));
+  assert.doesNotMatch(await shop.run('stack history shop'), /partial/);
+  shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(shop.copies()[0] ?? ''));
+  await shop.sim.clock.advance(6000);
+  assert.match(await shop.run('stack history shop'), /^1 .* ago \(partial\)$/m);
+});

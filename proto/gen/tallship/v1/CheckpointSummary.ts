@@ -21,6 +21,10 @@ export interface CheckpointSummaryInput {
    * A sentence for each volume or directory that later revisions may have changed, and that the rollback would leave as it is.
    */
   'warnings'?: (string)[];
+  /**
+   * True if the checkpoint lacks data that later revisions may have changed.
+   */
+  'isPartial'?: (boolean);
 }
 
 /**
@@ -40,4 +44,8 @@ export interface CheckpointSummary {
    * A sentence for each volume or directory that later revisions may have changed, and that the rollback would leave as it is.
    */
   'warnings': (string)[];
+  /**
+   * True if the checkpoint lacks data that later revisions may have changed.
+   */
+  'isPartial'?: (boolean);
 }
