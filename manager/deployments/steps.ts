@@ -226,19 +226,21 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
   const { optionalServices } = summary;
   const release = releaseSteps(view, stored.services, specs, addedIds);
   // Keep some added services until a last restore step: those that the outgoing tasks may still need, and a renamed service, which keeps
-  // serving its routes.
+  // serving its routes. A rollback with data keeps none, because they would start again on the restored data if it failed.
   const isNeeded = (one: Service): boolean =>
     optionsOf(one.spec).domain === undefined ? release.length > 0 : awaitsSuccessor(view, one, specs);
   const lingering = stored.services.filter(
-    (one) => addedIds.includes(one.id) && isNeeded(one) && mayLinger(one, specs),
+    (one) => !options.withData && addedIds.includes(one.id) && isNeeded(one) && mayLinger(one, specs),
   );
   const jobs = awaitedJobsAmong(view, stack, specs, revision.awaitedJobs);
   const allJobs = jobsAmong(specs, jobs);
   const failed = allJobs.filter((name) => isGivenUp(view, name));
   const names = specs.map(({ name }) => name);
   const dataPlan = options.withData ? planRollbackData(view, revision) : noDataPlan;
-  const paused = dataPlan.paused.map((group) => group.filter(({ spec }) => names.includes(spec.name)));
-  const resumed = paused.flat().map(({ spec }) => spec.name);
+  const stays = ({ spec }: Service): boolean => names.includes(spec.name);
+  const paused = dataPlan.paused.map((group) => group.filter(stays));
+  const outgoing = dataPlan.outgoing?.filter(stays) ?? [];
+  const resumed = [...outgoing, ...paused.flat()].map(({ spec }) => spec.name);
   const judged = new Set([
     ...changed,
     ...options.unverified,
@@ -268,6 +270,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     ...dataPlan.steps,
     ...restoreExcept(batches.flatMap((batch) => batch.names)),
+    ...startSteps(outgoing),
     ...paused.flatMap((group, at) => [
       ...waitSteps(
         (paused[at - 1] ?? []).map(({ spec: { name } }) => ({ name, optional: optionalServices.includes(name) })),

@@ -67,33 +67,27 @@ export function usersOf(view: View, { services }: StackGraph, isListed: (source:
 }
 
 /**
- * The services that have an image which `specs` lack for them. Any of them may have changed the data, whether or not it shows a sign of
- * using it, and would change the restored data again.
+ * The services that stop while the data of `users` is replaced: first their clients, then they themselves. Jobs that run once are left
+ * out, because a stop and a start would run them again.
  */
-export function outgoingServices(view: View, { services }: StackGraph, specs: readonly ServiceSpec[]): Service[] {
-  return services.filter(({ id, spec }) => {
-    const image = specs.find(({ name }) => name === spec.name)?.task.container;
-    const present = [spec.task, ...view.tasksOfService(id).flatMap((task) => (occupiesNode(task) ? task.spec : []))];
-    return image === undefined || present.some(({ container }) => !isSameImage(container, image));
-  });
-}
-
-/**
- * The services that stop while the data of `users` is replaced: first their clients and the `outgoing` services, then they themselves. Jobs
- * that run once are left out, because a stop and a start would run them again.
- */
-export function stopOrder(
-  graph: StackGraph,
-  users: readonly Service[],
-  outgoing: readonly Service[] = [],
-): Service[][] {
+export function stopOrder(graph: StackGraph, users: readonly Service[]): Service[][] {
   const lasting = graph.services.filter(({ spec }) => !runsOnce(spec, graph));
-  const clients = lasting.filter(
-    (one) =>
-      reachedBy(one.spec, graph).some((other) => users.includes(other)) ||
-      (outgoing.includes(one) && !users.includes(one)),
-  );
+  const clients = lasting.filter((one) => reachedBy(one.spec, graph).some((other) => users.includes(other)));
   return [clients, lasting.filter((one) => users.includes(one) && !clients.includes(one))].filter(
     ({ length }) => length > 0,
   );
+}
+
+/**
+ * The services that `specs` remove or give another image, except jobs that run once. Any of them may have changed the data, whether or not
+ * it shows a sign of using it, and would change the restored data again.
+ */
+export function outgoingServices(view: View, graph: StackGraph, specs: readonly ServiceSpec[]): Service[] {
+  return graph.services.filter(({ id, spec }) => {
+    const image = specs.find(({ name }) => name === spec.name)?.task.container;
+    const present = [spec.task, ...view.tasksOfService(id).flatMap((task) => (occupiesNode(task) ? task.spec : []))];
+    return (
+      !runsOnce(spec, graph) && present.some(({ container }) => image === undefined || !isSameImage(container, image))
+    );
+  });
 }

@@ -45,6 +45,8 @@ export interface DataPlan {
   readonly steps: readonly DeploymentStepInput[];
   /** The services that those steps stop, in groups, in the order in which they start again. */
   readonly paused: readonly (readonly Service[])[];
+  /** The other services that a rollback stops. They start at once and hold up no group, because it is unknown what they need or serve. */
+  readonly outgoing?: readonly Service[];
   /** The lines for the deploy's plan, except those of the checkpoint, for which the nodes are asked. */
   readonly lines: readonly string[];
   readonly warnings: readonly string[];
@@ -229,7 +231,8 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   const left = leftBy(view, graph.services, specs).map(leftItem);
   const sources = [...data.saved, ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
-  const order = stopOrder(graph, users, outgoingServices(view, graph, specs));
+  const order = stopOrder(graph, users);
+  const outgoing = outgoingServices(view, graph, specs).filter((one) => !order.flat().includes(one));
   requireRestart(view, users, data.saved);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
@@ -240,8 +243,9 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   };
   return {
     ...noDataPlan,
-    ...replaceSteps(view, stack, order, change, []),
+    ...replaceSteps(view, stack, outgoing.length === 0 ? order : [outgoing, ...order], change, []),
     paused: order.toReversed(),
+    outgoing,
     warnings: warningsOf(view, target, data),
   };
 }

@@ -101,3 +101,28 @@ test('the history marks a checkpoint that has lost a part', async (t) => {
   await shop.sim.clock.advance(6000);
   assert.match(await shop.run('stack history shop'), /^1 .* ago \(partial\)$/m);
 });
+
+test('a rollback starts a cache that it has stopped no later than the service with the data', async (t) => {
+  const services = (tag: number): object => ({ ...app(`app:${tag}`), cache: { image: `cache:${tag}` } });
+  const shop = await start(t, services(1));
+  await shop.deploy(services(2));
+  const { fate, store } = shop.sim;
+  shop.sim.fate = (task) =>
+    task.spec.container.image === 'app:1' && store.view().byName('SERVICE', 'shop_cache')?.stopped
+      ? 'FAILED'
+      : fate(task);
+  await shop.run('stack rollback --with-data shop 1');
+  assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', ['app:1', 'cache:1']]);
+});
+
+for (const code of [0, 7])
+  test(`a renamed service does not run on restored data, after a rollback with the exit code ${code}`, async (t) => {
+    const deploy = { labels: { 'tallship.domain': 'shop.example.com', 'tallship.domain.port': '80' } };
+    const shop = await start(t, { ...app('app:1'), web: { image: 'web:1', deploy } });
+    await shop.deploy({ ...app('app:2'), front: { image: 'front:2', deploy } }, '--prune');
+    const { fate } = shop.sim;
+    if (code !== 0) shop.sim.fate = (task) => (task.spec.container.image === 'web:1' ? 'FAILED' : fate(task));
+    await shop.run('stack rollback --with-data --timeout 60s shop 1', { code });
+    await shop.sim.clock.advance(10_000);
+    assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', code === 0 ? ['app:1', 'web:1'] : ['app:1']]);
+  });
