@@ -115,7 +115,8 @@ export function describeReruns(view: View, deployment: Deployment, step: Deploym
   const awaited = awaitedJobsAmong(view, status.stack, specs, recorded);
   const runs = ({ name }: ServiceSpec): boolean => {
     const service = services.find(({ spec }) => spec.name === name);
-    return service === undefined || retried.includes(name) || (!service.stopped && interrupted.includes(service));
+    if (service === undefined || retried.includes(name) || deployment.pausedIds.includes(service.id)) return true;
+    return !service.stopped && interrupted.includes(service);
   };
   return specs.flatMap((spec) => {
     const { name } = spec;

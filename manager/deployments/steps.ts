@@ -236,7 +236,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
   const allJobs = jobsAmong(specs, jobs);
   const failed = allJobs.filter((name) => isGivenUp(view, name));
   const names = specs.map(({ name }) => name);
-  const dataPlan = options.withData ? planRollbackData(view, revision) : noDataPlan;
+  const dataPlan = options.withData ? planRollbackData(view, revision, specs) : noDataPlan;
   const stays = ({ spec }: Service): boolean => names.includes(spec.name);
   const paused = dataPlan.paused.map((group) => group.filter(stays));
   const outgoing = dataPlan.outgoing?.filter(stays) ?? [];
@@ -252,6 +252,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     ? completedOnCheckpoint(view, revision, [...dependenciesOf(view, revision).values()].flat())
     : [];
   const batches = jobBatches(view, revision, allJobs, judged, optionalServices, completedJobs);
+  const held = batches.flatMap((batch) => batch.names);
   const restoreExcept = (skipped: readonly string[]): DeploymentStepInput[] => [
     {
       action: 'STEP_RESTORE',
@@ -269,8 +270,9 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     ...dataPlan.preparation,
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     ...dataPlan.steps,
-    ...restoreExcept(batches.flatMap((batch) => batch.names)),
-    ...startSteps(outgoing),
+    // A stopped job gets its spec with the data, and waits for its batch by staying stopped.
+    ...restoreExcept(held.filter((name) => !resumed.includes(name))),
+    ...startSteps(outgoing.filter(({ spec }) => !held.includes(spec.name))),
     ...paused.flatMap((group, at) => [
       ...waitSteps(
         (paused[at - 1] ?? []).map(({ spec: { name } }) => ({ name, optional: optionalServices.includes(name) })),
@@ -280,6 +282,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     ...batches.flatMap((batch) => [
       ...waitSteps(batch.conditions),
       ...restoreExcept(names.filter((name) => !batch.names.includes(name))),
+      ...startSteps(outgoing.filter(({ spec }) => batch.names.includes(spec.name))),
     ]),
     { ...verifyStep(specs, judged, optionalServices, jobs), settleMs },
     ...release,

@@ -1,10 +1,12 @@
 /** Decides whose data a deploy may change, and which services must stop while data is replaced. */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { engineOf } from '../../../proto/model/data/database-upgrades.ts';
-import { mountsOf, occupiesNode, type Service } from '../../../proto/model/index.ts';
+import { isUpToDate, mountsOf, occupiesNode, type Service } from '../../../proto/model/index.ts';
 import { isSameImage } from '../../../proto/model/services/rollback-hazard.ts';
-import { reachedBy, runsOnce, type StackGraph, type View } from '../../store/index.ts';
+import { hasCompleted, replacesTasks } from '../../orchestrator/index.ts';
+import { graphOf, reachedBy, runsOnce, type StackGraph, type View } from '../../store/index.ts';
 import { dataOf } from '../../volumes/inventory/data-inventory.ts';
+import { storedStack } from '../stored-stack.ts';
 import { localCopiesOf, sharedDataOf } from './local-copies.ts';
 
 /**
@@ -79,15 +81,16 @@ export function stopOrder(graph: StackGraph, users: readonly Service[]): Service
 }
 
 /**
- * The services that `specs` remove or give another image, except jobs that run once. Any of them may have changed the data, whether or not
- * it shows a sign of using it, and would change the restored data again.
+ * The services that could still run a task which `specs` remove or replace. Any such task may write to the data that a rollback restores,
+ * whether or not it shows a sign of using it. A job that runs once counts until it has completed, because it may be retried.
  */
-export function outgoingServices(view: View, graph: StackGraph, specs: readonly ServiceSpec[]): Service[] {
-  return graph.services.filter(({ id, spec }) => {
-    const image = specs.find(({ name }) => name === spec.name)?.task.container;
-    const present = [spec.task, ...view.tasksOfService(id).flatMap((task) => (occupiesNode(task) ? task.spec : []))];
-    return (
-      !runsOnce(spec, graph) && present.some(({ container }) => image === undefined || !isSameImage(container, image))
-    );
+export function outgoingServices(view: View, stack: string, specs: readonly ServiceSpec[]): Service[] {
+  const graph = graphOf(view, stack);
+  return storedStack(view, stack).services.filter(({ id, spec }) => {
+    const [service, tasks] = [view.get('SERVICE', id), view.tasksOfService(id)];
+    if (service === undefined || (runsOnce(spec, graph) && hasCompleted(service, tasks))) return false;
+    const next = specs.find(({ name }) => name === spec.name);
+    const isUpdating = tasks.some((task) => occupiesNode(task) && !isUpToDate(task, service));
+    return next === undefined || replacesTasks(spec, next) || isUpdating;
   });
 }

@@ -45,7 +45,7 @@ export interface DataPlan {
   readonly steps: readonly DeploymentStepInput[];
   /** The services that those steps stop, in groups, in the order in which they start again. */
   readonly paused: readonly (readonly Service[])[];
-  /** The other services that a rollback stops. They start at once and hold up no group, because it is unknown what they need or serve. */
+  /** The other services that a rollback stops. They hold up no group, because it is unknown what they need or serve. */
   readonly outgoing?: readonly Service[];
   /** The lines for the deploy's plan, except those of the checkpoint, for which the nodes are asked. */
   readonly lines: readonly string[];
@@ -208,8 +208,8 @@ function isBuiltBy(builds: readonly string[], { task }: ServiceSpec): boolean {
   return builds.map(nameOf).includes(nameOf(task.container.image));
 }
 
-/** Plans the restore of a revision's checkpoint. Throws if the revision has none. */
-export function planRollbackData(view: View, target: Revision): DataPlan {
+/** Plans the restore of a revision's checkpoint, after which the stack has the specs `next`. Throws if the revision has none. */
+export function planRollbackData(view: View, target: Revision, next: readonly ServiceSpec[]): DataPlan {
   const { stack, summary, services: specs } = target;
   const data = dataOfRevision(view, target);
   if ('obstacle' in data)
@@ -232,7 +232,7 @@ export function planRollbackData(view: View, target: Revision): DataPlan {
   const sources = [...data.saved, ...left].map((one) => one.data.source);
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
-  const outgoing = outgoingServices(view, graph, specs).filter((one) => !order.flat().includes(one));
+  const outgoing = outgoingServices(view, stack, next).filter(({ id }) => !order.flat().some((one) => one.id === id));
   requireRestart(view, users, data.saved);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
