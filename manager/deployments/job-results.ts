@@ -13,9 +13,15 @@ export function completedOnCheckpoint(view: View, target: Revision, added: Stack
   if (!('saved' in data)) return [];
   const graph = graphOf(view, target.stack, added);
   const isRestored = (source: string): boolean => data.saved.some((one) => isWithin(source, one.data.source));
+  // Data that stays as it is may be from before the jobs, if the stack has since returned to an earlier revision.
+  const { revision } = target.summary;
+  const hasReturned = view
+    .lookup('REVISION', 'stack', target.stack)
+    .some(({ summary }) => summary.revision > revision && summary.restored > 0 && summary.restored < revision);
   return target.services.flatMap((job) => {
     if (!disposableSources(job).every(isRestored)) return [];
     const holders = holdersOfResult(job, graph) ?? target.services;
+    if (hasReturned && data.gaps.some((gap) => holders.some((spec) => mounts(view, spec, gap.data)))) return [];
     // The earliest record decides, because `saved` is in that order, and later ones have only data that no job had touched until then.
     const { record } = { ...data.saved.find((one) => holders.some((spec) => mounts(view, spec, one.data))) };
     if (!record?.completedJobs.includes(job.name)) return [];

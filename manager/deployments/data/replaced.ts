@@ -1,6 +1,7 @@
 /** Connects STEP_REPLACE_DATA with the restore that carries it out, and records the data that the restore has replaced. */
 import { tsctl } from '../../../proto/base/text/command-line.ts';
 import { listSome } from '../../../proto/base/text/list-some.ts';
+import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
 import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
 import type { RestoreItem } from '../../../proto/gen/tallship/v1/RestoreItem.ts';
@@ -198,15 +199,17 @@ function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreI
     ({ copy }) =>
       copy.form !== 'KEPT_CHECKPOINT' && !needsCopy(target, copy) && (copy.form === 'KEPT_UNMOUNTED' || !isCopy),
   );
-  // `used` lacks the set-aside copies whose node has already reported that they are gone.
-  const isUsed = (id: string, { data: { source }, kept }: CheckpointItem): boolean =>
-    restored.some(({ origin, from }) => origin === 'ORIGIN_KEPT' && from === kept && !parseEmptyKept(kept)) ||
-    used.some((one) => one.record.id === id && one.data.source === source);
+  // `used` lacks a whole checkpoint if a node has already reported that one of its set-aside copies is gone.
+  const isMoved = ({ kept }: CheckpointItem): boolean =>
+    !parseEmptyKept(kept) && restored.some(({ origin, from }) => origin === 'ORIGIN_KEPT' && from === kept);
+  const isUsed = ({ id, items }: Checkpoint, item: CheckpointItem): boolean =>
+    (parseEmptyKept(item.kept) ? items.some(isMoved) : isMoved(item)) ||
+    used.some((one) => one.record.id === id && one.data.source === item.data.source);
   updateCheckpoints(tx, target.stack, (records) =>
     records.map((record) => ({
       ...record,
       items: record.items.map((item) =>
-        isUsed(record.id, item) ? { ...item, kept: '', obstacle: 'a rollback has used it' } : item,
+        isUsed(record, item) ? { ...item, kept: '', obstacle: 'a rollback has used it' } : item,
       ),
     })),
   );

@@ -173,8 +173,8 @@ function isMountedIn(view: View, { services }: Revision, data: BackupSource): bo
 
 /**
  * Whether another image may have changed an item's data between `target` and the item's checkpoint. That is so if a service that mounts the
- * data, or uses one that does, got one. It is also so if any job or service with data got one without a checkpoint, which would have listed
- * the data that it uses.
+ * data, or uses one that does, got one, or if a job that shows no dependency did. It is also so if any job or service with data got one
+ * without a checkpoint, which would have listed the data that it uses.
  */
 function wasTouched(view: View, target: Revision, { record, data }: Entry): boolean {
   const { stack } = target;
@@ -185,12 +185,12 @@ function wasTouched(view: View, target: Revision, { record, data }: Entry): bool
     if (before === undefined || after === undefined) return true;
     const hasRecord = checkpointsOf(view, stack).some(({ revision, items }) => revision === number && items.length > 0);
     const mayMigrate = (spec: ServiceSpec): boolean =>
-      after.awaitedJobs.includes(spec.name) ||
-      (isJob(spec.mode) && optionsOf(spec).schedule === undefined) ||
-      mountsOf({ id: '', spec }, 1).length > 0;
+      after.awaitedJobs.includes(spec.name) || (isJob(spec.mode) && optionsOf(spec).schedule === undefined)
+        ? !hasRecord || reachedBy(spec, graphOf(view, stack)).length === 0
+        : !hasRecord && mountsOf({ id: '', spec }, 1).length > 0;
     const isTouched = after.services
       .filter((spec) => before.services.every((old) => old.name !== spec.name || hasOtherImage(old, spec)))
-      .some((spec) => mounts(view, spec, data) || uses(spec) || (!hasRecord && mayMigrate(spec)));
+      .some((spec) => mounts(view, spec, data) || uses(spec) || mayMigrate(spec));
     if (isTouched) return true;
   }
   return false;

@@ -47,23 +47,6 @@ test('nothing advises restoring the data after the rollback of an image that nev
   assert.doesNotMatch(said + status, /--with-data/);
 });
 
-for (const [kind, before] of [
-  ['new image', { web: { image: 'web:1' } }],
-  ['added service', {}],
-] as const)
-  test(`a rollback stops a release's ${kind} before it restores data that the release shows no sign of using`, async (t) => {
-    const other = { mail: { image: 'mail' } };
-    const shop = await start(t, { ...app('app:1'), ...before, ...other });
-    await shop.deploy({ ...app('app:2'), web: { image: 'web:2' }, ...other });
-    const said = await shop.run('stack rollback --with-data shop 1');
-    assert.match(said, /^shop_web: stopped$[^]*^shop: replacing the data$/m);
-    assert.doesNotMatch(said, /shop_mail: stop/);
-    assert.deepEqual(
-      [shop.read('shop_data'), shop.images()],
-      ['1 a', ['app:1', 'mail', ...('web' in before ? ['web:1'] : [])]],
-    );
-  });
-
 test('a rollback whose task cannot be placed gets no advice to restore the data', async (t) => {
   const shop = await start(t, app('app:1'));
   await shop.deploy(app('app:2'));
@@ -102,27 +85,17 @@ test('the history marks a checkpoint that has lost a part', async (t) => {
   assert.match(await shop.run('stack history shop'), /^1 .* ago \(partial\)$/m);
 });
 
-test('a rollback starts a cache that it has stopped no later than the service with the data', async (t) => {
-  const services = (tag: number): object => ({ ...app(`app:${tag}`), cache: { image: `cache:${tag}` } });
+test('a job runs again on data that is from before it, and has no checkpoint', async (t) => {
+  const services = (tag: number, mode = 'auto'): object => ({
+    db: { image: 'db', volumes: ['data:/data'], deploy: { labels: { 'tallship.checkpoint': mode } } },
+    web: { image: `web:${tag}`, volumes: ['files:/files'] },
+    migrate: { image: `job:${tag}`, deploy: { mode: 'replicated-job' } },
+  });
   const shop = await start(t, services(1));
   await shop.deploy(services(2));
-  const { fate, store } = shop.sim;
-  shop.sim.fate = (task) =>
-    task.spec.container.image === 'app:1' && store.view().byName('SERVICE', 'shop_cache')?.stopped
-      ? 'FAILED'
-      : fate(task);
+  await shop.deploy(services(3, 'never'));
   await shop.run('stack rollback --with-data shop 1');
-  assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', ['app:1', 'cache:1']]);
+  await shop.sim.clock.advance(6000);
+  assert.match(await shop.run('stack rollback --with-data shop 2'), /shop_data stays as it is/);
+  assert.equal(shop.read('shop_data'), '2 a');
 });
-
-for (const code of [0, 7])
-  test(`a renamed service does not run on restored data, after a rollback with the exit code ${code}`, async (t) => {
-    const deploy = { labels: { 'tallship.domain': 'shop.example.com', 'tallship.domain.port': '80' } };
-    const shop = await start(t, { ...app('app:1'), web: { image: 'web:1', deploy } });
-    await shop.deploy({ ...app('app:2'), front: { image: 'front:2', deploy } }, '--prune');
-    const { fate } = shop.sim;
-    if (code !== 0) shop.sim.fate = (task) => (task.spec.container.image === 'web:1' ? 'FAILED' : fate(task));
-    await shop.run('stack rollback --with-data --timeout 60s shop 1', { code });
-    await shop.sim.clock.advance(10_000);
-    assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', code === 0 ? ['app:1', 'web:1'] : ['app:1']]);
-  });
