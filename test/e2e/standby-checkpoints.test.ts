@@ -41,6 +41,24 @@ function awaitCheckpoints(host: string, count: number): Promise<void> {
   });
 }
 
+test('an undo uses up all of its checkpoint, including the record of an empty volume', async () => {
+  for (const number of [1, 2]) {
+    const command = ['sh', '-c', `echo ${number} >>/data/rows; exec sleep 3600`];
+    const app = { image: `${lab.registryAddress}/test/db:${number}`, init: true, command };
+    await deploy(cluster, 'blog', {
+      services: { app: { ...app, volumes: ['data:/data', '/empty'] } },
+      volumes: { data: {} },
+    });
+  }
+  const rollBack = (revision: number): Promise<string> =>
+    onHost(cluster, 'h1', ['sh', '-c', `tsctl stack rollback --with-data --force blog ${revision} 2>&1`]);
+  assert.match(await rollBack(1), /was empty, so no copy is kept/);
+  await rollBack(2);
+  assert.match(await tsctl(cluster, ['stack', 'history', 'blog']), /^2 .* healthy *$/m);
+  await tsctl(cluster, ['stack', 'rm', '--volumes', '--force', 'blog']);
+  for (const host of cluster.hosts) await awaitCheckpoints(host, 0);
+});
+
 test('a rollback with data works after a move to a node that was no standby, and after a power failure', async () => {
   const setAvailability = (host: string, to: string): Promise<string> =>
     tsctl(cluster, ['node', 'update', '--availability', to, host]);
