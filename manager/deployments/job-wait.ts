@@ -50,6 +50,9 @@ export function awaitedJob(view: View, deployment: Deployment): Task | undefined
       ids.flatMap((id) => view.tasksOfService(id)),
     );
     if (stopping !== undefined) return stopping;
+    // A one-off command has an image of the present release, and may reach the restored data even if that data's service is down now.
+    const oneOff = deployment.isWithData && runningJobs(view, status.stack).find((job) => optionsOf(job).oneOff);
+    if (oneOff) return oneOff;
   } else if (!replacing.has(action) && action !== 'STEP_CHECKPOINT') return undefined;
   const jobs = runningJobs(view, status.stack);
   if (jobs.length === 0) return undefined;

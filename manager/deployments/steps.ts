@@ -270,7 +270,7 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
     ...dataPlan.preparation,
     ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     ...dataPlan.steps,
-    // A stopped job gets its spec with the data, and waits for its batch by staying stopped.
+    // A stopped job gets its earlier spec when the data is replaced, and stays stopped until its batch.
     ...restoreExcept(held.filter((name) => !resumed.includes(name))),
     ...startSteps(outgoing.filter(({ spec }) => !held.includes(spec.name))),
     ...paused.flatMap((group, at) => [

@@ -70,7 +70,7 @@ export function usersOf(view: View, { services }: StackGraph, isListed: (source:
 
 /**
  * The services that stop while the data of `users` is replaced: first their clients, then they themselves. Jobs that run once are left
- * out, because a stop and a start would run them again.
+ * out, because they serve no clients; for unfinished ones, see `outgoingServices`.
  */
 export function stopOrder(graph: StackGraph, users: readonly Service[]): Service[][] {
   const lasting = graph.services.filter(({ spec }) => !runsOnce(spec, graph));

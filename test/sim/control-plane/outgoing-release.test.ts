@@ -86,3 +86,13 @@ for (const code of [0, 7])
     await shop.sim.clock.advance(10_000);
     assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', code === 0 ? ['app:1', 'web:1'] : ['app:1']]);
   });
+
+test('a one-off command holds up the rollback, even while the service with the data is down', async (t) => {
+  const shop = await start(t, { ...app('app:1'), ...web });
+  const services = { ...app('app:2-bad'), web: { image: 'web:2' } };
+  await shop.deploy(services, '', 1);
+  await shop.run('stack run -d --no-deps web migrate', { file: { services, volumes: { data: {} } } });
+  await shop.sim.clock.advance(10_000);
+  assert.match(await shop.run('stack rollback --with-data --timeout 60s shop 1', { code: 7 }), /waiting for job/);
+  assert.equal(shop.read('shop_data'), '2 a');
+});
