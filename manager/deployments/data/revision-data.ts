@@ -72,7 +72,8 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
   const entries = records.flatMap((record) => entriesOf(view, target, record));
   const first = Map.groupBy(entries, ({ data, nodeId }) => `${data.source} ${data.slot ?? nodeId}`);
   const all = [...first.values()].flatMap(([one]) => {
-    if (one === undefined) return [];
+    // Drop a needless entry only here, so that no later checkpoint's copy takes its place.
+    if (one === undefined || (one.isNeedless && one.copy === undefined)) return [];
     // A copy of data that a later image has changed shows that the checkpoint belongs to a later revision.
     if (wasTouched(view, target, one)) return { ...one, obstacle: noneKept, isBlocking: one.obstacle === '' };
     // A rollback does not go ahead without a copy that exists, but is out of reach, or without an original that a user has deleted.
@@ -116,9 +117,9 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     const copy = copyOfItem(view, target.stack, record, item);
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
     const isNeedless = item.wasUnchanged === true && isRefilled(view, target, data);
-    if (copy !== undefined && isNeedless && explainLoss(view, copy) !== undefined) return [];
     const nodeId = copy ? holderOf(view, copy) : presentNodeIdOf(view, item);
-    return [{ record, data, nodeId, copy, obstacle, isNeedless }];
+    const loss = copy && isNeedless ? explainLoss(view, copy) : undefined;
+    return [{ record, data, nodeId, copy: loss ? undefined : copy, obstacle: loss ?? obstacle, isNeedless }];
   });
   const lost = new Map(listed.flatMap((one) => (one.copy && isForfeited(view, one.copy) ? [[one, one.copy]] : [])));
   if (lost.size === 0) return listed;
@@ -214,6 +215,8 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
   );
   const listed = [...saved, ...gaps].map(({ data }) => data.source);
   const isListed = (source: string): boolean => listed.some((one) => isWithin(source, one));
+  // A slot that has moved has another anonymous volume under the same description.
+  const described = new Set(gaps.map(describeCopy));
   const graph = graphOf(view, stack);
   // A service whose mount has changed uses the restored data only after the rollback.
   const returning = graph.services.filter(({ spec: { name } }) =>
@@ -222,6 +225,7 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
   const direct = [...usersOf(view, graph, isListed), ...returning];
   const servers = direct.flatMap(({ spec }) => reachedBy(spec, graph));
   const related = localCopiesOf(view, [...stopOrder(graph, direct).flat(), ...servers])
+    .filter((copy) => !described.has(describeCopy(copy)))
     .filter(({ data }) => !isListed(data.source) && isMountedIn(view, target, data) && !isRefilled(view, target, data))
     .map(
       (copy) =>

@@ -100,3 +100,34 @@ for (const hadUploads of [true, false])
     const said = await shop.run('stack rollback --with-data s 1');
     assert.equal(said.includes(`${conf} stays as it is now`), hadUploads, said);
   });
+
+test("a later checkpoint's copy does not stand in for the evicted copy of an unchanged directory", async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  shop.host.disk.rows.set(conf, ['setting']);
+  shop.host.unchanged.add(conf);
+  const stack = new Stack(shop.sim);
+  const mounts = [{ ...asData, type: 'BIND', target: '/conf', project: { ...project, nodeId: '' } } as const];
+  const plain = service('s_web', 'web');
+  const web = { ...plain, task: { ...plain.task, container: { ...plain.task?.container, mounts } } };
+  for (const tag of [1, 2]) {
+    await stack.mustDeploy({ services: [service('s_db', `db:${tag}`, { volume: 's_data' }), web] });
+    await shop.sim.clock.advance(6000);
+  }
+  // The simulated agent copies no host directories, so the items are made up. The later one names a copy that the node has.
+  await shop.sim.store.update((tx) => {
+    const [record = assert.fail()] = tx.get('STACK', 's')?.checkpoints ?? [];
+    const { copyId: _, ...item } = record.items[0] ?? assert.fail();
+    const later = { ...item, data: { ...item.data, source: conf } };
+    const evicted = { ...later, name: 'evicted-0', wasUnchanged: true };
+    const checkpoints = [
+      { ...record, items: [...record.items, evicted] },
+      { ...record, id: 'later', revision: 2, items: [later] },
+    ];
+    tx.patch('STACK', 's', { checkpoints });
+  });
+  const [first] = JSON.parse(await shop.run('stack history -o json s'));
+  assert.deepEqual(
+    first.checkpoint.parts.map(({ subject }: { subject: string }) => subject),
+    ['volume s_data'],
+  );
+});
