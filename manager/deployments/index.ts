@@ -3,7 +3,7 @@ export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
 export { describeUncovered } from './data/checkpoint-plan.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
-export { revisionBeforeFailures, revisionsOfWaysBack, updateCheckpoints } from './data/checkpoints.ts';
+export { revisionBeforeFailures, revisionsOfCheckpoints, updateCheckpoints } from './data/checkpoints.ts';
 export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';
 export { needsOwnRevision, rollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data/replacements.ts';

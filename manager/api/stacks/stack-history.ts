@@ -19,7 +19,7 @@ import {
   copyConflictOf,
   namesIn,
   revisionBeforeFailures,
-  revisionsOfWaysBack,
+  revisionsOfCheckpoints,
   updateCheckpoints,
   versionConflictOf,
   type RecordOptions,
@@ -220,11 +220,7 @@ function recordSpecs(
     }),
   });
   const healthy = [...records, added].filter((one) => isVerified(one.summary)).slice(-healthyRevisionsMin);
-  const needed = [
-    keep,
-    last?.summary.revision,
-    ...healthy.slice(-1).flatMap((one) => revisionsOfWaysBack(tx.view, one)),
-  ];
+  const needed = [keep, last?.summary.revision, ...revisionsOfCheckpoints(tx.view, stack, healthy.at(-1))];
   const expendable = records.filter((one) => !healthy.includes(one) && !needed.includes(one.summary.revision));
   for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);
   return [...remaining(), added];

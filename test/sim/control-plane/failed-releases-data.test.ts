@@ -99,3 +99,10 @@ test('a job runs again on data that is from before it, and has no checkpoint', a
   assert.match(await shop.run('stack rollback --with-data shop 2'), /shop_data stays as it is/);
   assert.equal(shop.read('shop_data'), '2 a');
 });
+
+test('a revision stays in the history for as long as its checkpoint', async (t) => {
+  const shop = await start(t, app('app:1'));
+  for (let build = 0; build < 11; build += 1) await shop.deploy(app('app:2', undefined, { environment: { build } }));
+  await shop.run('stack rollback --with-data shop 1');
+  assert.equal(shop.read('shop_data'), '1 a');
+});
