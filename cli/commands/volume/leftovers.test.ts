@@ -82,3 +82,27 @@ test('volume rm on a node warns of a rollback that needs the volume, and does no
   assert.match((await runTsctl('--node h1 volume rm old', { env })).err, /^warning: volume old on h1: revision 3/);
   assert.equal(isRemoved(), true);
 });
+
+test('a stale copy is removed before the unused one that has replaced it', async (t) => {
+  const routes = { 'GET /tallship/leftover': { sizeBytes: 2000, containers: [] }, 'DELETE /volumes/old': {} };
+  const [h1, h2] = [await FakeEngine.start(routes), await FakeEngine.start(routes)];
+  const stale = (...warnings: string[]): VolumeCopyInput => ({
+    source: 'old',
+    nodeId: 'n2',
+    hostname: 'h2',
+    status: 'stale',
+    leftover: { kind: 'stale', warnings },
+  });
+  const isGone = (engine: FakeEngine): boolean => engine.received('DELETE /volumes/old') !== undefined;
+  const manager = await FakeManager.start({
+    onTunnel: (stream) => serveTunnel(stream, { h1, n1: h1, h2, n2: h2 }),
+    methods: {
+      ListVolumes: async () => ({ copies: isGone(h1) ? [stale('it may be the only copy')] : [unused(), stale()] }),
+    },
+  });
+  t.after(() => Promise.all([manager.stop(), h1.stop(), h2.stop()]));
+  for (const n of [1, 2])
+    manager.put('NODE', { id: `n${n}`, description: { hostname: `h${n}` }, status: { state: 'READY' } });
+  const { code, err } = await runTsctl('volume rm --leftover --yes', { env: manager.env });
+  assert.deepEqual([code, isGone(h1), isGone(h2)], [0, true, true], err);
+});

@@ -175,7 +175,9 @@ export async function removeLeftovers(
       throw new AppError('cancelled', 'nothing was removed');
   }
   const confirmed = await listVolumeCopies(await context.control());
-  const byKey = new Map(rows.map((row) => [keyOf(row), row]));
+  // Remove stale copies first, because one would count as the only copy once the current one is gone.
+  const ordered = rows.toSorted((a, b) => Number(b.leftover.kind === 'stale') - Number(a.leftover.kind === 'stale'));
+  const byKey = new Map(ordered.map((row) => [keyOf(row), row]));
   await forEachArgument(io, [...byKey.keys()], async (key) => {
     const row = byKey.get(key);
     if (row !== undefined) await removeLeftover(context, row, confirmed);
