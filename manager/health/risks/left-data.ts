@@ -1,3 +1,4 @@
+import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import { newestFirst } from '../../../proto/model/backups/backups.ts';
 import { backupTimesOf } from '../../../proto/model/data/recovery-advice.ts';
@@ -41,7 +42,7 @@ export const dataLeftBehind: Check = {
     const left = isJob(mode)
       ? []
       : leftDataOf(service, view).filter(({ node }) => node.id === nodeId && isMember(node));
-    const [first] = left;
+    const [first, ...others] = left;
     if (first === undefined) return { state: 'ok', cause: 'the node has no volume that a task has left behind' };
     const { source, slot, target, node } = first;
     const isReachable = node.status.state === 'READY';
@@ -58,10 +59,17 @@ export const dataLeftBehind: Check = {
       backup === undefined || repositoryHostOf(view)?.node?.status.state === 'DOWN'
         ? ''
         : `, or replace the present files from a backup with \`${tsctl('backup', 'restore', '--backup', backup.id.slice(0, 12), source)}\``;
+    const more =
+      others.length === 0
+        ? ''
+        : `, as did ${listSome(
+            others.map((one) => `${one.target} of ${name}.${one.slot}`),
+            3,
+          )}; \`${tsctl('volume', 'ls', '--leftover', '--filter', `node=${host}`)}\` lists them all`;
     const description = {
       object: `${name}@${host}`,
       title: `service ${name} has left data on ${host}`,
-      cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files; ${advice}${restore}${removal}`,
+      cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files${more}; ${advice}${restore}${removal}`,
       remedy: isReachable
         ? suggestOn(host, 'volume backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
         : suggest('service ps', name),

@@ -92,6 +92,21 @@ test('a task that leaves its anonymous volume on a drained node', async (t) => {
   await followRemedy(cluster, 'data-left-behind', 'volume backup', { check: hasSaved(cluster, 'order 17') });
 });
 
+test('a task that leaves two anonymous volumes', async (t) => {
+  const cluster = await start(t, {}, { volumes: ['/queue', '/spool'] });
+  for (const { source } of cluster.host(2).containers.list()[0]?.mounts ?? [])
+    cluster.host(2).machine.disk.put(`${source}/messages`, 'order 17');
+  await cluster.wait(70_000);
+  cluster.host(2).cut(true);
+  await cluster.wait(60_000);
+  cluster.host(2).cut(false);
+  await cluster.wait(120_000);
+  const status = (await cluster.tsctl('status --all')).replaceAll(/\s+/g, ' ');
+  const [, list = ''] =
+    /as did \/(?:queue|spool) of \S+; `tsctl (.*?)` lists them all/.exec(status) ?? assert.fail(status);
+  assert.match(await cluster.tsctl(list), /^(?=[^]*:\/queue)(?=[^]*:\/spool)/);
+});
+
 test('a member of a group that is restored beside another', async (t) => {
   const cluster = await Installation.start(t);
   const member = (name: string): object => ({
