@@ -32,8 +32,11 @@ export function preparationOf(source: string, view: View): VolumePreparation | u
       : undefined;
   // Report a failure of any volume in the group, because the volumes of a group are moved into the btrfs pool together.
   const failed = group.records.find(({ conversionFailedAtMs }) => conversionFailedAtMs !== undefined);
-  return failed
-    ? { message: `${describeData(source, view)} is not replicated: ${failed.error}`, hasFailed: true }
+  if (failed) return { message: `${describeData(source, view)} is not replicated: ${failed.error}`, hasFailed: true };
+  // After a restore, a move or a failover, the volume is usually still in the pool, and needs no restart.
+  const isResuming = record.standbys.length > 0 && record.convertingNodeId === '';
+  return isResuming
+    ? { message: `preparing ${describeData(source, view)} for copies again`, hasFailed: false }
     : converting;
 }
 

@@ -27,7 +27,7 @@ test('a restore gives a replicated volume a higher generation, and its standby t
       if (text.includes('preparing volume')) seen.resolve();
     },
   });
-  assert.match(err, /preparing volume data for copies/);
+  assert.match(err, /preparing volume data for copies again/);
   assert.deepEqual([code, data.record().pooledNodeId, data.nodesOf('db')], [0, 'node1', [1]]);
   await data.settle();
   assert.deepEqual([generation(), data.pool(2).snapshotsOf('data')], [before + 1, [['a']]]);
