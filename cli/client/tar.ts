@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Readable } from 'node:stream';
+import { PassThrough, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { tarDialect } from './tar-dialect.ts';
@@ -35,8 +35,13 @@ export function packFiles({ directory, names, exact = false, renameTo, followLin
   });
   tar.stdin.on('error', () => undefined);
   tar.stdin.end(names.map((name) => `${name}\0`).join(''));
-  endOf(tar).catch((error: Error) => tar.stdout.destroy(error));
-  return tar.stdout;
+  // Node.js discards the output of a process that exits before anything has begun to read it.
+  const archive = tar.stdout.pipe(new PassThrough(), { end: false }).on('close', () => tar.stdout.destroy());
+  endOf(tar).then(
+    () => archive.end(),
+    (error: Error) => archive.destroy(error),
+  );
+  return archive;
 }
 
 /** Unpacks below a directory. `renameTo` replaces the first part of each name. */

@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, openSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -91,7 +91,12 @@ export function saveCommand(context: Context): Command {
 }
 
 function inputOf({ stdin, cwd }: Io, file: string | undefined): Readable {
-  if (file !== undefined && file !== '-') return createReadStream(resolve(cwd, file));
+  if (file !== undefined && file !== '-') {
+    const path = resolve(cwd, file);
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== false)
+      throw new AppError('notFound', `archive ${file} does not exist or is a directory`);
+    return createReadStream(path, { fd: openSync(path, 'r') });
+  }
   if (isTerminal(stdin)) throw new AppError('invalid', 'specify an archive file, or pipe one to standard input');
   return Readable.from(stdin);
 }
