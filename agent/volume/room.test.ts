@@ -48,6 +48,20 @@ describe('a copy that lacks room', { skip }, () => {
       assert.deepEqual(checkpoints.list(), ['a-0', 'd-0']);
     });
 
+  it('spares a small checkpoint on a disk that is filling up, unless even all are not enough', async (t) => {
+    const { checkpoints, room, host } = await start(t, { 'a-0': 1, 'b-0': 100 }, 100);
+    const make = (wanted: number): Promise<void> =>
+      room.make({
+        paths: [host.path],
+        fits: ([freed]) => freeOf(host.path) + (freed?.bytes ?? 0) / mebibyte >= wanted,
+        isOpenEnded: true,
+      });
+    await make(150);
+    assert.deepEqual(checkpoints.list(), ['a-0']);
+    await make(500);
+    assert.deepEqual(checkpoints.list(), []);
+  });
+
   it('evicts none if all would not be enough, if it only asks, or if it goes to another disk', async (t) => {
     const { secure, checkpoints, room, host } = await start(t, { 'a-0': 100, 'b-0': 100 }, 100);
     await assert.rejects(secure(300), { code: 'failedPrecondition' });

@@ -75,8 +75,8 @@ export class CheckpointRoom implements Room {
       const left = (): Candidate[] => this.#candidates(demand.paths).filter(({ name }) => !tried.has(name));
       // Choose again after each deletion, because a copy that shares blocks frees less than its size.
       while (!demand.fits(demand.paths.map(() => noUsage))) {
-        if (demand.isOpenEnded !== true) await this.#measure(left());
-        const [next] = demand.isOpenEnded === true ? left() : this.#choose(demand, left());
+        await this.#measure(left());
+        const next = this.#choose(demand, left())[0] ?? (demand.isOpenEnded === true ? left()[0] : undefined);
         if (next === undefined) return;
         tried.add(next.name);
         await this.#evict(next.name);

@@ -16,7 +16,7 @@ export interface Demand {
   readonly paths: readonly string[];
   /** Whether there would be enough space if, from now on, `freed` were deleted from the file system of each path. */
   readonly fits: (freed: readonly DiskUsage[]) => boolean;
-  /** Whether any space helps, as it does the containers on a disk that is filling up. */
+  /** Whether too little space still helps, as it does the containers on a disk that is filling up. */
   readonly isOpenEnded?: boolean;
 }
 

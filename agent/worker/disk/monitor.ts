@@ -1,6 +1,7 @@
 import { existsSync, statfsSync, type StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { noUsage, withFreed, type DiskUsage } from '../../../proto/base/free-space.ts';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/data/clone-steps.ts';
 import type { DeletedVolumes, Pool, Room, StorageDriver, Volume } from '../../volume/index.ts';
@@ -168,9 +169,9 @@ export class DiskMonitor {
     const { stateDirectory, volumes, disk } = this.#options;
     if ((await this.#shortage('volumes', margins.collection)) === undefined) return;
     const path = join(stateDirectory, 'volumes');
-    const fits = (): boolean => {
+    const fits = ([freed = noUsage]: readonly DiskUsage[]): boolean => {
       const space = volumes?.driver.spaceOf(path);
-      return space === undefined || shortageOf(space, disk.minFree, margins.collection) === undefined;
+      return space === undefined || shortageOf(withFreed(space, freed), disk.minFree, margins.collection) === undefined;
     };
     await volumes?.room.make({ paths: [path], fits, isOpenEnded: true });
   }
