@@ -58,11 +58,12 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   const { status, hasReplacedData = false } = deployment;
   const data = dataOfRevision(view, target);
   if (!('saved' in data)) return false;
-  if (status.rollback !== undefined)
-    return (
-      hasReplacedData !== (target.summary.revision === status.rollback.revision) &&
-      (deployment.isWithData === true || hasStartedTask(view, deployment))
-    );
+  if (status.rollback !== undefined) {
+    const isTarget = target.summary.revision === status.rollback.revision;
+    // A rollback with data that has replaced none has changed nothing.
+    if (deployment.isWithData === true) return hasReplacedData && !isTarget;
+    return hasReplacedData !== isTarget && hasStartedTask(view, deployment);
+  }
   const graph = graphOf(view, status.stack);
   const usesSavedData = ({ spec }: Service): boolean =>
     reachedBy(spec, graph).some((other) => data.saved.some((one) => mounts(view, other.spec, one.data)));

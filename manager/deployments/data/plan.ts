@@ -13,18 +13,19 @@ import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { clusterVersion, graphOf, runsOnce, type View } from '../../store/index.ts';
+import { clusterVersion, graphOf, runsOnce, type StackGraph, type View } from '../../store/index.ts';
 import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, undoAdviceFor } from './replaced.ts';
+import { lastWorkingOf } from '../way-back.ts';
 import { causesAmong, outgoingServices, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
 import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
 import { requireRestart } from './restart.ts';
-import { dataOfRevision, needsCopy, warningsOf } from './revision-data.ts';
+import { dataOfRevision, hasCheckpoint, needsCopy, warningsOf } from './revision-data.ts';
 import { leftBy } from './unmounted.ts';
 import {
   conversionWarningOf,
@@ -89,7 +90,8 @@ export function planDeployData(
   }
   const rebuilt = specs.filter((spec) => isBuiltBy(builds, spec));
   const unbuilt = unbuiltDatabases(view, rebuilt);
-  if (written.length + rebuilt.length === 0 && !upgradesData && !copiesData) return noDataPlan;
+  if (written.length + rebuilt.length === 0 && !upgradesData && !copiesData)
+    return { ...noDataPlan, lines: describeRetry(view, stack, graph) };
   const candidates = outdatedDatabases(view, stack, upgradesData ? specs : written, named);
   const upgraded = candidates.filter((one) => isUpgraded(one, desired));
   const unchosen = candidates.filter((one) => !upgraded.includes(one));
@@ -201,6 +203,14 @@ export function planDeployData(
     carried,
     advice,
   };
+}
+
+/** The line for a deploy that only tries a paused update again, whose first attempt has kept a checkpoint. */
+function describeRetry(view: View, stack: string, { services }: StackGraph): string[] {
+  if (!services.some(({ update }) => update.state === 'UPDATE_PAUSED')) return [];
+  const working = lastWorkingOf(view.lookup('REVISION', 'stack', stack));
+  if (working === undefined || !hasCheckpoint(view, working)) return [];
+  return [`  = no new checkpoint: that of revision ${working.summary.revision} stays, and lacks the later writes`];
 }
 
 function isBuiltBy(builds: readonly string[], { task }: ServiceSpec): boolean {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import { app, start } from './checkpoint-cluster.ts';
 
 test('each volume keeps its checkpoint from before the first release that failed on it', async (t) => {
@@ -105,4 +106,28 @@ test('a revision stays in the history for as long as its checkpoint', async (t) 
   for (let build = 0; build < 11; build += 1) await shop.deploy(app('app:2', undefined, { environment: { build } }));
   await shop.run('stack rollback --with-data shop 1');
   assert.equal(shop.read('shop_data'), '1 a');
+});
+
+test('the plan of a retry names the checkpoint of the first attempt', async (t) => {
+  const shop = await start(t, app('app:1'));
+  await shop.deploy(app('app:2-bad'), '', 1);
+  assert.match(await shop.deploy(app('app:2-bad'), '--dry-run'), /= no new checkpoint: that of revision 1 stays/);
+});
+
+test('the status blames no release after a rollback that could not replace the data', async (t) => {
+  const shop = await start(t, app('app:1'));
+  const { detector } = await Notified.start(t, shop.sim.store, shop.sim.clock, shop.sim);
+  shop.services = { Notifications: notificationsService(shop.sim.store, () => detector) };
+  await shop.deploy(app('app:2'));
+  shop.host.inAgent(
+    ({ volumes }) =>
+      void t.mock.method(volumes.checkpoints, 'read', () =>
+        Promise.reject(new AppError('failedPrecondition', 'bad disk')),
+      ),
+  );
+  await shop.run('stack rollback --with-data shop 1', { code: 7 });
+  await shop.sim.clock.advance(10_000);
+  const status = await shop.run('status', { code: 1 });
+  assert.match(status, /no data was replaced/);
+  assert.doesNotMatch(status, /may have changed the data|^ *run: .*--with-data/m);
 });
