@@ -30,8 +30,9 @@ export function byOperation(rows: readonly Row[]): Row[][] {
 
 /** What the copies of one operation are, such as `wiki before the rollback to revision 4`. */
 export function titleOf(rows: readonly Row[]): string {
+  const stacks = rows.flatMap(({ stack, leftover: { operation } }) => operation?.stack ?? stack ?? []);
   const subjects = new Set(
-    rows.flatMap(({ stack, leftover: { operation } }) => operation?.stack ?? stack ?? operation?.subject ?? []),
+    stacks.length > 0 ? stacks : rows.flatMap(({ leftover }) => leftover.operation?.subject ?? []),
   );
   return `${listSome([...subjects], 3)} ${rows[0]?.leftover.operation?.description}`;
 }
