@@ -1,17 +1,38 @@
 import assert from 'node:assert/strict';
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runTsctl } from '../testing/run-tsctl.ts';
 import { packFiles } from './tar.ts';
 
-test('an archive is complete although tar has exited before it is read', async () => {
+test('an archive is complete although it is read late', async () => {
   const archive = packFiles({ directory: import.meta.dirname, names: ['tar.ts'] });
   await sleep(500);
   assert.match(String(await buffer(archive)), /export function packFiles/);
 });
 
+test('an archive that lacks a file fails, even if it is read late', async () => {
+  const archive = packFiles({ directory: import.meta.dirname, names: ['tar.ts', 'missing'] });
+  await sleep(500);
+  await assert.rejects(buffer(archive), /tar failed: .*missing/);
+});
+
+test('a file that grows while it is packed does not fail the archive', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'tar-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'log'), Buffer.alloc(4_000_000, 'a'));
+  let bytes = 0;
+  for await (const chunk of packFiles({ directory, names: ['log'] })) {
+    bytes += chunk.length;
+    appendFileSync(join(directory, 'log'), 'line\n');
+  }
+  assert.ok(bytes > 4_000_000);
+});
+
 for (const line of ['load -i missing.tar', 'load -i .', 'import missing.tar'])
   test(`${line} names the missing archive`, async () => {
-    assert.match((await runTsctl(line)).err, /^tsctl: archive \S+ does not exist or is a directory\n$/);
+    assert.match((await runTsctl(line)).err, /^tsctl: cannot read \S+: (no such file|it is a directory)\n$/);
   });

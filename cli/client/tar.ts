@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { PassThrough, type Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { tarDialect } from './tar-dialect.ts';
@@ -23,8 +23,22 @@ export interface Pack {
   readonly extra?: { readonly directory: string; readonly name: string };
 }
 
-/** Packs files into a tar stream. The stream fails if tar fails. */
-export function packFiles({ directory, names, exact = false, renameTo, followLinks = false, extra }: Pack): Readable {
+/**
+ * Packs files into a tar stream, which fails if tar does. tar starts with the first read, because Node.js discards the output of a process
+ * that exits before then.
+ */
+export function packFiles(pack: Pack): Readable {
+  return Readable.from(packedChunks(pack), { objectMode: false });
+}
+
+async function* packedChunks({
+  directory,
+  names,
+  exact = false,
+  renameTo,
+  followLinks = false,
+  extra,
+}: Pack): AsyncGenerator<Buffer> {
   const dialect = tarDialect();
   const rename = renameTo === undefined ? [] : dialect.rename(renameTo);
   const options = [...(exact ? ['--no-recursion'] : []), ...(followLinks ? ['--dereference'] : []), ...rename];
@@ -35,13 +49,11 @@ export function packFiles({ directory, names, exact = false, renameTo, followLin
   });
   tar.stdin.on('error', () => undefined);
   tar.stdin.end(names.map((name) => `${name}\0`).join(''));
-  // Node.js discards the output of a process that exits before anything has begun to read it.
-  const archive = tar.stdout.pipe(new PassThrough(), { end: false }).on('close', () => tar.stdout.destroy());
-  endOf(tar).then(
-    () => archive.end(),
-    (error: Error) => archive.destroy(error),
-  );
-  return archive;
+  const ended = endOf(tar, dialect.createdCodes);
+  // A reader that leaves early never awaits the end.
+  ended.catch(() => undefined);
+  yield* tar.stdout;
+  await ended;
 }
 
 /** Unpacks below a directory. `renameTo` replaces the first part of each name. */
@@ -59,10 +71,10 @@ export async function unpackFiles(archive: Readable, directory: string, renameTo
   await Promise.all([ended, written]);
 }
 
-async function endOf(tar: ChildProcess): Promise<void> {
+async function endOf(tar: ChildProcess, goodCodes: readonly number[] = [0]): Promise<void> {
   let output = '';
   tar.stderr?.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(0, 4096)));
   const [code] = (await once(tar, 'close')) as [number | null];
-  if (code !== 0)
+  if (code === null || !goodCodes.includes(code))
     throw new AppError('failedPrecondition', `tar failed: ${output.trim().split('\n')[0] || `exit code ${code}`}`);
 }

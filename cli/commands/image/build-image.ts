@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { PassThrough, Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import type { BuildInputs } from '../../../proto/model/images/content.ts';
 import { isEqual } from '../../../proto/model/equal.ts';
 import type { EngineRequest } from '../../client/engine.ts';
@@ -96,9 +96,11 @@ function queryOf(build: ImageBuild, { squash, quiet, forCluster, stack }: BuildO
 function withExtras(request: EngineRequest, extras: BuildExtras): EngineRequest {
   if (isEqual(extras, noExtras)) return request;
   const prefix = Buffer.from(JSON.stringify(extras));
-  const stream = new PassThrough();
-  stream.write(prefix);
-  (request.stream ?? Readable.from([])).on('error', (error) => stream.destroy(error)).pipe(stream);
+  async function* chunks(): AsyncGenerator<Buffer> {
+    yield prefix;
+    yield* request.stream ?? [];
+  }
+  const stream = Readable.from(chunks(), { objectMode: false });
   return { query: { ...request.query, extras: prefix.length }, stream };
 }
 

@@ -1,4 +1,3 @@
-import { createReadStream, openSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -7,6 +6,7 @@ import { canonicalRegistry, defaultRegistryKey, dockerHub } from '../../../proto
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, print, type Io } from '../../base/io.ts';
+import { streamNamed } from '../../base/read-file.ts';
 import { readLine, readSecret } from '../../base/prompt.ts';
 import { repeated } from '../shared/repeated-option.ts';
 import { writeArchive } from '../shared/write-archive.ts';
@@ -91,12 +91,7 @@ export function saveCommand(context: Context): Command {
 }
 
 function inputOf({ stdin, cwd }: Io, file: string | undefined): Readable {
-  if (file !== undefined && file !== '-') {
-    const path = resolve(cwd, file);
-    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== false)
-      throw new AppError('notFound', `archive ${file} does not exist or is a directory`);
-    return createReadStream(path, { fd: openSync(path, 'r') });
-  }
+  if (file !== undefined && file !== '-') return streamNamed(resolve(cwd, file));
   if (isTerminal(stdin)) throw new AppError('invalid', 'specify an archive file, or pipe one to standard input');
   return Readable.from(stdin);
 }
