@@ -1,6 +1,6 @@
 import { noUsage, sumOfUsage, withFreed, type DiskUsage, type Space } from '../../proto/base/free-space.ts';
 import { SerialQueue } from '../../proto/base/index.ts';
-import { syncFileSystem } from '../host/index.ts';
+import { settlesWithin, syncFileSystem } from '../host/index.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import { isSameFileSystem, type StorageDriver } from './driver.ts';
 import { SpaceGuard, type Demand, type Room } from './space.ts';
@@ -19,6 +19,8 @@ interface Candidate {
 
 /** How long to wait for btrfs to free the space of a deleted snapshot. */
 const reclaimMsMax = 60_000;
+/** How long a disk that is filling up waits for the sizes of the copies. */
+const urgentMeasureMs = 1000;
 const never = new AbortController().signal;
 
 /** Treats the copies of checkpoints as free space. It is the only code that deletes them for space. */
@@ -73,9 +75,10 @@ export class CheckpointRoom implements Room {
     await this.#evictions.run(async () => {
       const tried = new Set<string>();
       const left = (): Candidate[] => this.#candidates(demand.paths).filter(({ name }) => !tried.has(name));
+      if (demand.isOpenEnded === true) await settlesWithin(this.#options.clock, this.#measure(left()), urgentMeasureMs);
       // Choose again after each deletion, because a copy that shares blocks frees less than its size.
       while (!demand.fits(demand.paths.map(() => noUsage))) {
-        await this.#measure(left());
+        if (demand.isOpenEnded !== true) await this.#measure(left());
         const next = this.#choose(demand, left())[0] ?? (demand.isOpenEnded === true ? left()[0] : undefined);
         if (next === undefined) return;
         tried.add(next.name);

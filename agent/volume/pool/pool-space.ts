@@ -176,7 +176,8 @@ export class PoolSpace {
    */
   async #relieve(): Promise<void> {
     const [, ...host] = this.#paths;
-    const canGrow = (): boolean => this.#capacity().free + this.#spare() >= lowMarkOf(this.#capacity(), this.#host());
+    const canGrow = ([freed]: readonly DiskUsage[]): boolean =>
+      this.#capacity().free + this.#spare(freed?.bytes) >= lowMarkOf(this.#capacity(), this.#host());
     if (this.hasFile) await this.#room?.make({ paths: host, fits: canGrow, isOpenEnded: true });
     await this.#room?.make({ paths: this.#paths, fits: (freed) => this.#fits(0, freed), isOpenEnded: true });
   }
