@@ -139,14 +139,14 @@ export function earlierWaysBackOf(view: View, stack: string): string[] {
   );
 }
 
-/** The revisions whose checkpoints have copies, and those that a rollback with data reads on the ways back to the last `healthy` one. */
+/** The revisions before and after each checkpoint with copies, and those that a rollback with data reads on the ways back to the last `healthy` one. */
 export function revisionsOfCheckpoints(view: View, stack: string, healthy: Revision | undefined): number[] {
   const all = checkpointsOf(view, stack);
   const ways = [healthy?.summary.revision ?? [], healthy?.beforeFailures ?? []].flat().flatMap((target) => {
     const last = Math.max(target - 1, ...checkpointsFor(all, target).map((one) => one.revision));
     return Array.from({ length: last - target + 1 }, (_, at) => target + at);
   });
-  return [...all.filter(hasCopies).map(({ revision }) => revision), ...ways];
+  return [...all.filter(hasCopies).flatMap(({ revision }) => [revision, revision + 1]), ...ways];
 }
 
 /** For each volume or directory, the first checkpoint since `target` that has a copy of it. */

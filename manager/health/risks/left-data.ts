@@ -68,7 +68,7 @@ export const dataLeftBehind: Check = {
           )}; \`${tsctl('volume', 'ls', '--leftover', '--filter', `node=${host}`)}\` lists them all`;
     const description = {
       object: `${name}@${host}`,
-      title: `service ${name} has restarted without its data on ${host}`,
+      title: `service ${name} has restarted without its data, which is still on ${host}`,
       cause: `task ${name}.${slot} moved to another node, where its anonymous volume at ${target} started empty or with older files${more}; ${advice}${restore}${removal}`,
       remedy: isReachable
         ? suggestOn(host, 'volume backup', '-o', `${source.slice(0, 12)}.tar.gz`, '--keep-existing', source)
