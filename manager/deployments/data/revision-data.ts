@@ -116,9 +116,10 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     const { data, obstacle } = item;
     const copy = copyOfItem(view, target.stack, record, item);
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
-    const isNeedless = item.wasUnchanged === true && isRefilled(view, target, data);
+    const isFilled = isRefilled(view, target, data);
+    const isNeedless = isFilled && item.wasUnchanged === true;
     const nodeId = copy ? holderOf(view, copy) : presentNodeIdOf(view, item);
-    const loss = copy && isNeedless ? explainLoss(view, copy) : undefined;
+    const loss = copy && isFilled ? explainLoss(view, copy) : undefined;
     return [{ record, data, nodeId, copy: loss ? undefined : copy, obstacle: loss ?? obstacle, isNeedless }];
   });
   const lost = new Map(listed.flatMap((one) => (one.copy && isForfeited(view, one.copy) ? [[one, one.copy]] : [])));
@@ -210,9 +211,10 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
           `service ${spec.name} also uses ${describeCopy(one)}, so it restarts${isUnmounted ? '' : ', and its writes are discarded too'}`,
       );
   });
-  const left = gaps.map(
-    (gap) => `${describeCopy(gap)} stays as it is now, because it has no checkpoint: ${gap.obstacle}`,
-  );
+  const left = gaps.map((gap) => {
+    const fate = isRefilled(view, target, gap.data) ? "gets only the revision's own files" : 'stays as it is now';
+    return `${describeCopy(gap)} ${fate}, because it has no checkpoint: ${gap.obstacle}`;
+  });
   const listed = [...saved, ...gaps].map(({ data }) => data.source);
   const isListed = (source: string): boolean => listed.some((one) => isWithin(source, one));
   // A slot that has moved has another anonymous volume under the same description.

@@ -98,7 +98,7 @@ for (const hadUploads of [true, false])
     await shop.sim.clock.advance(6000);
     assert.equal(shop.sim.store.view().get('VOLUME', conf)?.copies[0]?.isUnchanged, true);
     const said = await shop.run('stack rollback --with-data s 1');
-    assert.equal(said.includes(`${conf} stays as it is now`), hadUploads, said);
+    assert.equal(said.includes(`${conf} gets only the revision's own files`), hadUploads, said);
   });
 
 test("a later checkpoint's copy does not stand in for the evicted copy of an unchanged directory", async (t) => {
