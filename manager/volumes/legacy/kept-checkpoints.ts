@@ -30,7 +30,10 @@ export function inferItem(view: View, stack: string, record: Checkpoint, item: C
 export function inferOperation(view: View, stack: string, { id, revision, upgradedImages }: Checkpoint): KeptOperation {
   const next = view.get('REVISION', `${stack}/${revision + 1}`)?.summary;
   if (next?.action === 'rollback') return { id, stack, cause: 'CAUSE_ROLLBACK', targetRevision: next.restored };
-  return { id, stack, cause: Object.keys(upgradedImages).length > 0 ? 'CAUSE_UPGRADE' : 'CAUSE_DEPLOY' };
+  if (Object.keys(upgradedImages).length > 0) return { id, stack, cause: 'CAUSE_UPGRADE' };
+  const isPruned =
+    next === undefined && view.lookup('REVISION', 'stack', stack).some(({ summary }) => summary.revision > revision);
+  return { id, stack, cause: isPruned ? 'CAUSE_UNKNOWN' : 'CAUSE_DEPLOY' };
 }
 
 /** The present node ID of an item's host, which may have left the cluster and joined again. */
