@@ -139,7 +139,10 @@ export function earlierWaysBackOf(view: View, stack: string): string[] {
   );
 }
 
-/** The revisions before and after each checkpoint with copies, and those that a rollback with data reads on the ways back to the last `healthy` one. */
+/**
+ * The revisions before and after each checkpoint with copies, and those that a rollback with data reads on the ways back to the last
+ * `healthy` one.
+ */
 export function revisionsOfCheckpoints(view: View, stack: string, healthy: Revision | undefined): number[] {
   const all = checkpointsOf(view, stack);
   const ways = [healthy?.summary.revision ?? [], healthy?.beforeFailures ?? []].flat().flatMap((target) => {
