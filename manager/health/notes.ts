@@ -5,7 +5,7 @@ import { activeRoutes, ownerOf } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
 import { commandOf, nameOf, timeText, tsctl } from './check.ts';
 import { outageText } from './checks/services.ts';
-import { startRemedy } from './checks/start-advice.ts';
+import { startRemedy } from './remedies/start-advice.ts';
 import { namesText } from './risks/risk.ts';
 
 /** How long the status mentions a reboot, which is long enough for someone whom an alert has called. */

@@ -6,7 +6,7 @@ import { isStandby, type RequestHistory, type RouteFault } from '../../routes/in
 import type { View } from '../../store/index.ts';
 import type { Denial, Denials } from './denials.ts';
 import { isConfined, outageMsOf, recentMs, refineFault, suspectsSince } from './failed-requests.ts';
-import { listeningPortOf } from './port-advice.ts';
+import { listeningPortOf } from '../remedies/port-advice.ts';
 import { faultOf, isCrashing } from './services.ts';
 
 export interface DomainFault extends RouteFault {

@@ -4,11 +4,11 @@ import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { covered, flapMs, listDelayMs, nameOf, need, suggest, type Description, type Verdict } from '../check.ts';
 import type { Diagnosis, DomainFailure, FailingRequests } from './domain-diagnosis.ts';
-import { portAdvice } from './port-advice.ts';
-import { restartRemedy } from './restart-advice.ts';
+import { portAdvice } from '../remedies/port-advice.ts';
+import { restartRemedy } from '../remedies/restart-advice.ts';
 import { routesText } from './services.ts';
 import { downText } from './silent-proxies.ts';
-import { scaleRemedy } from './start-advice.ts';
+import { scaleRemedy } from '../remedies/start-advice.ts';
 
 type Advice = Pick<Description, 'remedy'> & Partial<Description>;
 type Timing = Pick<Extract<Verdict, { state: 'failing' }>, 'delayMs' | 'listDelayMs' | 'expiresAtMs'>;

@@ -15,7 +15,7 @@ import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing } from './domains.ts';
 import { reportsMissing } from './event-bus.ts';
-import { withHostState, withNodeRecovery } from './host-advice.ts';
+import { withHostState, withNodeRecovery } from '../remedies/host-advice.ts';
 import { dockerCopyRunning, importUnfinished } from './imports.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';

@@ -13,7 +13,7 @@ import type { Probes } from '../remedies/index.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
 import { risk, riskDelayMs } from '../risks/risk.ts';
 import { replicaOf } from './dependencies.ts';
-import { downNodeAmong } from './host-advice.ts';
+import { downNodeAmong } from '../remedies/host-advice.ts';
 import { judgeFailedRuns } from './jobs.ts';
 import { allServices, faultOf, isCrashing, outageText, serviceOf, serviceRemoved } from './services.ts';
 

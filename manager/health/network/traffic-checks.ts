@@ -18,7 +18,7 @@ import {
   type Verdict,
 } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
-import { startRemedy } from '../checks/start-advice.ts';
+import { startRemedy } from '../remedies/start-advice.ts';
 import type { DnsServerCheck } from './dns-servers.ts';
 import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
 import {

@@ -8,7 +8,7 @@ import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { hasFailed, isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import { outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import type { View } from '../../store/index.ts';
-import { listeningPortOf, portAdvice } from '../checks/port-advice.ts';
+import { listeningPortOf, portAdvice } from './port-advice.ts';
 import type { Advice } from './advice.ts';
 import { ofTask } from './tasks.ts';
 

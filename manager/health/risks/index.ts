@@ -1,5 +1,5 @@
 import type { Check } from '../check.ts';
-import { withNodeRecovery } from '../checks/host-advice.ts';
+import { withNodeRecovery } from '../remedies/host-advice.ts';
 import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupOnSameHost, backupPaused, backupUnprotected, backupUnreachable, noBackup } from './backups.ts';

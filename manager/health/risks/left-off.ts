@@ -7,7 +7,7 @@ import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, nameOf, suggest, type Check } from '../check.ts';
 import { allServices, serviceOf, serviceRemoved } from '../checks/services.ts';
-import { intendedReplicas, startRemedy } from '../checks/start-advice.ts';
+import { intendedReplicas, startRemedy } from '../remedies/start-advice.ts';
 import { isMember, risk, riskDelays } from './risk.ts';
 
 function hasRoutedTraffic(view: View, service: Service): boolean {

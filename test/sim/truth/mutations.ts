@@ -42,7 +42,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   {
     name: 'the advice for a hung task stops the database',
     seed: 12,
-    file: `${checks}/restart-advice.ts`,
+    file: 'manager/health/remedies/restart-advice.ts',
     find: "suggest('service update', '--force', name)",
     replace: "suggest('service scale', `${stack}_db=0`)",
   },

@@ -6,9 +6,9 @@ import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/in
 import { clusterVersion, type View } from '../../store/index.ts';
 import { nameOf, need, suggest, type Check, type Need, type Remedy } from '../check.ts';
 import { probePeriodMs, type HostProbes, type HostLiveness } from '../host-probes.ts';
-import type { Probes } from '../remedies/index.ts';
-import { nodeRecoveryStep } from '../remedies/nodes.ts';
-import { stepRecheckMs, withStep } from '../remedies/ways.ts';
+import type { Probes } from './index.ts';
+import { nodeRecoveryStep } from './nodes.ts';
+import { stepRecheckMs, withStep } from './ways.ts';
 
 /** How soon an entry is judged again to pick up the result of a host's first probe. */
 const firstResultMs = 1000;
