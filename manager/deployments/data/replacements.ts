@@ -1,5 +1,6 @@
 /** The deployments' side of STEP_PREPARE_DATA and STEP_REPLACE_DATA, which a restore carries out. */
 import { isEqual, isWanted, occupiesNode, type Deployment } from '../../../proto/model/index.ts';
+import { tasksToStop } from '../../../proto/model/services/stop-rule.ts';
 import { defaultTimeoutMs } from '../../../proto/model/services/wait-rule.ts';
 import { isRollback } from '../../../proto/model/stacks/deployment.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -64,7 +65,7 @@ export function replacementsOf(writer: StackWriter): Replacements {
       const request = find(tx, id);
       if (request?.stage !== 'stopped') throw new AppError('failedPrecondition', 'its deployment has ended');
       const started = request.update.deployment.pausedIds
-        .flatMap((serviceId) => tx.view.tasksOfService(serviceId))
+        .flatMap((serviceId) => tasksToStop(tx.view.tasksOfService(serviceId), (nodeId) => tx.view.get('NODE', nodeId)))
         .find((task) => isWanted(task) && occupiesNode(task));
       if (started !== undefined)
         throw new AppError('failedPrecondition', `service ${started.serviceName} was started meanwhile`);

@@ -26,15 +26,21 @@ export function whereIs(node: Node | undefined): string {
   return `a task is on node ${node.description.hostname}${node.status.state === 'DOWN' ? ', which is down' : ''}`;
 }
 
+/** The tasks that must end before their service counts as stopped. Those on nodes that are down are left out, because nothing can stop them. */
+export function tasksToStop(tasks: readonly Task[], findNode: (id: string) => Node | undefined): Task[] {
+  const isReachable = ({ nodeId }: Task): boolean =>
+    nodeId === '' || (findNode(nodeId)?.status.state ?? 'DOWN') !== 'DOWN';
+  return tasks.filter((task) => !hasEnded(task) && isReachable(task));
+}
+
 /** A task on a node that is down causes only a warning, so that it does not keep the rest of a stack running. */
 export function judgeStop(
   name: string,
   tasks: readonly Task[],
   findNode: (id: string) => Node | undefined,
 ): StopProgress {
-  const left = tasks.filter((task) => !hasEnded(task));
-  const stopping = left.filter(({ nodeId }) => nodeId === '' || (findNode(nodeId)?.status.state ?? 'DOWN') !== 'DOWN');
-  const where = whereIs(findNode((stopping[0] ?? left[0])?.nodeId ?? ''));
+  const stopping = tasksToStop(tasks, findNode);
+  const where = whereIs(findNode((stopping[0] ?? tasks.find((task) => !hasEnded(task)))?.nodeId ?? ''));
   const warning = stopping.length === 0 && where !== '' ? `${name}: ${where}; it may run until the node returns` : '';
   return { stopping, where, warning };
 }

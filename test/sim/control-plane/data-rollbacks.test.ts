@@ -72,6 +72,38 @@ for (const isRemoved of [true, false])
     assert.equal(shop.read('shop_data'), '2 b');
   });
 
+for (const [kind, deploy] of Object.entries({ replicated: { replicas: 2 }, global: { mode: 'global' } }))
+  for (const command of ['rollback', 'copy'])
+    it(`a ${command} replaces the data, and warns of a ${kind} client's task on a node that is cut off`, async (t) => {
+      const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+      const other = shop.sim.agents[1] ?? assert.fail();
+      const imagesOnOther = (): string[] => other.running().map(({ spec }) => spec.container.image);
+      const services = (version: number, volume = 'data'): object => ({
+        ...app(`app:${version}`, [`${volume}:/data`], {
+          deploy: { placement: { constraints: ['node.hostname==node1'] } },
+        }),
+        worker: { image: `worker:${version}`, depends_on: ['app'], deploy },
+      });
+      for (const version of [1, 2]) {
+        await shop.deploy(services(version));
+        shop.write('shop_data', `row${version}`);
+      }
+      other.cut(true);
+      await shop.sim.clock.advance(60_000);
+      const isRollback = command === 'rollback';
+      // An update of a global service does not converge while a node may still run the previous version.
+      const said = await (isRollback
+        ? shop.run('stack rollback --with-data', { code: kind === 'global' ? 7 : 0 })
+        : shop.deploy(services(2, 'files'), '--copy-data'));
+      assert.match(said, /shop_worker: a task is on node node2, which is down; it may run until the node returns/);
+      assert.equal(shop.read(isRollback ? 'shop_data' : 'shop_files'), isRollback ? '1 row1' : '2 row1 row2');
+      assert.deepEqual(imagesOnOther(), ['worker:2']);
+      other.cut(false);
+      await shop.sim.clock.advance(60_000);
+      const workers = [...shop.images(), ...imagesOnOther()].filter((image) => image.startsWith('worker'));
+      assert.deepEqual(workers, Array(2).fill(isRollback ? 'worker:1' : 'worker:2'));
+    });
+
 it('a rollback whose volume has moved names the move that lets it work', async (t) => {
   const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
   const cluster = new DataCluster(shop.sim);
