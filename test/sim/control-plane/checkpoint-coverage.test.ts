@@ -183,10 +183,14 @@ it('a later checkpoint does not stand for the data from before a release that ke
   await shop.run('stack rollback --with-data shop 2');
 });
 
-it('the plan says that data which a removed stack has left gets no checkpoint', async (t) => {
-  const shop = await start(t, app('app:1'));
-  await shop.run('stack rm shop');
-  await shop.sim.clock.advance(6000);
-  assert.match(await shop.deploy(app('app:2')), /! no checkpoint of volume shop_data/);
-  assert.doesNotMatch(await shop.deploy(app('app:3')), /no checkpoint/);
-});
+for (const [label, more] of Object.entries({ auto: {}, always }))
+  it(`the plan says that data which a removed stack has left gets no checkpoint, with \`${label}\``, async (t) => {
+    const release = (image: string): object => app(image, undefined, more);
+    const shop = await start(t, release('app:1'));
+    await shop.run('stack rm shop');
+    await shop.sim.clock.advance(6000);
+    assert.match(await shop.deploy(release('app:2')), /! no checkpoint of volume shop_data/);
+    assert.deepEqual([shop.read('shop_data'), shop.copies()], ['2 a', []]);
+    assert.doesNotMatch(await shop.deploy(release('app:3')), /no checkpoint/);
+    assert.equal(shop.copies().length, 1);
+  });

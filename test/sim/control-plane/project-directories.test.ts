@@ -101,7 +101,7 @@ for (const hadUploads of [true, false])
     assert.equal(said.includes(`${conf} gets only the revision's own files`), hadUploads, said);
   });
 
-test("a later checkpoint's copy does not stand in for the evicted copy of an unchanged directory", async (t) => {
+test("a later checkpoint's copy does not replace the evicted copy of an unchanged directory", async (t) => {
   const shop = await CheckpointCluster.start(t);
   shop.host.disk.rows.set(conf, ['setting']);
   shop.host.unchanged.add(conf);
