@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -30,6 +30,15 @@ test('a file that grows while it is packed does not fail the archive', async (t)
     appendFileSync(join(directory, 'log'), 'line\n');
   }
   assert.ok(bytes > 4_000_000);
+});
+
+test('a file that shrinks while it is packed fails the archive, because tar pads it with zeros', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'tar-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'log'), Buffer.alloc(4_000_000, 'a'));
+  await assert.rejects(async () => {
+    for await (const _ of packFiles({ directory, names: ['log'] })) truncateSync(join(directory, 'log'));
+  }, /tar failed: .*log/);
 });
 
 for (const line of ['load -i missing.tar', 'load -i .', 'import missing.tar'])

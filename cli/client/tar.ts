@@ -49,7 +49,7 @@ async function* packedChunks({
   });
   tar.stdin.on('error', () => undefined);
   tar.stdin.end(names.map((name) => `${name}\0`).join(''));
-  const ended = endOf(tar, dialect.createdCodes);
+  const ended = endOf(tar, dialect.changedCode);
   // A reader that leaves early never awaits the end.
   ended.catch(() => undefined);
   yield* tar.stdout;
@@ -71,10 +71,11 @@ export async function unpackFiles(archive: Readable, directory: string, renameTo
   await Promise.all([ended, written]);
 }
 
-async function endOf(tar: ChildProcess, goodCodes: readonly number[] = [0]): Promise<void> {
+/** `silentCode` counts as a success if tar has printed no message. */
+async function endOf(tar: ChildProcess, silentCode = 0): Promise<void> {
   let output = '';
   tar.stderr?.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(0, 4096)));
   const [code] = (await once(tar, 'close')) as [number | null];
-  if (code === null || !goodCodes.includes(code))
+  if (code !== 0 && (code !== silentCode || output !== ''))
     throw new AppError('failedPrecondition', `tar failed: ${output.trim().split('\n')[0] || `exit code ${code}`}`);
 }
