@@ -19,7 +19,7 @@ interface Candidate {
 
 /** How long to wait for btrfs to free the space of a deleted snapshot. */
 const reclaimMsMax = 60_000;
-/** How long a disk that is filling up waits for the sizes of the copies. */
+/** How long a disk that is filling up waits for the sizes of the copies. Those that are not measured by then count as empty. */
 const urgentMeasureMs = 1000;
 const never = new AbortController().signal;
 
