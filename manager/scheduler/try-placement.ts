@@ -32,8 +32,8 @@ export function roomFor(view: View, service: Service, like: Task, wanted: number
 }
 
 /** Whether a node other than the task's own could run it now. It reads only the tasks of the nodes that it tries. */
-export function fitsElsewhere(view: View, task: Task): boolean {
-  const requirements = requirementsOf(task, view.get('SERVICE', task.serviceId), view);
+export function fitsElsewhere(view: View, task: Task, service = view.get('SERVICE', task.serviceId)): boolean {
+  const requirements = requirementsOf(task, service, view);
   return view.list('NODE').some((node) => {
     if (node.id === task.nodeId || permanentRejection(node, requirements) !== undefined) return false;
     const load = new NodeLoad();

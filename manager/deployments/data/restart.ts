@@ -1,8 +1,10 @@
 /** Keeps a deployment from stopping services that could not start again. */
 import { command } from '../../../proto/base/text/command-line.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
-import type { Node, Service } from '../../../proto/model/index.ts';
+import { isGlobal, isWanted, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { fitsElsewhere } from '../../scheduler/index.ts';
 import type { View } from '../../store/index.ts';
 import { describeCopy } from '../../volumes/kept/index.ts';
 import type { LocalCopy } from './local-copies.ts';
@@ -13,7 +15,7 @@ export function requireRestart(
   services: readonly Service[],
   copies: readonly Pick<LocalCopy, 'data' | 'nodeId'>[],
 ): void {
-  if (!services.some(({ id }) => view.tasksOfService(id).some(({ status }) => status.state === 'RUNNING'))) return;
+  if (!services.some(({ id }) => view.tasksOfService(id).some(isRunning))) return;
   for (const copy of copies) {
     const node = view.get('NODE', copy.nodeId);
     const remedy = node && remedyFor(node);
@@ -21,6 +23,29 @@ export function requireRestart(
     const problem = `${describeCopy(copy)} is on ${node.description.hostname}, which accepts no tasks`;
     throw new AppError('failedPrecondition', `${problem}, so its services could not start again; ${remedy}`);
   }
+}
+
+/**
+ * Throws if one of the services runs a replica on a node that takes no new tasks, and no other node could run it with its spec in `next`. A
+ * global service is left out, because it has no task to place on such a node.
+ */
+export function requirePlacement(view: View, services: readonly Service[], next: readonly ServiceSpec[]): void {
+  for (const service of services) {
+    const spec = next.find(({ name }) => name === service.spec.name);
+    if (spec === undefined || isGlobal(spec.mode) || spec.replicas === 0) continue;
+    for (const task of view.tasksOfService(service.id).filter((one) => isWanted(one) && isRunning(one))) {
+      const node = view.get('NODE', task.nodeId);
+      const remedy = node?.status.state === 'READY' ? remedyFor(node) : undefined;
+      if (node === undefined || remedy === undefined) continue;
+      if (fitsElsewhere(view, { ...task, spec: spec.task }, { ...service, spec })) continue;
+      const problem = `service ${spec.name} can run only on ${node.description.hostname}, which accepts no tasks`;
+      throw new AppError('failedPrecondition', `${problem}, so it could not start again; ${remedy}`);
+    }
+  }
+}
+
+function isRunning({ status }: Task): boolean {
+  return status.state === 'RUNNING';
 }
 
 function remedyFor(node: Node): string | undefined {

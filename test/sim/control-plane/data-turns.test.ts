@@ -176,6 +176,31 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     assert.deepEqual([tasksOf(shop), shop.read('shop_data')], [before, '2 a']);
   });
 
+  it('nor does a command whose client can run only on a paused node', async (t) => {
+    const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+    const other = shop.sim.agents[1] ?? assert.fail();
+    const on = (node: string): object => ({ deploy: { placement: { constraints: [`node.hostname==${node}`] } } });
+    const services = (volume = 'data', node = 'node2', image = 'app:2'): object => ({
+      ...app(image, [`${volume}:/data`], on('node1')),
+      worker: { image: 'worker', depends_on: ['app'], ...on(node) },
+    });
+    for (const image of ['app:1', 'app:2']) await shop.deploy(services('data', 'node2', image));
+    await shop.run('node update --availability pause node2');
+    const running = (): string[] => [...tasksOf(shop), ...other.running().map(({ id }) => id)];
+    const before = running();
+    const refusal = /shop_worker can run only on node2, .*could not start again; first run `tsctl (.*)`/;
+    assert.match(await shop.deploy(services('files'), '--copy-data', 1), refusal);
+    const [, remedy = assert.fail()] = refusal.exec(await shop.run('stack rollback --with-data', { code: 1 })) ?? [];
+    assert.deepEqual([running(), shop.read('shop_data')], [before, '2']);
+    await shop.run(remedy);
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([shop.read('shop_data'), other.running().length], ['1', 1]);
+    // A deploy that moves the client needs nothing of the paused node.
+    await shop.run('node update --availability pause node2');
+    await shop.deploy(services('files', 'node1'), '--copy-data');
+    assert.deepEqual(shop.images(), ['app:2', 'worker']);
+  });
+
   it('nor does a command whose node is shutting down', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
