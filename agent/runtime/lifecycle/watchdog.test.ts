@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
-import { readTextIfReadable } from '../../host/index.ts';
+import { pollUntil, readTextIfReadable } from '../../host/index.ts';
 import { makeTestHost } from '../testing/test-host.ts';
 import { uptimeMs, writeDeadline } from './watchdog.ts';
 
@@ -23,6 +24,8 @@ if (inOwnMounts(import.meta.filename)) {
     const { id } = await runtime.create({ name: '', image: 'busybox', command: ['sleep', '1000'], leaseFile });
     await runtime.start(id);
     await runtime.restart(id, { signal: 'KILL' });
+    // posix_spawn returns before the kernel has set the new process's command line.
+    await pollUntil(systemClock, { periodMs: 5, timeoutMs: 10_000 }, () => watchedPids().size > 0);
     assert.deepEqual(watchedPids(), new Set([String(runtime.get(id).pid)]));
   });
 }
