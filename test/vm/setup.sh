@@ -1,6 +1,9 @@
 # What run and arm64/run share. The client is installed in $directory.
 shopt -s inherit_errexit
 
+# Nested KVM can be slower than emulation, or hang.
+accelerator=${VM_ACCEL:-$([ -e /dev/kvm ] && ! grep -qw hypervisor /proc/cpuinfo && echo kvm || echo tcg)}
+
 # Prefers the oldest supported version, which test/install-programs installs.
 find_node_20() {
   local node
