@@ -11,7 +11,7 @@ import {
 import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from './inventory/node-inventory.ts';
-import { recordStale } from './kept/stale.ts';
+import { recordMove, recordStale } from './kept/stale.ts';
 import { noteRemoved } from './replication/state.ts';
 
 /** The volume records of one view of the store, overlaid with changes that are not stored yet. */
@@ -117,6 +117,7 @@ export class Volumes {
       throw new AppError('conflict', `the location of ${id} changed concurrently`);
     }
     if (volume.ownerNodeId === '' && tx.get('VOLUME', id)?.ownerNodeId) noteRemoved(tx, id);
+    if (operation?.cause === 'CAUSE_MOVE') recordMove(tx, volume);
     recordStale(tx, volume, operation);
     if (copies.length === 0 && claims.length === 0 && !wasReset) tx.remove('VOLUME', id);
     else tx.put('VOLUME', this.#withGeneration(volume));

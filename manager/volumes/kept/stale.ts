@@ -1,4 +1,4 @@
-/** Keeps the records of stale copies in step with a volume's record. */
+/** Keeps the records of stale and unmounted copies in step with a volume's record. */
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Copy, Volume } from '../../../proto/model/index.ts';
 import type { Transaction } from '../../store/index.ts';
@@ -27,6 +27,15 @@ export function recordStale(tx: Transaction, volume: Volume, operation?: KeptOpe
       keptAtMs: tx.nowMs,
       writesPassedOn: isSuperseded,
     });
+}
+
+/** Call this before a move writes `volume`. Unmounted data is the volume itself, so its record follows it to the new owner. */
+export function recordMove(tx: Transaction, { id, ownerNodeId }: Volume): void {
+  const [from, to] = [tx.get('VOLUME', id)?.ownerNodeId ?? '', ownerNodeId].map((one) => tx.view.get('NODE', one));
+  if (from === undefined || to === undefined || from === to) return;
+  for (const record of recordsAt(tx, id))
+    if (record.form === 'KEPT_UNMOUNTED' && isOn(record, from))
+      tx.put('KEPT_COPY', { ...record, nodeId: to.id, hostname: to.description.hostname });
 }
 
 function staleCopiesOf(volume: Volume | undefined): Copy[] {
