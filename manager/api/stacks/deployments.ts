@@ -13,6 +13,7 @@ import { chooseRevision } from '../../../proto/model/stacks/revisions.ts';
 import { withStarts } from '../../../proto/model/stacks/stack-changes.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { repeated } from '../../../proto/model/validate-name.ts';
+import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
   adaptedStack,
@@ -299,8 +300,15 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   // Check for an upgrade first, because its refusal has the best advice.
   const versionConflict = versionConflictOf(tx.view, target, withData);
   if (versionConflict !== undefined) throw versionConflict;
-  checkRollbackData(tx.view, target, withData ? returnedSources(tx.view, target) : []);
   const copyConflict = copyConflictOf(tx.view, target, withData);
+  try {
+    checkRollbackData(tx.view, target, withData ? returnedSources(tx.view, target) : []);
+  } catch (error) {
+    // If a copy has changed the database's mount, that is the cause. Scripts rely on the code of the database's refusal.
+    throw copyConflict !== undefined && error instanceof AppError
+      ? new AppError(error.code, copyConflict.message)
+      : error;
+  }
   if (copyConflict !== undefined) throw copyConflict;
   recordCrashLoops(tx, stack, servicesOfStack(tx.view, stack));
   const update = new DeploymentUpdate(
@@ -309,7 +317,10 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
     tx.create('DEPLOYMENT', newDeployment(tx, 'KIND_ROLLBACK', request, actor)),
   );
   update.beginRollback(target, { withData });
-  if (update.deployment.status.state === 'DEPLOYMENT_FAILED') throw new RefusedRollback(update.deployment.status);
+  const { status } = update.deployment;
+  if (status.state !== 'DEPLOYMENT_FAILED') return;
+  const retry = commandOf(suggest(withData ? 'stack rollback --with-data' : 'stack rollback', stack, String(revision)));
+  throw new RefusedRollback({ ...status, nextSteps: { lines: [`to retry the rollback, run: ${retry}`] } });
 }
 
 /** The warning that a new deploy cancels an upgrade, a copy or a rollback of data, which its author may no longer be watching. */

@@ -342,7 +342,7 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     await shop.run('stack rollback --with-data');
     shop.host.disk.remove(['shop_files']);
     await shop.sim.clock.advance(8000);
-    assert.match(await shop.run('stack rollback --with-data shop 1', { code: 2 }), /would run without its database/);
+    assert.match(await shop.run('stack rollback --with-data shop 1', { code: 2 }), /volume shop_files, which is gone/);
   });
 
   it('does not trust a volume that was left and then used again', async (t) => {
