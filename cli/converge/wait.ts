@@ -13,6 +13,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
+import { judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
 import { monitoredUntil, unchangedSince } from '../../proto/model/services/monitor-period.ts';
 import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { crashHold, type CrashHold } from '../../proto/model/services/release-crashes.ts';
@@ -91,7 +92,7 @@ export async function waitForServices(
   const kinds = [
     'SERVICE',
     'TASK',
-    ...(services.some(({ spec }) => isScaledToZero(spec)) ? (['NODE'] as const) : []),
+    ...(services.some(({ spec }) => isScaledToZero(spec) || spec.mode === 'GLOBAL') ? (['NODE'] as const) : []),
   ] as const;
   let present: Present = { SERVICE: new Map(), NODE: new Map() };
   let all: readonly Watched[] = [];
@@ -152,8 +153,9 @@ function judgeAll(
     const goal = jobs?.includes(before.spec.name) ? 'completed' : until;
     const isStop = service !== undefined && isScaledToZero(before.spec) && isScaledToZero(service.spec);
     if (isStop) return { before, service, tasks, goal, progress: progressOfStop(stopOf(before, tasks, present)) };
+    const judged = judgedTasks(service ?? before, tasks, (id) => present.NODE.get(id));
     const progress =
-      isRestart && service ? judgeRestart(service, before, tasks) : judgeIn(service, before, tasks, goal);
+      isRestart && service ? judgeRestart(service, before, judged) : judgeIn(service, before, judged, goal);
     return { before, service, tasks, goal, progress };
   });
 }
@@ -169,8 +171,10 @@ function progressOfStop({ stopping }: StopProgress): Progress {
 }
 
 function warnOfLostTasks(io: Io, all: readonly Watched[], present: Present): void {
-  for (const { before, tasks } of all) {
-    const warning = isScaledToZero(before.spec) ? stopOf(before, tasks, present).warning : '';
+  for (const { before, service = before, tasks } of all) {
+    const warning = isScaledToZero(before.spec)
+      ? stopOf(before, tasks, present).warning
+      : lostTaskWarning(service, tasks, (id) => present.NODE.get(id));
     if (warning !== '') note(io, `warning: ${warning}`);
   }
 }

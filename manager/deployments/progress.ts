@@ -20,6 +20,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
+import { judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
 import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-rule.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
@@ -199,7 +200,8 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const service = view.get('SERVICE', expected?.id ?? '');
   if (expected === undefined || service === undefined)
     return { ...simple(condition, false, ['missing', '']), state: 'failed', problem: `${name} was removed` };
-  const tasks = view.tasksOfService(service.id);
+  const [all, findNode] = [view.tasksOfService(service.id), (id: string) => view.get('NODE', id)];
+  const tasks = judgedTasks(service, all, findNode);
   const { startVersion } = deployment;
   // Count failures from before the deployment only if there is also a new failure, because their cause may have been fixed.
   const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);
@@ -228,7 +230,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
       restartWarning(service, tasks) ??
       healthWarning(service, tasks) ??
       startWarning(service, tasks) ??
-      (isMixed && goal !== 'completed' ? pauseWarning(service) : ''),
+      (isMixed && goal !== 'completed' ? pauseWarning(service) : lostTaskWarning(service, all, findNode)),
   };
   const preparation = state === 'failed' ? undefined : preparationFor(service, view);
   // Only a deploy fails if a volume could not be prepared for replication, which moves it into the btrfs pool. A rollback or a start does

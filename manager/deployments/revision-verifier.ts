@@ -3,6 +3,7 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import { optionsOf, type Service } from '../../proto/model/index.ts';
 import { judge } from '../../proto/model/services/convergence.ts';
+import { judgedTasks } from '../../proto/model/services/lost-tasks.ts';
 import { settleMs } from '../../proto/model/services/wait-rule.ts';
 import { isScaledToZero } from '../../proto/model/services/stop-rule.ts';
 import { awaitsVerdict, liveProxies, type Proxies } from '../routes/index.ts';
@@ -101,5 +102,6 @@ function hasConverged(view: View, service: Service, { awaitedJobs }: Revision): 
   const { id, spec } = service;
   if (optionsOf(spec).schedule !== undefined) return true;
   const goal = awaitedJobs.includes(spec.name) ? 'completed' : 'healthy';
-  return judge(service, view.tasksOfService(id), service, goal).state === 'done';
+  const tasks = judgedTasks(service, view.tasksOfService(id), (nodeId) => view.get('NODE', nodeId));
+  return judge(service, tasks, service, goal).state === 'done';
 }

@@ -3,6 +3,7 @@ import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import { judge } from '../../proto/model/services/convergence.ts';
+import { judgedTasks } from '../../proto/model/services/lost-tasks.ts';
 import type { View } from '../store/index.ts';
 
 export interface Batch {
@@ -57,7 +58,9 @@ export function startOrder(
 function isMet(view: View, { name, until }: WaitCondition): boolean {
   const service = view.byName('SERVICE', name);
   const goal = until === 'UNTIL_COMPLETED' ? 'completed' : 'healthy';
-  return service === undefined || judge(service, view.tasksOfService(service.id), service, goal).state === 'done';
+  if (service === undefined) return true;
+  const tasks = judgedTasks(service, view.tasksOfService(service.id), (id) => view.get('NODE', id));
+  return judge(service, tasks, service, goal).state === 'done';
 }
 
 function distinct(conditions: readonly WaitCondition[]): WaitCondition[] {

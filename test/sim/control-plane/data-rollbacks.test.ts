@@ -8,7 +8,7 @@ import { specWith } from '../../../manager/deployments/data/upgrade.ts';
 import { returnsTo } from '../../../proto/model/data/database-upgrades.ts';
 import { imageLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { app, CheckpointCluster } from './checkpoint-cluster.ts';
+import { advised, app, CheckpointCluster } from './checkpoint-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 import { follow, suggestions } from './follow-advice.ts';
 import { raft, service, Stack } from './stack.ts';
@@ -91,9 +91,8 @@ for (const [kind, deploy] of Object.entries({ replicated: { replicas: 2 }, globa
       other.cut(true);
       await shop.sim.clock.advance(60_000);
       const isRollback = command === 'rollback';
-      // An update of a global service does not converge while a node may still run the previous version.
       const said = await (isRollback
-        ? shop.run('stack rollback --with-data', { code: kind === 'global' ? 7 : 0 })
+        ? shop.run('stack rollback --with-data')
         : shop.deploy(services(2, 'files'), '--copy-data'));
       assert.match(said, /shop_worker: a task is on node node2, which is down; it may run until the node returns/);
       assert.equal(shop.read(isRollback ? 'shop_data' : 'shop_files'), isRollback ? '1 row1' : '2 row1 row2');
@@ -103,6 +102,66 @@ for (const [kind, deploy] of Object.entries({ replicated: { replicas: 2 }, globa
       const workers = [...shop.images(), ...imagesOnOther()].filter((image) => image.startsWith('worker'));
       assert.deepEqual(workers, Array(2).fill(isRollback ? 'worker:1' : 'worker:2'));
     });
+
+it('a global service is released, updated and restarted while a node is down, which is named', async (t) => {
+  const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+  const other = shop.sim.agents[1] ?? assert.fail();
+  const services = (image: string): object => ({ probe: { image, deploy: { mode: 'global' } } });
+  await shop.deploy(services('probe:1'));
+  other.cut(true);
+  await shop.sim.clock.advance(60_000);
+  const warning = /shop_probe: a task is on node node2, which is down; it may run until the node returns/;
+  assert.match(await shop.deploy(services('probe:2')), warning);
+  assert.match(await shop.run('service update --no-resolve-image --image probe:3 shop_probe'), warning);
+  assert.deepEqual(shop.images(), ['probe:3']);
+  await shop.deploy(services('app:4-bad'), '', 1);
+  await shop.deploy(services('probe:5'));
+  await shop.run('stack restart');
+  other.cut(false);
+  await shop.sim.clock.advance(60_000);
+  assert.deepEqual(
+    other.running().map(({ spec }) => spec.container.image),
+    ['probe:5'],
+  );
+});
+
+for (const isReplicated of [false, true])
+  it(`a copy is undone after its ${isReplicated ? 'replicated' : 'plain'} original has moved`, async (t) => {
+    const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+    const cluster = new DataCluster(shop.sim);
+    const other = shop.sim.agents[1] ?? assert.fail();
+    await cluster.setAvailability(2, 'PAUSE');
+    await shop.deploy(app('db'));
+    await cluster.setAvailability(2, 'ACTIVE');
+    shop.write('shop_data', 'a');
+    if (isReplicated) await follow(cluster, 'volume update --label-add tallship.copies=2 shop_data');
+    await shop.sim.clock.advance(30_000);
+    await shop.deploy(app('db', ['files:/data']), '--copy-data');
+    shop.write('shop_files', 'b');
+    await follow(cluster, 'volume move shop_data node2');
+    assert.match(await shop.run('stack rollback', { code: 1 }), /run `tsctl stack rollback --with-data shop 1`/);
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([other.running().length, other.disk.rows.get('shop_data')], [1, ['a']]);
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([shop.images(), shop.read('shop_files')], [['db'], 'a b']);
+  });
+
+it("the undo of a copy names the move that joins a service's data, and its retry keeps --with-data", async (t) => {
+  const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+  const cluster = new DataCluster(shop.sim);
+  const other = shop.sim.agents[1] ?? assert.fail();
+  await cluster.setAvailability(2, 'PAUSE');
+  await shop.deploy(app('db', ['data:/data', '/srv/conf:/conf']));
+  await cluster.setAvailability(2, 'ACTIVE');
+  shop.write('shop_data', 'a');
+  await shop.deploy(app('db', ['files:/data', '/srv/conf:/conf']), '--copy-data');
+  await follow(cluster, 'volume move shop_data node2');
+  const said = await shop.run('stack rollback --with-data', { code: 7 });
+  await follow(cluster, suggestions(said)[0] ?? '');
+  await shop.run(advised(said, 'to retry the rollback'));
+  const host = [shop.host, other].find((one) => one.running().length > 0);
+  assert.deepEqual(host?.disk.rows.get('shop_data'), ['a']);
+});
 
 it('a rollback whose volume has moved names the move that lets it work', async (t) => {
   const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
