@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 /** The ways in which GNU tar differs from bsdtar, the tar of macOS and Windows. */
 interface TarDialect {
   readonly create: readonly string[];
-  /** The exit code with which tar creates an archive although a file, such as a log, changes while it is read. It prints nothing then. */
+  /** The exit code with which tar creates an archive although a file, such as a log, changes while it is read. `create` turns that warning off. */
   readonly changedCode: number;
   /** Returns the tar arguments that replace the first component of names and hard link targets, but not of symbolic link targets. */
   readonly rename: (to: string) => string[];
@@ -12,7 +12,7 @@ interface TarDialect {
 }
 
 const gnu: TarDialect = {
-  create: ['--sparse', '--verbatim-files-from', '--warning=no-file-changed'],
+  create: ['--sparse', '--verbatim-files-from', '--warning=no-file-changed', '--warning=no-file-ignored'],
   // tar exits with the same code if a file has shrunk or was removed, but names that file.
   changedCode: 1,
   rename: (to) => ['--transform', `flags=rh;s,^[^/]*,${to.replace(/[\\,&]/g, '\\$&')},`],

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -20,12 +22,15 @@ test('an archive that lacks a file fails, even if it is read late', async () => 
   await assert.rejects(buffer(archive), /tar failed: .*missing/);
 });
 
-test('a file that grows while it is packed does not fail the archive', async (t) => {
+test('neither a socket nor a file that grows while it is packed fails the archive', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'tar-'));
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'log'), Buffer.alloc(4_000_000, 'a'));
+  const server = createServer().listen(join(directory, 'socket'));
+  t.after(() => void server.close());
+  await once(server, 'listening');
   let bytes = 0;
-  for await (const chunk of packFiles({ directory, names: ['log'] })) {
+  for await (const chunk of packFiles({ directory, names: ['socket', 'log'] })) {
     bytes += chunk.length;
     appendFileSync(join(directory, 'log'), 'line\n');
   }
