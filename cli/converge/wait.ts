@@ -64,7 +64,7 @@ export interface WaitOptions {
 
 export const defaultWait: WaitOptions = { settleMs, timeoutMs: defaultTimeoutMs };
 
-/** The nodes are watched only while a service is scaled to 0. */
+/** The nodes are watched only if a service is global or scaled to 0. */
 type Present = Pick<Live, 'SERVICE' | 'NODE'>;
 
 /** An awaited service. `before` is the service as the command has written it, and `service` is undefined once it has been removed. */

@@ -20,7 +20,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
-import { judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
+import { isLost, judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
 import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-rule.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
@@ -169,14 +169,14 @@ function assessRunning(view: View, { startVersion }: Deployment, condition: Wait
   const service = view.get('SERVICE', condition.id);
   if (service === undefined || service.removing) return done;
   // Ignore tasks on nodes that are down, because they keep the last state that their node reported.
-  const isLost = (task: Task): boolean => isActive(task) && view.get('NODE', task.nodeId)?.status.state === 'DOWN';
+  const isAway = (task: Task): boolean => isLost(task, (id) => view.get('NODE', id));
   const all = view.tasksOfService(service.id);
-  const tasks = all.filter((task) => !isLost(task));
+  const tasks = all.filter((task) => !isAway(task));
   const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);
   const progress = judge(service, tasks, { ...service, version: hasNewFailure ? 0 : startVersion }, 'started');
   const isUp = progress.running > 0 || tasks.some((task) => isActive(task) && task.status.state === 'RUNNING');
   if (isUp || progress.state === 'done' || progress.wanted === 0) return done;
-  const detail = progress.detail || whereIs(nodeOf(view, all.find(isLost)));
+  const detail = progress.detail || whereIs(nodeOf(view, all.find(isAway)));
   return {
     condition,
     state: hasNewFailure ? progress.state : 'working',

@@ -115,8 +115,10 @@ it('a global service is released, updated and restarted while a node is down, wh
   assert.match(await shop.run('service update --no-resolve-image --image probe:3 shop_probe'), warning);
   assert.deepEqual(shop.images(), ['probe:3']);
   await shop.deploy(services('app:4-bad'), '', 1);
-  await shop.deploy(services('probe:5'));
+  await shop.deploy({ probe: { image: 'job:4', restart: 'no', deploy: { mode: 'global' } } });
+  await shop.deploy(services('probe:4'));
   await shop.run('stack restart');
+  assert.match(await shop.deploy(services('probe:5')), warning);
   other.cut(false);
   await shop.sim.clock.advance(60_000);
   assert.deepEqual(
