@@ -80,7 +80,7 @@ describe('a changed mount', { concurrency: 4 }, () => {
     await shop.run('volume move --force shop_files node2');
     assert.match(await shop.run('stack rollback shop 1', { code: 1 }), /lacks the later writes/);
     const [, back = ''] =
-      /move the data back with `tsctl (.*?)`/.exec(await shop.run('stack rollback --with-data', { code: 1 })) ?? [];
+      /move the data with `tsctl (.*?)`/.exec(await shop.run('stack rollback --with-data', { code: 7 })) ?? [];
     await shop.run(back);
     await shop.run('stack rollback --with-data');
     assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1'], '1']);
