@@ -7,7 +7,7 @@ export { revisionBeforeFailures, revisionsOfCheckpoints, updateCheckpoints } fro
 export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';
 export { needsOwnRevision, rollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data/replacements.ts';
-export { copyConflictOf } from './data/rollback-checks.ts';
+export { copyConflictOf, hasMovedData } from './data/rollback-checks.ts';
 export { returnedSources } from './data/plan.ts';
 export { recordMounts, restoreVolumes } from './data/unmounted.ts';
 export { unreadableDatabases } from './data/upgrade.ts';

@@ -7,13 +7,14 @@ import type { RemovalRequest } from '../../../proto/gen/tallship/v1/RemovalReque
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { asksForUpgrade } from '../../../proto/model/data/database-upgrades.ts';
+import { suggest } from '../../../proto/model/health/remedy.ts';
+import { describeNextSteps } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
 import { isRelease, isRollback, kindOf } from '../../../proto/model/stacks/deployment.ts';
 import { chooseRevision } from '../../../proto/model/stacks/revisions.ts';
 import { withStarts } from '../../../proto/model/stacks/stack-changes.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { repeated } from '../../../proto/model/validate-name.ts';
-import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
   adaptedStack,
@@ -23,6 +24,7 @@ import {
   DeploymentUpdate,
   deploySteps,
   expectationOf,
+  hasMovedData,
   lifecycleSteps,
   needsOwnRevision,
   ofKind,
@@ -319,8 +321,12 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   update.beginRollback(target, { withData });
   const { status } = update.deployment;
   if (status.state !== 'DEPLOYMENT_FAILED') return;
-  const retry = commandOf(suggest(withData ? 'stack rollback --with-data' : 'stack rollback', stack, String(revision)));
-  throw new RefusedRollback({ ...status, nextSteps: { lines: [`to retry the rollback, run: ${retry}`] } });
+  // If moved data is in the way, scripts rely on the exit code of a refusal, not on that of a failed rollback.
+  if (withData && hasMovedData(tx.view, target))
+    throw new AppError('failedPrecondition', status.rollback?.error?.message ?? '');
+  const remedy = suggest(withData ? 'stack rollback --with-data' : 'stack rollback', stack, String(revision));
+  const lines = describeNextSteps([{ remedy, purpose: 'retry the rollback' }]);
+  throw new RefusedRollback({ ...status, nextSteps: { lines } });
 }
 
 /** The warning that a new deploy cancels an upgrade, a copy or a rollback of data, which its author may no longer be watching. */

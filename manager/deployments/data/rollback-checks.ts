@@ -36,6 +36,18 @@ export function copyConflictOf(view: View, target: Revision, withData: boolean):
   );
 }
 
+/** Whether some of a revision's data is no longer on the node on which its checkpoint was taken. */
+export function hasMovedData(view: View, target: Revision): boolean {
+  const found = dataOfRevision(view, target);
+  return (
+    'saved' in found &&
+    found.saved.some(
+      ({ record, data, nodeId }) =>
+        !record.items.some((item) => item.data.source === data.source && item.nodeId === nodeId),
+    )
+  );
+}
+
 /** A warning for each mount at which a rollback replaces data that a service has written with other data, or with none. */
 export function mountWarningsOf(view: View, target: Revision, withData: boolean): string[] {
   const warnings = unrestoredChanges(view, target, withData).map(({ service, target: path, copy, next }) => {

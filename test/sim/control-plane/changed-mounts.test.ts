@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { recordsOf } from '../../../manager/volumes/kept/index.ts';
 import { advised, app, CheckpointCluster, start } from './checkpoint-cluster.ts';
+import { stateDirectory } from './disk.ts';
 
 describe('a changed mount', { concurrency: 4 }, () => {
   for (const [what, before, after, from, to] of [
@@ -80,7 +81,7 @@ describe('a changed mount', { concurrency: 4 }, () => {
     await shop.run('volume move --force shop_files node2');
     assert.match(await shop.run('stack rollback shop 1', { code: 1 }), /lacks the later writes/);
     const [, back = ''] =
-      /move the data with `tsctl (.*?)`/.exec(await shop.run('stack rollback --with-data', { code: 7 })) ?? [];
+      /move the data with `tsctl (.*?)`/.exec(await shop.run('stack rollback --with-data', { code: 1 })) ?? [];
     await shop.run(back);
     await shop.run('stack rollback --with-data');
     assert.deepEqual([shop.images(), shop.read('shop_files')], [['app:1'], '1']);
@@ -97,6 +98,19 @@ describe('a changed mount', { concurrency: 4 }, () => {
     await shop.sim.clock.advance(8000);
     assert.match(await shop.run('stack rollback', { code: 1 }), /volume shop_files, which is gone; [^;]*$/);
     assert.deepEqual(shop.images(), ['app:2']);
+  });
+
+  it("names --with-data for a plain rollback after a database's copy", async (t) => {
+    const database = (volume: string): object => app('postgres:17', [`${volume}:/var/lib/postgresql/data`]);
+    const shop = await start(t, database('files'), 'shop_files');
+    shop.host.machine.disk.put(`${stateDirectory}/volumes/shop_files/_data/PG_VERSION`, '17');
+    await shop.deploy(database('data'), '--copy-data');
+    shop.host.machine.disk.put(`${stateDirectory}/volumes/shop_data/_data/PG_VERSION`, '17');
+    await shop.sim.clock.advance(120_000);
+    const said = await shop.run('stack rollback', { code: 2 });
+    assert.doesNotMatch(said, /volume forget/);
+    await shop.run(/without those writes, run `tsctl (.*?)`/.exec(said)?.[1] ?? assert.fail(said));
+    assert.equal(shop.host.running()[0]?.spec.container.mounts[0]?.source, 'shop_files');
   });
 
   it('is named by a plain rollback if no data was copied', async (t) => {

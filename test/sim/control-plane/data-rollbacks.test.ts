@@ -148,7 +148,7 @@ for (const isReplicated of [false, true])
     assert.deepEqual([shop.images(), shop.read('shop_files')], [['db'], 'a b']);
   });
 
-it("the undo of a copy names the move that joins a service's data, and its retry keeps --with-data", async (t) => {
+it("the undo of a copy names the move that joins a service's data", async (t) => {
   const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
   const cluster = new DataCluster(shop.sim);
   const other = shop.sim.agents[1] ?? assert.fail();
@@ -158,11 +158,21 @@ it("the undo of a copy names the move that joins a service's data, and its retry
   shop.write('shop_data', 'a');
   await shop.deploy(app('db', ['files:/data', '/srv/conf:/conf']), '--copy-data');
   await follow(cluster, 'volume move shop_data node2');
-  const said = await shop.run('stack rollback --with-data', { code: 7 });
-  await follow(cluster, suggestions(said)[0] ?? '');
-  await shop.run(advised(said, 'to retry the rollback'));
+  await follow(cluster, suggestions(await shop.run('stack rollback --with-data', { code: 1 }))[0] ?? '');
+  await shop.run('stack rollback --with-data');
   const host = [shop.host, other].find((one) => one.running().length > 0);
   assert.deepEqual(host?.disk.rows.get('shop_data'), ['a']);
+});
+
+it('the retry of a rollback whose port is taken keeps --with-data', async (t) => {
+  const shop = await CheckpointCluster.start(t);
+  await shop.deploy(app('app:1', undefined, { ports: ['8080:80'] }));
+  await shop.deploy(app('app:2'));
+  await shop.run('service create -d --no-resolve-image --name other -p 8080:80 other');
+  const said = await shop.run('stack rollback --with-data', { code: 7 });
+  await shop.run('service rm other');
+  await shop.run(advised(said, 'to retry the rollback'));
+  assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:1'], '1']);
 });
 
 it('a rollback whose volume has moved names the move that lets it work', async (t) => {
