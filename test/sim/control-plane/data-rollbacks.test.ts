@@ -114,6 +114,7 @@ it('a global service is released, updated and restarted while a node is down, wh
   assert.match(await shop.deploy(services('probe:2')), warning);
   assert.match(await shop.run('service update --no-resolve-image --image probe:3 shop_probe'), warning);
   assert.deepEqual(shop.images(), ['probe:3']);
+  assert.match(await shop.run('stack status shop'), /probe +1\/1 +running +probe:3\n/);
   await shop.deploy(services('app:4-bad'), '', 1);
   await shop.deploy({ probe: { image: 'job:4', restart: 'no', deploy: { mode: 'global' } } });
   await shop.deploy(services('probe:4'));
@@ -125,6 +126,15 @@ it('a global service is released, updated and restarted while a node is down, wh
     other.running().map(({ spec }) => spec.container.image),
     ['probe:5'],
   );
+});
+
+it('the status of a global service whose only node is down counts no task', async (t) => {
+  const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+  const placement = { constraints: ['node.hostname==node2'] };
+  await shop.deploy({ probe: { image: 'probe:1', deploy: { mode: 'global', placement } } });
+  shop.sim.agents[1]?.cut(true);
+  await shop.sim.clock.advance(60_000);
+  assert.match(await shop.run('stack status shop'), /probe +0\/0 +pending/);
 });
 
 for (const isReplicated of [false, true])
