@@ -20,7 +20,7 @@ import {
   type Goal,
   type Progress,
 } from '../../proto/model/services/convergence.ts';
-import { isLost, judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
+import { isActiveOnDownNode, judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
 import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-rule.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
@@ -169,7 +169,7 @@ function assessRunning(view: View, { startVersion }: Deployment, condition: Wait
   const service = view.get('SERVICE', condition.id);
   if (service === undefined || service.removing) return done;
   // Ignore tasks on nodes that are down, because they keep the last state that their node reported.
-  const isAway = (task: Task): boolean => isLost(task, (id) => view.get('NODE', id));
+  const isAway = (task: Task): boolean => isActiveOnDownNode(task, (id) => view.get('NODE', id));
   const all = view.tasksOfService(service.id);
   const tasks = all.filter((task) => !isAway(task));
   const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);

@@ -3,11 +3,10 @@ import type { DataStatus } from '../../../../proto/gen/tallship/v1/DataStatus.ts
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
-import { isGlobal, isJob, isUpToDate, type Node, type Service, type Task } from '../../../../proto/model/index.ts';
+import { isGlobal, isJob, isUpToDate, type Service, type Task } from '../../../../proto/model/index.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
 import { awaitsPredecessor, slotFaults } from '../../../../proto/model/health/slot-fault.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
-import { isLost, judgedTasks } from '../../../../proto/model/services/lost-tasks.ts';
 import { isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { expandPorts, formatPorts } from '../../../../proto/model/network/port-range.ts';
 import { phaseOf } from '../../../../proto/model/stacks/deployment.ts';
@@ -41,19 +40,20 @@ export function statusOf(
   view: StackView,
 ): { row: ServiceStatus; entry: OpenProblem | undefined } {
   const { id, spec } = service;
-  const nodeOf = (nodeId: string): Node | undefined => view.nodes.get(nodeId);
-  const active = tasks.filter((task) => isActive(task) && !isLost(task, nodeOf));
+  const active = tasks.filter(isActive);
   const up = active.filter(
     ({ status }) => status.state === 'RUNNING' || (status.state === 'STARTING' && status.pid !== 0),
   );
   const desired = isGlobal(spec.mode) ? new Set(active.map(slotOf)).size : spec.replicas;
   const specs = up.length === 0 ? [spec.task] : up.map((task) => task.spec);
   const isOwn = ({ serviceIds }: OpenProblem): boolean => serviceIds.includes(id);
-  const fault = slotFaults(tasks, { nodeOf, nowMs: view.nowMs, isJob: isJob(spec.mode) }).find(
-    (one) => !awaitsPredecessor(one),
-  );
+  const fault = slotFaults(tasks, {
+    nodeOf: (one) => view.nodes.get(one),
+    nowMs: view.nowMs,
+    isJob: isJob(spec.mode),
+  }).find((one) => !awaitsPredecessor(one));
   const entry = service.stopped ? undefined : entryOf(service, view.list, { hasFault: fault !== undefined });
-  const state = stateOf(service, { tasks: judgedTasks(service, tasks, nodeOf), desired, fault }, view);
+  const state = stateOf(service, { tasks, desired, fault }, view);
   const problems = view.list.problems.filter(isOwn);
   const { health, cause, ...advice }: Condition =
     entry === undefined

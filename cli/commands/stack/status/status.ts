@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { isStatedIn } from '../../../../proto/model/health/port-problem.ts';
+import { presentTasks } from '../../../../proto/model/services/lost-tasks.ts';
 import { isServing } from '../../../../proto/model/services/task-status.ts';
 import { hasRecovered } from '../../../../proto/model/services/update-state.ts';
 import { ifFound } from '../../../base/if-found.ts';
@@ -96,7 +97,7 @@ export function statusCommand(context: Context): Command {
       const evidence = await readEvidence(context, isForReading ? problems : []);
       const shownIds = new Set<string>();
       const rows = services.map((service) => {
-        const own = byService.get(service.id) ?? [];
+        const own = presentTasks(service, byService.get(service.id) ?? [], (id) => view.nodes.get(id));
         const { row, entry } = statusOf(service, own, view);
         if (entry !== undefined) shownIds.add(entry.id);
         const isPortListed = [...(row.problems ?? []), ...(row.risks ?? [])].some(({ kind }) => kind === 'port-closed');
