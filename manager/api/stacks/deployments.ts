@@ -306,7 +306,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   try {
     checkRollbackData(tx.view, target, withData ? returnedSources(tx.view, target) : []);
   } catch (error) {
-    // If a copy has changed the database's mount, that is the cause. Scripts rely on the code of the database's refusal.
+    // A copy's refusal comes first, because its advice gives up no data. Scripts rely on the code of the database's refusal.
     throw copyConflict !== undefined && error instanceof AppError
       ? new AppError(error.code, copyConflict.message)
       : error;
@@ -321,7 +321,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   update.beginRollback(target, { withData });
   const { status } = update.deployment;
   if (status.state !== 'DEPLOYMENT_FAILED') return;
-  // If moved data is in the way, scripts rely on the exit code of a refusal, not on that of a failed rollback.
+  // Release 0.4.0 refuses every rollback whose data has moved, so scripts expect exit code 1 here, not 7.
   if (withData && hasMovedData(tx.view, target))
     throw new AppError('failedPrecondition', status.rollback?.error?.message ?? '');
   const remedy = suggest(withData ? 'stack rollback --with-data' : 'stack rollback', stack, String(revision));

@@ -5,6 +5,7 @@ import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { checkpointsOf, copyOfItem, describeCopy } from '../../volumes/kept/index.ts';
+import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
 import { changedMounts, type ChangedMount } from './changed-mounts.ts';
 import { hasDataAnywhere } from './local-copies.ts';
 import { dataOfRevision } from './revision-data.ts';
@@ -43,7 +44,7 @@ export function hasMovedData(view: View, target: Revision): boolean {
     'saved' in found &&
     found.saved.some(
       ({ record, data, nodeId }) =>
-        !record.items.some((item) => item.data.source === data.source && item.nodeId === nodeId),
+        !record.items.some((item) => item.data.source === data.source && presentNodeIdOf(view, item) === nodeId),
     )
   );
 }

@@ -55,19 +55,23 @@ for (const [ending, state, interruption] of [
     assert.equal(shop.read('shop_data'), 'good bad');
   });
 
+async function rejoin(shop: CheckpointCluster, isRemoved = true): Promise<void> {
+  const cluster = new DataCluster(shop.sim);
+  await cluster.power(1, 'off');
+  await shop.sim.clock.advance(60_000);
+  if (isRemoved) await shop.sim.store.update((tx) => tx.remove('NODE', 'node1'));
+  await shop.sim.store.update((tx) => tx.create('NODE', { id: 'rejoined' }));
+  shop.host.nodeId = 'rejoined';
+  await cluster.power(1, 'on');
+}
+
 for (const isRemoved of [true, false])
   it(`a rollback is undone on a host that has rejoined, whose former node is ${isRemoved ? 'removed' : 'down'}`, async (t) => {
     const shop = await CheckpointCluster.start(t);
-    const cluster = new DataCluster(shop.sim);
     for (const image of ['app:1', 'app:2']) await shop.deploy(release(image));
     shop.write('shop_data', 'b');
     await shop.run('stack rollback --with-data');
-    await cluster.power(1, 'off');
-    await shop.sim.clock.advance(60_000);
-    if (isRemoved) await shop.sim.store.update((tx) => tx.remove('NODE', 'node1'));
-    await shop.sim.store.update((tx) => tx.create('NODE', { id: 'rejoined' }));
-    shop.host.nodeId = 'rejoined';
-    await cluster.power(1, 'on');
+    await rejoin(shop, isRemoved);
     await shop.run('stack rollback --with-data shop 2');
     assert.equal(shop.read('shop_data'), '2 b');
   });
@@ -174,16 +178,18 @@ it("the undo of a copy names the move that joins a service's data", async (t) =>
   assert.deepEqual(host?.disk.rows.get('shop_data'), ['a']);
 });
 
-it('the retry of a rollback whose port is taken keeps --with-data', async (t) => {
-  const shop = await CheckpointCluster.start(t);
-  await shop.deploy(app('app:1', undefined, { ports: ['8080:80'] }));
-  await shop.deploy(app('app:2'));
-  await shop.run('service create -d --no-resolve-image --name other -p 8080:80 other');
-  const said = await shop.run('stack rollback --with-data', { code: 7 });
-  await shop.run('service rm other');
-  await shop.run(advised(said, 'to retry the rollback'));
-  assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:1'], '1']);
-});
+for (const hasRejoined of [false, true])
+  it(`the retry of a rollback whose port is taken keeps --with-data${hasRejoined ? ' on a host that has rejoined' : ''}`, async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    await shop.deploy(app('app:1', undefined, { ports: ['8080:80'] }));
+    await shop.deploy(app('app:2'));
+    if (hasRejoined) await rejoin(shop);
+    await shop.run('service create -d --no-resolve-image --name other -p 8080:80 other');
+    const said = await shop.run('stack rollback --with-data', { code: 7 });
+    await shop.run('service rm other');
+    await shop.run(advised(said, 'to retry the rollback'));
+    assert.deepEqual([shop.images(), shop.read('shop_data')], [['app:1'], '1']);
+  });
 
 it('a rollback whose volume has moved names the move that lets it work', async (t) => {
   const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
