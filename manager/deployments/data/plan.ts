@@ -24,7 +24,7 @@ import { changedMounts, describeChange, planCopies, refuseSharedChanges } from '
 import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
-import { requirePlacement, requireRestart } from './restart.ts';
+import { requireRestart } from './restart.ts';
 import { dataOfRevision, hasCheckpoint, needsCopy, warningsOf } from './revision-data.ts';
 import { leftBy } from './unmounted.ts';
 import {
@@ -114,8 +114,7 @@ export function planDeployData(
   const carried = items.map(({ from }) => from);
   const users = usersOf(view, graph, (source) => carried.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
-  requireRestart(view, users, items);
-  requirePlacement(view, order.flat(), specs);
+  requireRestart(view, order.flat(), specs, items);
   // A rollback cannot return to the original of a copy while a service still mounts it.
   const isUnusedOriginal = ({ data }: LocalCopy): boolean =>
     items.some(
@@ -244,8 +243,7 @@ export function planRollbackData(view: View, target: Revision, next: readonly Se
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
   const outgoing = outgoingServices(view, stack, next).filter(({ id }) => !order.flat().some((one) => one.id === id));
-  requireRestart(view, users, data.saved);
-  requirePlacement(view, [...order.flat(), ...outgoing], next);
+  requireRestart(view, [...order.flat(), ...outgoing], next, data.saved);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
     items,

@@ -9,13 +9,21 @@ import type { View } from '../../store/index.ts';
 import { describeCopy } from '../../volumes/kept/index.ts';
 import type { LocalCopy } from './local-copies.ts';
 
-/** Throws if one of the services is running, and a node that has their data takes no new tasks. */
+type Copies = readonly Pick<LocalCopy, 'data' | 'nodeId'>[];
+
+/** Throws if one of the `stopped` services is running, and a node that they need with their specs in `next` takes no new tasks. */
 export function requireRestart(
   view: View,
-  services: readonly Service[],
-  copies: readonly Pick<LocalCopy, 'data' | 'nodeId'>[],
+  stopped: readonly Service[],
+  next: readonly ServiceSpec[],
+  copies: Copies,
 ): void {
-  if (!services.some(({ id }) => view.tasksOfService(id).some(isRunning))) return;
+  if (!stopped.some(({ id }) => view.tasksOfService(id).some(isRunning))) return;
+  requireDataNodes(view, copies);
+  requirePlacement(view, stopped, next);
+}
+
+function requireDataNodes(view: View, copies: Copies): void {
   for (const copy of copies) {
     const node = view.get('NODE', copy.nodeId);
     const remedy = node && remedyFor(node);
@@ -29,7 +37,7 @@ export function requireRestart(
  * Throws if one of the services runs a replica on a node that takes no new tasks, and no other node could run it with its spec in `next`. A
  * global service is left out, because it has no task to place on such a node.
  */
-export function requirePlacement(view: View, services: readonly Service[], next: readonly ServiceSpec[]): void {
+function requirePlacement(view: View, services: readonly Service[], next: readonly ServiceSpec[]): void {
   for (const service of services) {
     const spec = next.find(({ name }) => name === service.spec.name);
     if (spec === undefined || isGlobal(spec.mode) || spec.replicas === 0) continue;

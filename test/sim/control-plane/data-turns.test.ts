@@ -201,6 +201,27 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     assert.deepEqual(shop.images(), ['app:2', 'worker']);
   });
 
+  it('nor does a command whose database already waits for a drained node', async (t) => {
+    const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+    const other = shop.sim.agents[1] ?? assert.fail();
+    const on = (node: string): object => ({ deploy: { placement: { constraints: [`node.hostname==${node}`] } } });
+    const services = (image: string, volume = 'data'): object => ({
+      ...app(image, [`${volume}:/data`], on('node1')),
+      web: { image: 'web', depends_on: ['app'], ...on('node2') },
+    });
+    for (const image of ['app:1', 'app:2']) await shop.deploy(services(image));
+    await shop.run('node update --availability drain node1');
+    await shop.sim.clock.advance(30_000);
+    const before = other.running().map(({ id }) => id);
+    const refusal = /is on node1, .*could not start again; first run `tsctl (.*)`/;
+    assert.match(await shop.deploy(services('app:2', 'files'), '--copy-data', 1), refusal);
+    const [, remedy = assert.fail()] = refusal.exec(await shop.run('stack rollback --with-data', { code: 1 })) ?? [];
+    assert.deepEqual([shop.images(), other.running().map(({ id }) => id), shop.read('shop_data')], [[], before, '2']);
+    await shop.run(remedy);
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([shop.read('shop_data'), other.running().length], ['1', 1]);
+  });
+
   it('nor does a command whose node is shutting down', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
