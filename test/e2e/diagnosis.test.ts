@@ -93,6 +93,10 @@ function expectAll(expect: Fault['expect']): Promise<unknown> {
   );
 }
 
+function publishIdle(): Promise<string> {
+  return tsctl(cluster, ['service', 'update', '--replicas', '3', '--publish-add', '8109:80', 'd_idle']);
+}
+
 test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
   during(rule('h2', 'INPUT -p icmp -j DROP'), () =>
     expectAll({
@@ -105,6 +109,21 @@ test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
         /^0: .*d_client\.1 to d_server\.1 \S+ port 80: replied.*100 of 100 probes answered, round trip \S+ ms, packets up to 1450 bytes pass/s,
     }),
   ));
+
+// This test comes before the faults, because the leader can list a fault after it has ended, and the topology then fails.
+test('a rollout raises no alarm', async (t) => {
+  t.after(() => tsctl(cluster, ['service', 'update', '--replicas', '0', '--publish-rm', '80', 'd_idle']));
+  const outputs: string[] = [];
+  await publishIdle();
+  await tsctl(cluster, ['service', 'update', '--detach', '--force', '--update-monitor', '1s', 'd_idle']);
+  await eventually('the rollout has ended', async () => {
+    outputs.push(...(await Promise.all(['check', 'topology', 'trace d_idle idle'].map(ask))));
+    return (await listServices(cluster)).some(
+      ({ spec, update }) => spec.name === 'd_idle' && update.state === 'UPDATE_COMPLETED',
+    );
+  });
+  for (const output of outputs) assert.match(output, /^0: /);
+});
 
 for (const fault of faults) {
   test(`${fault.repaired ? 'repairs' : 'names'} ${fault.name}`, () =>
@@ -138,23 +157,9 @@ test('a denial is explained, and is no fault', async (t) => {
   });
 });
 
-test('a rollout raises no alarm', async () => {
-  const outputs: string[] = [];
-  // The topology also fails while the leader still lists a fault of an earlier test.
-  await expectEventually('topology', /^0: /);
-  await tsctl(cluster, ['service', 'update', '--replicas', '3', '--publish-add', '8109:80', 'd_idle']);
-  await tsctl(cluster, ['service', 'update', '--detach', '--force', '--update-monitor', '1s', 'd_idle']);
-  await eventually('the rollout has ended', async () => {
-    outputs.push(...(await Promise.all(['check', 'topology', 'trace d_idle idle'].map(ask))));
-    return (await listServices(cluster)).some(
-      ({ spec, update }) => spec.name === 'd_idle' && update.state === 'UPDATE_COMPLETED',
-    );
-  });
-  for (const output of outputs) assert.match(output, /^0: /);
-});
-
 test('a trace to a published port reaches every backend, and finds the one that fails', async (t) => {
   t.after(() => tsctl(cluster, ['service', 'rm', 'd_idle']));
+  await publishIdle();
   const byHost = Map.groupBy(await converged(cluster, 'd_idle', 3), ({ host }) => host);
   const [host, replicas] = [...byHost].find(([, { length }]) => length > 1) ?? assert.fail();
   const command = `trace ${host === 'h1' ? 'h2' : 'h1'} ${host}:8109`;
