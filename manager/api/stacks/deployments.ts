@@ -321,7 +321,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   update.beginRollback(target, { withData });
   const { status } = update.deployment;
   if (status.state !== 'DEPLOYMENT_FAILED') return;
-  // Release 0.4.0 refuses every rollback whose data has moved, so scripts expect exit code 1 here, not 7.
+  // Release 0.4.0 refuses a rollback whose data has moved, so scripts expect exit code 1 here, not 7.
   if (withData && hasMovedData(tx.view, target))
     throw new AppError('failedPrecondition', status.rollback?.error?.message ?? '');
   const remedy = suggest(withData ? 'stack rollback --with-data' : 'stack rollback', stack, String(revision));

@@ -114,7 +114,7 @@ export function planDeployData(
   const carried = items.map(({ from }) => from);
   const users = usersOf(view, graph, (source) => carried.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
-  requireRestart(view, order.flat(), specs, items);
+  requireRestart(view, { users, stopped: order.flat() }, specs, items);
   // A rollback cannot return to the original of a copy while a service still mounts it.
   const isUnusedOriginal = ({ data }: LocalCopy): boolean =>
     items.some(
@@ -243,7 +243,7 @@ export function planRollbackData(view: View, target: Revision, next: readonly Se
   const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
   const order = stopOrder(graph, users);
   const outgoing = outgoingServices(view, stack, next).filter(({ id }) => !order.flat().some((one) => one.id === id));
-  requireRestart(view, [...order.flat(), ...outgoing], next, data.saved);
+  requireRestart(view, { users, stopped: [...order.flat(), ...outgoing] }, next, data.saved);
   const change = {
     subject: `the checkpoint of revision ${summary.revision} of stack ${stack}`,
     items,

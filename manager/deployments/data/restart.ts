@@ -3,6 +3,7 @@ import { command } from '../../../proto/base/text/command-line.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { isGlobal, isWanted, type Node, type Service, type Task } from '../../../proto/model/index.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { fitsElsewhere } from '../../scheduler/index.ts';
 import type { View } from '../../store/index.ts';
@@ -11,15 +12,16 @@ import type { LocalCopy } from './local-copies.ts';
 
 type Copies = readonly Pick<LocalCopy, 'data' | 'nodeId'>[];
 
-/** Throws if one of the `stopped` services is running, and a node that they need with their specs in `next` takes no new tasks. */
+/** Throws if one of the `stopped` services is running, and some service would then wait for a node that takes no new tasks. */
 export function requireRestart(
   view: View,
-  stopped: readonly Service[],
+  { users, stopped }: Record<'users' | 'stopped', readonly Service[]>,
   next: readonly ServiceSpec[],
   copies: Copies,
 ): void {
   if (!stopped.some(({ id }) => view.tasksOfService(id).some(isRunning))) return;
-  requireDataNodes(view, copies);
+  // Nothing has to start on the data's nodes if its `users` are stopped or scaled to 0.
+  if (users.some(({ id }) => view.tasksOfService(id).some(isActive))) requireDataNodes(view, copies);
   requirePlacement(view, stopped, next);
 }
 

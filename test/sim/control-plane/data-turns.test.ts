@@ -222,6 +222,23 @@ describe('too little space stops no service', { concurrency: 4 }, () => {
     assert.deepEqual([shop.read('shop_data'), other.running().length], ['1', 1]);
   });
 
+  for (const halt of ['service scale shop_app=0', 'stack stop -p shop app'])
+    it(`a paused node is no obstacle to a rollback after ${halt}`, async (t) => {
+      const shop = await CheckpointCluster.start(t, 1, { nodes: 2 });
+      const other = shop.sim.agents[1] ?? assert.fail();
+      const on = (node: string): object => ({ deploy: { placement: { constraints: [`node.hostname==${node}`] } } });
+      for (const version of [1, 2])
+        await shop.deploy({
+          ...app(`app:${version}`, undefined, on('node1')),
+          web: { image: `web:${version}`, ...on('node2') },
+        });
+      await shop.run(halt);
+      await shop.run('node update --availability pause node1');
+      await shop.run('stack rollback --with-data shop 1');
+      const images = other.running().map(({ spec }) => spec.container.image);
+      assert.deepEqual([shop.read('shop_data'), images], ['1', ['web:1']]);
+    });
+
   it('nor does a command whose node is shutting down', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
