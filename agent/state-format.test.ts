@@ -9,9 +9,9 @@ test('unmarked state gets a marker; a newer or damaged marker is refused and kep
   await using state = await mkdtempDisposable(join(tmpdir(), 'ts-format-'));
   const marker = join(state.path, 'format-version');
   await claimStateDirectory(state.path);
-  assert.equal(await readFile(marker, 'utf8'), '6\n');
+  assert.equal(await readFile(marker, 'utf8'), '7\n');
   for (const [text, error] of [
-    ['7\n', /has format version 7/],
+    ['8\n', /has format version 8/],
     ['', /no version number/],
   ] as const) {
     await writeFile(marker, text);
@@ -38,37 +38,37 @@ for (const [files, capability] of [
   [['trial'], 'upgrade-trial'],
 ] as const) {
   test(`a host keeps and reports the previous format version until the upgrade is finished: ${capability}`, async () => {
-    await using host = await upgradedHost(5, files);
+    await using host = await upgradedHost(6, files);
     const reports = [host.format.capabilities().slice(-2)];
     host.format.subscribe(() => reports.push(host.format.capabilities().slice(-2)));
-    assert.deepEqual(await host.state(), ['5\n', 'format-version', 'release', 'release.previous']);
+    assert.deepEqual(await host.state(), ['6\n', 'format-version', 'release', 'release.previous']);
     await Promise.all([host.format.finishUpgrade(), host.format.finishUpgrade()]);
-    assert.deepEqual(await host.state(), ['6\n', 'format-version', 'release']);
+    assert.deepEqual(await host.state(), ['7\n', 'format-version', 'release']);
     assert.deepEqual(reports, [
-      ['format-5', capability],
-      ['format-5', 'format-6'],
+      ['format-6', capability],
+      ['format-6', 'format-7'],
     ]);
   });
 }
 
 test('an upgrade that skips a format version keeps no release to roll back to', async () => {
-  await using host = await upgradedHost(4);
-  assert.deepEqual(await host.state(), ['6\n', 'format-version', 'release']);
-  assert.equal(host.format.capabilities().at(-1), 'format-6');
+  await using host = await upgradedHost(5);
+  assert.deepEqual(await host.state(), ['7\n', 'format-version', 'release']);
+  assert.equal(host.format.capabilities().at(-1), 'format-7');
 });
 
 test('deleting a damaged marker keeps the way back', async () => {
-  await using host = await upgradedHost(5, ['trial']);
+  await using host = await upgradedHost(6, ['trial']);
   await rm(join(host.path, 'format-version'));
   const format = await claimStateDirectory(host.path, join(host.path, 'release'));
-  assert.deepEqual(format.capabilities().slice(-2), ['format-5', 'upgrade-trial']);
+  assert.deepEqual(format.capabilities().slice(-2), ['format-6', 'upgrade-trial']);
   assert.deepEqual(await readdir(host.path), ['release', 'release.previous']);
 });
 
 test('an upgrade is not finished once a rollback has replaced the programs', async () => {
-  await using host = await upgradedHost(5);
+  await using host = await upgradedHost(6);
   await rename(join(host.path, 'release'), join(host.path, 'release.old'));
   await mkdir(join(host.path, 'release'));
   await assert.rejects(host.format.finishUpgrade(), /another release is being installed/);
-  assert.deepEqual(await host.state(), ['5\n', 'format-version', 'release', 'release.old', 'release.previous']);
+  assert.deepEqual(await host.state(), ['6\n', 'format-version', 'release', 'release.old', 'release.previous']);
 });

@@ -19,7 +19,12 @@ async function storeWith(nodes: Nodes) {
 
 const a = ['MANAGER', 'current'] as const;
 const cases: [string, Nodes, string[], number][] = [
-  ['rises when all managers are upgraded, despite old workers', { a, b: a, c: ['WORKER', 'v1'] }, ['a', 'b'], 6],
+  [
+    'rises when all managers are upgraded, despite old workers',
+    { a, b: a, c: ['WORKER', 'v1'] },
+    ['a', 'b'],
+    formatVersion,
+  ],
   ['waits for a version 2 manager', { a, b: ['MANAGER', 'v2'] }, ['a', 'b'], 2],
   ['waits for a version 1 manager', { a, b: ['MANAGER', 'v1'] }, ['a', 'b'], 2],
   ['waits for a manager that has not joined or reported yet', { a, b: ['MANAGER', 'unknown'] }, ['a'], 2],

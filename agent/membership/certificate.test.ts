@@ -43,7 +43,7 @@ async function startManager(
   const CertificateAuthority: Implementation<'CertificateAuthority'> = {
     GetRoot: async () => served,
     async Issue({ signingRequest, previousCertificate, formatVersion }) {
-      if (previousCertificate === '') assert.equal(formatVersion, 6);
+      if (previousCertificate === '') assert.equal(formatVersion, 7);
       onIssue?.(signingRequest);
       return { certificate: await issueCertificate({ ...leaf, role, root: next, signingRequest }) };
     },

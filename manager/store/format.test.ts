@@ -13,9 +13,9 @@ const entry = (id: string, version: number) => ({
 test('log entries without a version apply; newer entries and snapshots are refused and change nothing', async () => {
   const store = createMemoryStore();
   store.apply([entry('a', 0)]);
-  assert.throws(() => store.apply([entry('b', formatVersion + 1)]), /Raft log has format version 7/);
+  assert.throws(() => store.apply([entry('b', formatVersion + 1)]), /Raft log has format version 8/);
   const record = encode('SnapshotRecord', { formatVersion: formatVersion + 1 });
-  await assert.rejects(store.restore(Readable.from([varint(record.length), record])), /snapshot has format version 7/);
+  await assert.rejects(store.restore(Readable.from([varint(record.length), record])), /snapshot has format version 8/);
   assert.deepEqual(
     store
       .view()

@@ -55,7 +55,7 @@ test('an interface name waits for the end of the upgrade, and keeps its tasks of
     task: { networks: [{ network: 'n', driverOptions: { [interfaceNameOption]: 'lan' } }] },
   });
   const store = createMemoryStore();
-  const older = formatCapabilities.filter((capability) => capability !== 'format-6');
+  const older = formatCapabilities.slice(0, formatCapabilities.indexOf('format-6'));
   await store.update((tx) => {
     tx.create('CLUSTER', { id: 'c', formatVersion: 5 });
     tx.create('NODE', { id: 'new', spec: { role: 'MANAGER' }, description: { capabilities: formatCapabilities } });

@@ -1,7 +1,7 @@
 import type { Node } from '../objects.ts';
 
 /** The version of everything that is stored. Data without a marker is version 1. See deploy/docs/upgrading.md#format-versions. */
-export const formatVersion = 6;
+export const formatVersion = 7;
 
 /**
  * The last format version whose fields the code tests the cluster version for. Later fields are written unconditionally, and the store

@@ -3,9 +3,10 @@
 - reason: The format version reports what the cluster stores, and each release stores new fields.
   upgrading: the leader raises the cluster's format version
   differences:
-    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 3, is 6 | 105f4fcf
-    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 4, is 6 | b18d9c5f
-    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 5, is 6 | 0bbc13b6
+    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 3, is 7 | 105f4fcf
+    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 4, is 7 | b18d9c5f
+    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 5, is 7 | 0bbc13b6
+    - 1-init | tsctl cluster info -o json | .output[0].formatVersion was 6, is 7 | 8c7f2b826
 
 - reason: 0.2.0 downgraded the application where Swarm and 0.1.0 undo the scale.
   upgrading: If you update the service and then scale it, a rollback undoes only the scaling.
