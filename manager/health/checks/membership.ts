@@ -1,6 +1,7 @@
 /** Detects the unfinished states of a cluster: a promotion, an upgrade, or encryption that was asked for but is not in effect. */
 import { listSome } from '../../../proto/base/text/list-some.ts';
 import { notUpgraded, unfinishedUpgradeOf } from '../../../proto/model/cluster/upgrade-state.ts';
+import { managerFailureOf } from '../../../proto/model/health/conditions.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { hasInactiveEncryption, isEncrypted } from '../../../proto/model/network/encryption.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -32,17 +33,19 @@ export const managerNotVoting: Check = {
     if (!lacksVote(node)) return { state: 'ok', cause: 'the manager votes' };
     if (node.status.state !== 'READY') return covered;
     const object = nameOf(node);
+    const failure = managerFailureOf(node);
     const state =
       node.manager === undefined ? 'has not joined the other managers' : 'has not caught up with the leader';
     const description = {
       object,
       title: `the manager on node ${object} is not voting`,
-      cause: `it ${state}, so it does not count toward the quorum`,
+      cause: failure || `it ${state}, so it does not count toward the quorum`,
       remedy: suggest('doctor'),
       nodeIds: [nodeId],
       needs: [need('manager', nodeId)],
     };
-    return { state: 'failing', description, listDelayMs: promotionMs };
+    // Only a manager that runs needs time to join and catch up.
+    return { state: 'failing', description, listDelayMs: failure === '' ? promotionMs : 0 };
   },
 };
 

@@ -1,10 +1,10 @@
 import { exhaustedResource, type Fullness } from '../../../proto/base/free-space.ts';
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import {
-  conditionsOf,
   describeConditions,
   hasBadDisk,
   isOfDisk,
+  managerFailureOf,
   sicknessOf,
 } from '../../../proto/model/health/conditions.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
@@ -132,15 +132,15 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
       const [status, { raftId, voter }] = [raft.status(), node.manager];
       const again = raftId !== status.raftId && { expiresAtMs: nowMs + reachabilityPeriodMs };
       if (isReachable(status, raftId)) return { state: 'ok', cause: 'the leader reaches it again', ...again };
-      const down = conditionsOf(node).filter(({ kind }) => kind === 'manager-down');
+      const failure = managerFailureOf(node);
       // `node-down` has a dead host's manager, and `manager-not-voting` one that is still joining.
-      if (node.status.state === 'DOWN' || (!voter && down.length === 0)) return { ...covered, ...again };
+      if (node.status.state === 'DOWN' || (!voter && failure === '')) return { ...covered, ...again };
       const object = nameOf(node);
       const description = {
         object,
         title: `the manager on node ${object} is unreachable`,
         cause:
-          describeConditions(down) ||
+          failure ||
           'it does not answer the leader, so it does not count toward the quorum; a frozen manager is restarted after a minute',
         remedy: suggest('doctor'),
         nodeIds: [nodeId],

@@ -13,6 +13,11 @@ export function sicknessOf(node: Described): Fault[] {
   return conditionsOf(node).filter(({ kind }) => kind !== 'manager-down');
 }
 
+/** Why a node's manager does not run, as its agent reports it. It is empty if the agent knows of no failure. */
+export function managerFailureOf(node: Described): string {
+  return describeConditions(conditionsOf(node).filter(({ kind }) => kind === 'manager-down'));
+}
+
 /** Whether a node lacks something that tasks need. Such a node is still `READY`, because its agent answers. */
 export function isSick(node: Described): boolean {
   return node.description.conditions.length > 0 && sicknessOf(node).length > 0;

@@ -4,6 +4,7 @@ import { type Log } from '../../../proto/base/index.ts';
 import type { AgentMessageInput } from '../../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.ts';
 import { formatCapabilities } from '../../../proto/model/cluster/format-version.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Endpoint, Task } from '../../../proto/model/index.ts';
 import { SimulatedDisk, stateDirectory } from '../control-plane/disk.ts';
 import type { Machine } from '../machine/machine.ts';
@@ -77,6 +78,8 @@ export class SimulatedHost {
   /** The agent reads it when it starts. */
   architecture = 'amd64';
   capabilities = ['vxlan', 'macvlan', ...formatCapabilities];
+  /** What the supervisor of this host's manager reports. */
+  managerConditions: Fault[] = [];
   /** Called around each effect of the agent. It may crash the agent. */
   onEffect: SimProcess['onEffect'];
   /** Called in each agent process as it starts. */
@@ -321,7 +324,12 @@ export class SimulatedHost {
           address,
           vtepAddress: address,
           ...(extension?.claim && { claim: extension.claim }),
-          description: { ...description, ...extension?.describe(), capabilities: this.capabilities },
+          description: {
+            ...description,
+            ...extension?.describe(),
+            capabilities: this.capabilities,
+            conditions: this.managerConditions,
+          },
         };
       },
       acknowledged: () => extension?.acknowledged?.() ?? [],
