@@ -7,5 +7,6 @@ export const hostFaults = {
   'runtime-broken': ({ error }: Record<'error', string>): string => `the container runtime does not work: ${error}`,
   'socket-dead': ({ path, error }: Record<'path' | 'error', string>): string =>
     `the socket ${path} accepts no connections: ${error}`,
-  'manager-down': ({ error }: Record<'error', string>): string => `the manager does not run: ${error}`,
+  'manager-down': ({ error }: Record<'error', string>): string =>
+    `the manager does not run: ${error}; the agent starts it again once the cause is gone`,
 };
