@@ -4,7 +4,7 @@ import { FaultError } from '../../proto/rpc/fault-error.ts';
 import { preStartLabel } from '../../proto/model/services/pre-start.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Container, ContainerConfig } from '../runtime/index.ts';
-import { removeInitContainers, runInitContainers, type HookRuntime } from './hooks.ts';
+import { runInitContainers, type HookRuntime } from './hooks.ts';
 
 const main = { name: 'web.1.t1', config: {}, mounts: [] } as unknown as Container;
 const broken = (): never => {
@@ -45,7 +45,7 @@ function runHooks(overrides: Partial<HookRuntime>, sharedHooksPassed = false) {
     onSharedPassed: () => void events.push('passed'),
     signal: new AbortController().signal,
   });
-  return { events, ended, task, runtime };
+  return { events, ended };
 }
 
 describe('pre_start hooks', () => {
@@ -73,11 +73,9 @@ describe('pre_start hooks', () => {
       );
     });
 
-  it('all run although their containers cannot be removed, which is tried again later', async () => {
-    const { events, ended, task, runtime } = runHooks({ remove: async () => broken() });
+  it('all run although their containers cannot be removed', async () => {
+    const { events, ended } = runHooks({ remove: async () => broken() });
     await ended;
-    assert.deepEqual(events.splice(0), ['migrate', 'warning', 'passed', 'warm', 'warning']);
-    await removeInitContainers(task, main.name, { ...runtime, remove: async (id) => void events.push(id) });
-    assert.deepEqual(events, ['migrate', 'warm']);
+    assert.deepEqual(events, ['migrate', 'warning', 'passed', 'warm', 'warning']);
   });
 });

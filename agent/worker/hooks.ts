@@ -6,9 +6,13 @@ import { hookNumberOf, rolesOfRemainingHooks } from '../../proto/model/services/
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
+import { isLive } from './container-phase.ts';
 import { withMountsOf } from './siblings.ts';
 
-export type HookRuntime = Pick<Runtime, 'create' | 'start' | 'wait' | 'remove' | 'find' | 'logs' | 'execCollect'>;
+export type HookRuntime = Pick<
+  Runtime,
+  'create' | 'start' | 'wait' | 'remove' | 'find' | 'list' | 'logs' | 'execCollect'
+>;
 
 const outputCharactersMax = 300;
 const outputLinesMax = 5;
@@ -57,7 +61,7 @@ export async function runInitContainers(task: Task, main: Container, ports: Init
     // Name only the hook's program, because its arguments may hold a password.
     const program = hook.command[0]?.split(/\s/, 1)[0] ?? hook.image;
     const name = `pre_start hook ${hookNumberOf(task, index)}${program === '' ? '' : ` (${program})`}`;
-    const run = runInitContainer(taskOfHook(task, hook), main, initNameOf(main.name, index), ports);
+    const run = runInitContainer(taskOfHook(task, hook), main, ports);
     const { exitCode, output } = await run.catch((error: unknown) => {
       throw withHookName(name, error);
     });
@@ -69,9 +73,11 @@ export async function runInitContainers(task: Task, main: Container, ports: Init
   }
 }
 
-/** Each hook's container has a name of its own, because one that cannot be removed keeps its name. */
-function initNameOf(mainName: string, index: number): string {
-  return `${mainName}.pre-start${index === 0 ? '' : `-${index + 1}`}`;
+/** The container of an earlier hook or attempt keeps its name for as long as it cannot be removed. */
+function freeInitName(mainName: string, runtime: HookRuntime): string {
+  let name = `${mainName}.pre-start`;
+  for (let number = 2; runtime.find(name) !== undefined; number += 1) name = `${mainName}.pre-start-${number}`;
+  return name;
 }
 
 function withHookName(name: string, error: unknown): unknown {
@@ -86,13 +92,12 @@ function withHookName(name: string, error: unknown): unknown {
 async function runInitContainer(
   task: Task,
   main: Container,
-  name: string,
   { runtime, log, prepare, signal }: InitPorts,
 ): Promise<{ readonly exitCode: number; readonly output: string }> {
   const { layerId: _, ...config } = await prepare(task);
   const { id } = await runtime.create({
     ...withMountsOf(config, main, false),
-    name,
+    name: freeInitName(main.name, runtime),
     // Give the hook's container only the task ID label, because with the service's labels, proxies would route requests to it.
     labels: { [taskIdLabel]: task.id },
     healthcheck: { test: ['NONE'] },
@@ -103,9 +108,7 @@ async function runInitContainer(
     const { exitCode } = await runtime.wait(id, 'not-running', signal);
     return { exitCode, output: exitCode === 0 ? '' : await lastOutput(runtime, id) };
   } finally {
-    await runtime.remove(id, { force: true }).catch((error: unknown) => {
-      log.warn({ err: error, task: task.id }, 'cannot remove the container of a pre_start hook');
-    });
+    await discardInitContainer(id, { runtime, log });
   }
 }
 
@@ -118,12 +121,25 @@ async function lastOutput(runtime: HookRuntime, id: string): Promise<string> {
   }
 }
 
-/** Removes the containers of `pre_start` hooks that a crash of the agent or a failed removal has left. */
-export async function removeInitContainers(task: Task, mainName: string, runtime: HookRuntime): Promise<void> {
-  for (const index of task.spec.container.preStart.keys()) {
-    const leftover = runtime.find(initNameOf(mainName, index));
-    if (leftover !== undefined) await runtime.remove(leftover.id, { force: true });
-  }
+/** The containers of a task's `pre_start` hooks that a crash of the agent or a failed removal has left. */
+export function initContainersOf(task: Task, mainName: string, runtime: HookRuntime): Container[] {
+  if (task.spec.container.preStart.length === 0) return [];
+  return runtime.list().filter(({ name, config }) => config.taskId === task.id && name !== mainName);
+}
+
+/**
+ * Kills and removes a hook's container. Throws only if the hook still runs, because no other hook may start beside it. A stopped container
+ * that stays is removed with its task.
+ */
+export async function discardInitContainer(
+  id: string,
+  { runtime, log }: Pick<InitPorts, 'runtime' | 'log'>,
+): Promise<void> {
+  await runtime.remove(id, { force: true }).catch((error: unknown) => {
+    const container = runtime.find(id);
+    if (container !== undefined && isLive(container)) throw error;
+    log.warn({ err: error, container: container?.name ?? id }, 'cannot remove the container of a pre_start hook');
+  });
 }
 
 function taskOfHook(task: Task, hook: Hook): Task {

@@ -17,8 +17,10 @@ class OneContainer implements TaskRuntime {
   readonly #ended = Promise.withResolvers<number>();
 
   find = (): Container | undefined => this.container;
+  list = (): Container[] => (this.container === undefined ? [] : [this.container]);
 
   async create(): Promise<Container> {
+    if (this.container !== undefined) throw new AppError('conflict', `the name ${this.container.name} is in use`);
     this.container = this.#state({ status: 'created' });
     return this.container;
   }

@@ -7,7 +7,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime, StopOptions } from '../runtime/index.ts';
 import { isLive, type ContainerPhase } from './container-phase.ts';
 import { cannotRun, summarizeProbe, unhealthyFault } from './failure-cause.ts';
-import { execHooks, removeInitContainers, runInitContainers } from './hooks.ts';
+import { discardInitContainer, execHooks, initContainersOf, runInitContainers } from './hooks.ts';
 import type { Goal } from './interruption-record.ts';
 import { Interruption } from './interruption.ts';
 import { judgePort } from './port-wait.ts';
@@ -273,7 +273,7 @@ export class TaskRunner {
   /** Removes the container of a stopped task. */
   async remove(): Promise<void> {
     const { runtime } = this.#ports;
-    await removeInitContainers(this.#task, this.#name, runtime);
+    for (const { id } of initContainersOf(this.#task, this.#name, runtime)) await runtime.remove(id, { force: true });
     if (runtime.find(this.#name) !== undefined) await runtime.remove(this.#name, { force: true });
     this.#ports.interruptionRecord.remove();
   }
@@ -462,7 +462,8 @@ export class TaskRunner {
     let current = container;
     if (container.status === 'created') {
       this.#set('TASK_READY', { containerId: container.id, message: 'ready to start' });
-      await removeInitContainers(this.#task, this.#name, this.#ports.runtime);
+      for (const { id } of initContainersOf(this.#task, this.#name, this.#ports.runtime))
+        await discardInitContainer(id, this.#ports);
       await this.#mayStart.promise;
       this.#shutdown.signal.throwIfAborted();
       this.#detached.signal.throwIfAborted();

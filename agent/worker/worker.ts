@@ -29,8 +29,7 @@ import { WriterGate } from './writer-gate.ts';
 
 export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'nodeId' | 'runtime'> {
   readonly node: { readonly nodeId: string; readonly hostname: string };
-  readonly runtime: TaskRuntime &
-    Pick<Runtime, 'subscribe' | 'list' | 'kill' | 'attach' | 'rewriteFiles' | 'logSource'>;
+  readonly runtime: TaskRuntime & Pick<Runtime, 'subscribe' | 'kill' | 'attach' | 'rewriteFiles' | 'logSource'>;
   readonly processEnd?: typeof processEnd;
   readonly images: TaskImages;
   readonly content: Pick<Content, 'localize' | 'pullFromNodes'>;

@@ -477,8 +477,8 @@ export const mutations: readonly Mutation[] = [
     world: 'agent',
     scenario: 'a job runs',
     file: 'agent/worker/hooks.ts',
-    find: 'if (leftover !== undefined) await',
-    replace: 'if (false) await',
+    find: 'if (task.spec.container.preStart.length === 0) return [];',
+    replace: 'return [];',
   },
   {
     name: 'agent: statuses are not reported to a new session',
