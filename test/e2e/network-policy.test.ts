@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram } from '../../proto/testing/requirements.ts';
-import { converged, eventually, fetchOn, inTask, killAgent, listTasks, onHost } from './cluster.ts';
+import { converged, eventually, fetchIn, fetchOn, inTask, killAgent, listTasks, onHost } from './cluster.ts';
 import { openOwnCluster, tolerateStalls, tryTsctl, tsctl, type Cluster } from './cluster.ts';
 
 /**
@@ -24,8 +24,9 @@ const page = 'web\napi\ndb\noutside\n';
 const targets = [...Object.keys(services).flatMap((name) => [`${name}:80`, `${name}:81`]), outside, published('h1')];
 let cluster: Cluster;
 let directory: string;
+let image: string;
 
-function composeFile(image: string): string {
+function composeFile(): string {
   const next: Record<string, string> = {
     web: 'wget -qO- api',
     api: `wget -qO- db; wget -qO /dev/null ${outside}/v2/ && echo outside`,
@@ -65,6 +66,12 @@ const flows = (status: string): Promise<string> =>
     '--format={{.Source}} {{.Destination}} {{.Port}}: {{.Failures}}',
   ]);
 
+/** The plan of a deploy with one more override file. */
+function preview(override: object, name: string): Promise<string> {
+  writeFileSync(join(directory, 'override.yaml'), JSON.stringify(override));
+  return tsctl(cluster, ['stack', 'deploy', '--dry-run', ...files(name, 'override.yaml')]);
+}
+
 async function pages(): Promise<string[]> {
   const answers = ['h1', 'h2'].map((host) => fetchOn(cluster, lab.routerName, published(host)));
   const site = ['curl', '-sm5', '-H', `Host: ${domain}`, lab.mainAddress('h1')];
@@ -100,8 +107,8 @@ describe('a policy from recorded traffic', () => {
     directory = mkdtempSync(join(tmpdir(), 'tallship-policy-'));
     cluster = await openOwnCluster('policy', { hostCount: 2, managerCount: 1 });
     const box = { name: 'test/policy:1', programs: [], command: ['sh'] };
-    const [image] = await Promise.all([pushImage(cluster.lab, box), tolerateStalls(cluster)]);
-    writeFileSync(join(directory, 'compose.yaml'), composeFile(image));
+    [image] = await Promise.all([pushImage(cluster.lab, box), tolerateStalls(cluster)]);
+    writeFileSync(join(directory, 'compose.yaml'), composeFile());
     await deploy('compose.yaml');
   });
 
@@ -126,6 +133,11 @@ describe('a policy from recorded traffic', () => {
       writeFileSync(join(directory, 'policy.yaml'), override);
       return true;
     });
+    const closed = { services: { idle: rules('none', 'none') } };
+    assert.match(
+      await preview(closed, 'compose.yaml'),
+      /! shop_api -> shop_idle:81\/tcp: blocked by allow-from of shop_idle/,
+    );
     const ids = async (): Promise<string[]> => (await listTasks(cluster)).map(({ id }) => id);
     const earlier = await ids();
     assert.match(await deploy('compose.yaml', 'policy.yaml'), /the new rules block no traffic recorded since/);
@@ -187,5 +199,35 @@ describe('a policy from recorded traffic', () => {
       assert.match(await flows('denied'), /^shop_web shop_db 80\/tcp: \d+ denied by allow-from of shop_db/m);
       return true;
     });
+  });
+
+  it('is previewed for a new or joining service, whose policy stops a router on its network', async () => {
+    const behind = '10.88.0.1';
+    const serve = `busybox ip address add ${behind}/32 dev lo; echo routed >/tmp/index.html; exec busybox httpd -f -h /tmp`;
+    const box = { image, init: true, cap_add: ['NET_ADMIN'], deploy: { update_config: { monitor: '1s' } } };
+    const vpn = { gateway: { ...box, command: ['sh', '-c', serve] }, road: { ...box, command: ['sleep', '3600'] } };
+    writeFileSync(join(directory, 'vpn.yaml'), JSON.stringify({ name: 'vpn', services: vpn }));
+    await deploy('vpn.yaml');
+    const [road = assert.fail()] = await converged(cluster, 'vpn_road', 1);
+    const gateway = "$(nslookup tasks.vpn_gateway. | awk '/^Address: /{print $2}')";
+    await inTask(cluster, road, ['sh', '-c', `busybox ip route add ${behind} via ${gateway}`]);
+    const isRouted = async (): Promise<boolean> => (await fetchIn(cluster, road, behind)) === 'routed\n';
+    await eventually('the gateway routes', isRouted);
+
+    const blocked = /! vpn_road -> vpn_gateway:80\/tcp: blocked by any policy on network vpn_default/;
+    const added = { image, labels: { 'tallship.allow-from': 'none' } };
+    await eventually('the plan lists the routed connection', async () => {
+      assert.ok(await isRouted());
+      assert.match(await preview({ services: { added } }, 'vpn.yaml'), blocked);
+      return true;
+    });
+
+    const solo = ['--name=solo', '--label=tallship.allow-from=none', '--network=shop_default', '--init', image];
+    await tsctl(cluster, ['service', 'create', '--detach', ...solo, 'sleep', '3600']);
+    const joined = await tryTsctl(cluster, ['service', 'update', '--detach', '--network-add=vpn_default', 'solo']);
+    assert.equal(joined.code, 0, joined.stderr);
+    assert.match(joined.stderr, blocked);
+    await eventually('the policy stops the router', async () => !(await isRouted()));
+    assert.equal(await fetchIn(cluster, road, 'gateway'), 'routed\n');
   });
 });

@@ -456,31 +456,12 @@ describe('network policies', { concurrency: 4 }, () => {
     assert.deepEqual(cluster.violations, []);
   });
 
-  it('are previewed when an update takes them to another network', async (t) => {
-    const { deploy, run, history } = await start(t);
-    await deploy({ db: service(), web: service() });
-    assert.match(
-      await run(`service create -d --no-resolve-image --name solo --network net --label ${from}=none app`),
-      /^0 /,
-    );
-    history.report = { flows: [flow('web', 'db', 22, { routedNetwork: 'shop_default' })] };
-    assert.match(
-      await run('service update -d --network-add shop_default solo'),
-      /^0 .*! shop_web -> shop_db:22\/tcp: blocked by any policy on network shop_default/s,
-    );
-  });
-
   it('show in the plan which recorded flows they would block, and in the flows what they did', async (t) => {
     const { cluster, deploy, run, tsctl, history } = await start(t);
     const stack = (labels: object): object => ({ db: service(labels), web: service(), cron: service() });
     await deploy(stack({}));
     await deploy(stack({}));
     assert.equal(history.reads, 0);
-    history.report = { flows: [flow('web', 'db', 22, { routedNetwork: 'shop_default' })] };
-    assert.match(
-      await deploy({ ...stack({}), added: service({ [from]: 'none' }) }, '--dry-run'),
-      /! shop_web -> shop_db:22\/tcp: blocked by any policy on network shop_default/,
-    );
     const denial = { rule: 'allow-from of shop_db', attempts: 2 };
     const counted = { connections: 0, bytesReceived: 0 };
     history.report = {
