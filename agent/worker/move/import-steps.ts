@@ -77,8 +77,13 @@ export class ImportSteps {
     const taken: string[] = [];
     const own: string[] = [];
     using opened = new DisposableStack();
-    for (const item of this.#items(opened, id, sources).filter(({ hasData }) => hasData))
-      ((await item.marker.unchangedSince(streams)) === id ? own : taken).push(item.source);
+    for (const item of this.#items(opened, id, sources).filter(({ hasData }) => hasData)) {
+      // The node may delete the copy while it is read, because a stack's removal ends before its anonymous volumes are gone.
+      const markedBy = await item.marker.unchangedSince(streams).catch((error: unknown) => {
+        if (item.hasData) throw error;
+      });
+      if (item.hasData) (markedBy === id ? own : taken).push(item.source);
+    }
     const incoming = this.#items(opened, id, Object.keys(sizes ?? {})).filter(({ hasData }) => !hasData);
     for (const item of incoming)
       if (driver.mounts().some(({ mountPoint }) => isWithin(mountPoint, item.hostPath)))
