@@ -16,7 +16,7 @@ export function skipUnless(requirement: unknown, reason: string): string | false
   return requirement ? false : `SKIPPED: ${reason}`;
 }
 
-/** Installs a program that no test of the gate needs, if it is missing. Returns the value for a test's `skip` option. */
+/** Installs a program that only a few tests need, if it is missing. Returns the value for a test's `skip` option. */
 export function installOnDemand(
   name: 'postgis' | 'haproxy-forky' | 'nats-server' | 'docker-compose' | 'discovery',
 ): string | false {

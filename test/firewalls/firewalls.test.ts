@@ -5,25 +5,14 @@ import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { dockerSocket, startDocker } from '../bench/docker-daemon.ts';
 import { dockerPackages, fetchPrograms } from '../bench/peer-programs.ts';
-import { converged, deploy, eventually, fetchIn, fetchOn, onHost } from '../e2e/cluster.ts';
+import { converged, deploy, eventually, fetchIn, fetchOn, onHost, openOwnCluster } from '../e2e/cluster.ts';
 import type { Cluster, Replica } from '../e2e/cluster.ts';
 
 /* Debian's firewalld, ufw and dockerd on the first of two lab hosts. Needs root, and downloads the packages. */
 
 const firewalld = ['firewalld', 'python3-firewall', 'python3-nftables', 'python3-dbus', 'python3-gi', 'dbus-daemon'];
 const programs = fetchPrograms([...dockerPackages, ...firewalld, 'gir1.2-glib-2.0', 'libgirepository-1.0-1', 'ufw']);
-const bundle = process.env['TALLSHIP_TEST_BUNDLE'];
-const spec = {
-  name: 'firewalls',
-  hostCount: 2,
-  managerCount: 1,
-  ...(bundle === undefined ? {} : { programs: bundle }),
-};
-const cluster: Cluster = {
-  lab: lab.describeLab(spec, undefined),
-  image: `${lab.registryAddress}/box:1`,
-  hosts: ['h1', 'h2'],
-};
+let cluster: Cluster;
 const www = join(import.meta.dirname, '../e2e/box');
 const outside = 'http://192.168.91.1:8000/';
 const serveOnHost = 'mkdir /run/www; echo host to anyone >/run/www/index.html; busybox httpd -p 8000 -h /run/www';
@@ -61,8 +50,7 @@ async function assertHostIsFiltered(): Promise<void> {
 }
 
 before(async () => {
-  await lab.up(cluster.lab, 'agent');
-  await lab.formCluster(cluster.lab);
+  cluster = await openOwnCluster('walls', { hostCount: 2, managerCount: 1 });
   // Starting a firewall interrupts sessions briefly, and the tasks must stay the same.
   await shell('tsctl cluster update --dispatcher-heartbeat 20s');
   const command = ['busybox', 'httpd', '-f', '-p', '0.0.0.0:80', '-h', '/www'];

@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import type { SourceFile } from '../tidy/sources.ts';
 import { isTestCode, loadedBy, type Sources } from './kinds.ts';
-import type { Job } from './select.ts';
+import { fileOf, type Job } from './select.ts';
 
 /** The digest of each of the project's files, by path. */
 export type Digests = ReadonlyMap<string, string>;
@@ -48,10 +48,11 @@ export class Inputs {
   }
 
   /** A hash that changes whenever one of the job's inputs does. */
-  hashOf({ kind, name }: Job): string {
+  hashOf(job: Job): string {
+    const { kind, name } = job;
     const parts = [this.#environment, kind, name];
     if (readsEverything.includes(kind)) return hash('sha256', [...parts, this.#wholeProject].join('\n'));
-    const used = this.#usedBy(name);
+    const used = this.#usedBy(fileOf(job));
     parts.push(this.#group('shared', (path) => this.#isSharedInput(path)));
     if (kind !== 'pure') parts.push(this.#group('product', (path) => this.#sources.has(path) && !isTestCode(path)));
     // The simulated machine loads its modules by computed paths.

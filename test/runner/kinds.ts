@@ -3,20 +3,19 @@ import { codeOf, type SourceFile } from '../tidy/sources.ts';
 export type Sources = ReadonlyMap<string, SourceFile>;
 
 /** How `test/run` runs a test file. README.md describes each kind. */
-export type Kind = 'pure' | 'unit' | 'integration' | 'static' | 'sim' | 'guest' | 'lab' | 'long' | 'manual';
+export type Kind = 'pure' | 'unit' | 'integration' | 'static' | 'sim' | 'guest' | 'lab' | 'long';
 
 /** The first match counts. */
 const kindsByPath: readonly (readonly [RegExp, Kind])[] = [
   [
-    /^test\/(e2e\/reboots|e2e\/healing|e2e\/upgrade-(failures|trial)|e2e\/ubuntu\/\w+|e2e\/import\/(projects|applications)|e2e\/guides\/data|apps\/wordpress)\.test\.ts$/,
+    /^test\/(e2e\/reboots|e2e\/healing|e2e\/upgrade-(failures|trial)|e2e\/ubuntu\/\w+|e2e\/import\/(projects|applications)|e2e\/guides\/data|apps\/\w+)\.test\.ts$/,
     'long',
   ],
-  [/^test\/(e2e|compat)\//, 'lab'],
+  [/^test\/(e2e|compat|firewalls)\//, 'lab'],
   [/^test\/(tidy|transcripts|runner|abi)\//, 'static'],
   [/^test\/sim\//, 'sim'],
   [/^test\/guest\//, 'guest'],
   [/^test\/(api|clouds|policies)\//, 'integration'],
-  [/^test\/(firewalls|apps)\//, 'manual'],
 ];
 
 const programsImport =

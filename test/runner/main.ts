@@ -1,11 +1,11 @@
-/** Takes the arguments of `test/run`, and prints the kind, the name and the hash of the inputs of each job that they select. */
+/** Takes the arguments of `test/run`, and prints the kind, the name, the hash of the inputs and the group of each job that they select. */
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { listFiles, projectDirectory, readSources } from '../tidy/sources.ts';
 import { Inputs } from './inputs.ts';
-import { affectedJobs, allJobs, selects, type Job } from './select.ts';
+import { affectedJobs, allJobs, groupOf, selects, type Job } from './select.ts';
 
 const sources = new Map(readSources().map((file) => [file.path, file]));
 /** These variables only keep one run's labs and logs apart from another's. */
@@ -22,8 +22,8 @@ function select(word: string, jobs: readonly Job[]): Job[] {
   if (changed !== null) return affectedJobs(changedSince(changed[1] ?? 'HEAD'), jobs, sources);
   const selected = jobs.filter((job) => selects(relative(projectDirectory, word), job));
   if (selected.length > 0) return selected;
-  const kinds = [...new Set(jobs.map(({ kind }) => kind))].join(', ');
-  throw new Error(`"${word}" selects no test: give quick, gate, full, changed[=COMMIT], a path, or one of ${kinds}`);
+  const words = [...new Set([...jobs.map(({ kind }) => kind), ...jobs.map(groupOf).sort()])].join(', ');
+  throw new Error(`"${word}" selects no test: give gate, full, changed[=COMMIT], a path, or one of ${words}`);
 }
 
 function digestOf(path: string): string {
@@ -44,7 +44,7 @@ try {
   const jobs = allJobs(sources);
   const selected = new Set(process.argv.slice(2).flatMap((word) => select(word, jobs)));
   const inputs = readInputs();
-  for (const job of selected) console.log(job.kind, job.name, inputs.hashOf(job));
+  for (const job of selected) console.log(job.kind, job.name, inputs.hashOf(job), groupOf(job));
 } catch (error) {
   console.error(`test/run: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 2;

@@ -1,11 +1,11 @@
 # Sourced by test/run: remembers which jobs have passed. Each pass is an empty file in $passes, named by the hash of the job's inputs.
-# A selection has one job on each line: its kind, its name and that hash.
+# A selection has one job on each line: its kind, its name, that hash and its group.
 
 # without_passes: prints the jobs on standard input that have not passed with their present inputs
 without_passes() {
-  local kind name hash
-  while read -r kind name hash; do
-    [ -e "$passes/$hash" ] || echo "$kind $name $hash"
+  local kind name hash group
+  while read -r kind name hash group; do
+    [ -e "$passes/$hash" ] || echo "$kind $name $hash $group"
   done
 }
 

@@ -161,4 +161,15 @@ describe('.ci/run', () => {
     write('node_modules/.bin/oxfmt', '#!/bin/sh\nexit 1\n');
     assert.equal(await runIn(root.path, '.ci/run'), '1');
   });
+
+  it('runs one group, and fails if that skips a test or does not exist', async () => {
+    using root = mkdtempDisposableSync(join(tmpdir(), 'tallship-group-'));
+    const write = makeProject(root.path);
+    write('cli/quick.test.ts', testFile('quick'));
+    write('test/clouds/guards.test.ts', testFile('gate'));
+    write('test/guest/a.test.ts', testFile('guest', '', "{ skip: 'needs d' }"));
+    assert.equal(await runIn(root.path, '.ci/run gate-integration'), '0 gate');
+    assert.equal(await runIn(root.path, '.ci/run full-guest'), '1 guest');
+    assert.equal(await runIn(root.path, '.ci/run gate-nothing'), '1');
+  });
 });

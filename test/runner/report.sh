@@ -21,7 +21,7 @@ record() {
 has_skips() { grep -q '^ *﹣ ' "$logs/$1.log"; }
 
 # only_timed_out NAME: whether every failure that test/runner/outcomes.ts recorded for the job is a timeout
-only_timed_out() { [ "$(grep -v '^passed ' "$logs/$1.outcomes" | sort -u)" = timeout ]; }
+only_timed_out() { [ "$(grep -sv '^passed ' "$logs/$1.outcomes" | sort -u)" = timeout ]; }
 
 flaky=()
 mark_flaky() {

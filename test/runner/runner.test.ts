@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { runResult, type RunResult } from '../../deploy/lab/run.ts';
-import { findImports, listFiles, projectDirectory } from '../tidy/sources.ts';
+import { findImports, listFiles, projectDirectory, readSources } from '../tidy/sources.ts';
 import { kindOf, type Sources } from './kinds.ts';
-import { affectedJobs, allJobs, mainClusterTest, selects, shortSimulation } from './select.ts';
+import { affectedJobs, allJobs, groupOf, labsOfGate, mainClusterTest, selects, shortSimulation } from './select.ts';
 
 function sourcesOf(files: Readonly<Record<string, string>>): Sources {
   return new Map(Object.entries(files).map(([path, text]) => [path, { path, text, imports: findImports(path, text) }]));
@@ -75,22 +75,44 @@ describe('the selection', () => {
     assert.deepEqual(names('cli/b.test.ts'), ['cli/b.test.ts']);
     assert.deepEqual(names('cl'), []);
   });
+});
 
-  it("puts each of the project's test files into the full run, which contains the gate, which contains the quick run", async () => {
-    const list = async (word: string): Promise<string[]> =>
-      (await runResult(join(projectDirectory, 'test/run'), ['--list', word])).stdout.match(/\S+\.test\.ts/g) ?? [];
-    const [quick, gate, full] = await Promise.all([list('quick'), list('gate'), list('full')]);
-    const manual = /^test\/(firewalls\/|apps\/(orders|patroni)\.)/;
-    const files = listFiles().filter((path) => path.endsWith('.test.ts') && !manual.test(path));
-    assert.deepEqual(full.sort(), files.sort());
-    assert.ok(new Set(quick).isSubsetOf(new Set(gate)));
-    const inGate = ['compat/transcript', 'e2e/upgrade', 'e2e/services', 'clouds/guards'];
-    const protective = ['credential-commands', 'variable-locks', 'restore-repairs', 'bad-releases', 'worse-release'];
-    inGate.push('e2e/privileges', ...protective.map((name) => `sim/control-plane/${name}`));
-    for (const name of inGate) assert.ok(gate.includes(`test/${name}.test.ts`), name);
-    for (const rest of full.filter((path) => path.endsWith('.full.test.ts')))
-      assert.ok(!gate.includes(rest) && gate.includes(rest.replace('.full.', '.')), rest);
-    assert.ok(quick.includes(mainClusterTest) && quick.some((path) => shortSimulation.test(path)));
+describe("the project's tests", () => {
+  const jobs = allJobs(new Map(readSources().map((file) => [file.path, file])));
+  const names = (word: string): string[] => jobs.filter((job) => selects(word, job)).map(({ name }) => name);
+  const files = listFiles().filter((path) => path.endsWith('.test.ts'));
+
+  it('are all in the full suite, which contains the gate, which contains the quick run', () => {
+    assert.deepEqual(new Set(files).difference(new Set(names('full'))), new Set());
+    assert.ok(new Set(names('quick')).isSubsetOf(new Set(names('gate'))));
+    assert.ok(names('quick').includes(mainClusterTest) && names('quick').some((path) => shortSimulation.test(path)));
+  });
+
+  it('are in the gate, unless they need hosts or another kernel, or continue a sweep that the gate samples', () => {
+    const gate = new Set(names('gate'));
+    const others = files.filter((path) => !gate.has(path) && !/^test\/(e2e|compat|apps|firewalls|guest)\//.test(path));
+    const unsampled = others.filter((path) => !path.startsWith('test/sim/') || !gate.has(path.replace('.full.', '.')));
+    assert.deepEqual(unsampled, []);
+    for (const [need, labs] of Object.entries(labsOfGate)) for (const lab of labs) assert.ok(gate.has(lab), need);
+  });
+
+  it("include those of agent/network a second time, on Debian's kernel", () => {
+    const integration = names('integration').filter((path) => path.startsWith('agent/network/'));
+    assert.ok(integration.includes('agent/network/policy/policies.test.ts'));
+    assert.deepEqual(
+      names('vm'),
+      integration.map((path) => `vm/${path}`),
+    );
+  });
+
+  it('are each in one group, and the groups of the gate hold nothing else', async () => {
+    for (const word of ['gate', 'full']) {
+      const { stdout } = await runResult(join(projectDirectory, 'test/run'), ['--groups', word], {
+        timeoutMs: 600_000,
+      });
+      assert.deepEqual(stdout.trim().split('\n').flatMap(names).sort(), names(word).sort());
+    }
+    assert.equal(groupOf({ kind: 'sim', name: 'test/sim/new.test.ts' }), 'gate-sim');
   });
 });
 

@@ -1,9 +1,11 @@
+import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { isTestCode, kindOf, loadedBy, type Kind, type Sources } from './kinds.ts';
 
 export interface Job {
-  readonly kind: Kind | 'check';
-  /** The path of a test file, or the name of a check. */
+  /** A `vm` job repeats an integration test on Debian's kernel. */
+  readonly kind: Kind | 'check' | 'vm';
+  /** The name of a check, or the path of a test file. That of a `vm` job begins with `vm/`. */
   readonly name: string;
 }
 
@@ -13,50 +15,40 @@ export const mainClusterTest = 'test/e2e/getting-started.test.ts';
 export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
 /** These start the runner many times, and test nothing of the product. */
 const runnerTests = /^test\/runner\//;
-/** The lab tests of the gate. They protect released behaviour, rights and data, or scale a service. */
-const labsOfGate = [
-  /^test\/(compat\/transcript|e2e\/upgrade)\./,
-  /^test\/(compat\/deleted-volumes|e2e\/(privileges|volumes|services))\./,
-];
-/** The integration tests of the gate. They protect data, rights or stored formats. */
-const integrationOfGate = [
-  /^agent\/(backup\/(clone|maintenance|planted-links|restore\/\w+)|volume\/(archive|databases|data-paths|pool\/pool))\./,
-  /^agent\/(worker\/(move\/steps|replica\/[\w-]+)|runtime\/data\/[\w-]+|network\/firewall\/firewall|secret-variables)\./,
-  /^agent\/(build\/scope|image\/hostile|runtime\/security\/security-profiles|state-disks|worker\/disk\/disk)\./,
-  /^(manager\/ca\/rotation|proto\/model\/data\/other-files|test\/api\/audit)\./,
-  /^(manager\/(access|raft\/(crash|full-disk))|proto\/gate\/marks|test\/(clouds\/guards|api\/release-watch))\./,
-];
-/** The slowest simulations. Cheaper tests of data, rights, restores and bad releases stay in the gate. */
-const slowSimulations = [
-  /^test\/sim\/(truth\/|incidents\/|(cluster\/(overload|replicated\/chaos)|agent\/commands)\.)/,
-  /^test\/sim\/control-plane\/(autoscale|members|mixed-architectures|plan-agreement|shutdowns|updates|late-update)\./,
-  /^test\/sim\/control-plane\/(domains|failing-routes|route-options|floating-ip|request-problems|label-mistakes)\./,
-  /^test\/sim\/control-plane\/(health|on-call|status-advice|views-agree|stack-commands|stack-selection)\./,
-  /^test\/sim\/control-plane\/((compose|deploy|host|table|waiting)-advice|table-problems|doctor-list|notifications)\./,
-  /^test\/sim\/control-plane\/(floating-commands|ingress-nodes|stats-since|status-urls|exited-servers|identity)\./,
-  /^test\/sim\/control-plane\/(admission|slot-claims|unallocated|pre-start|route-verdicts|outages|risks|canary)\./,
-  /^test\/sim\/control-plane\/((running|restored|rollback)-jobs|deployments|cancelled-deploy|held-images|old-version)\./,
-  /^test\/sim\/control-plane\/(leftovers|checkpoints|anonymous-data|database-faults|replicated-moves|restore-plans)\./,
-  /^test\/sim\/control-plane\/(stacks|previews|stored-env-files|replay|network-policy|status|scenarios)\./,
-  /^test\/sim\/control-plane\/(data-rollbacks|release-trial|recovery-advice|stack-ownership|stuck-deploy|agent-stops)\./,
-  /^test\/sim\/control-plane\/(stack-variables|backup-rehearsals|anonymous-failover|jobs-and-maintenance)\./,
-  /^test\/sim\/control-plane\/(replication-commands|frequent-copies|planned-moves|repairing-deploy|upgrade-choice)\./,
-  /^test\/sim\/control-plane\/(operations|one-outcome|prompt-return|volume-labels|changed-mounts|added-replicas)\./,
-  /^test\/sim\/control-plane\/(replace-floating-ips|stored-faults|waiting-faults|feeds|rejected-release|sick-hosts|port-ranges)\./,
-  /^test\/sim\/control-plane\/(split-volumes|release-cases|placeholder-images|clones|bucket-history|replace-refusals)\./,
-  /^test\/sim\/(control-plane\/(placement-groups|volume-preparation)|cluster\/replicated\/fast-failover)\./,
-];
-/** The seeds and crash points of a sweep that its file in the gate leaves out. */
+/** The labs that the gate runs, by what a user relies on. */
+export const labsOfGate: Readonly<Record<string, readonly string[]>> = {
+  deploying: [mainClusterTest],
+  scaling: ['test/e2e/services.test.ts'],
+  rights: ['test/e2e/privileges.test.ts', 'test/e2e/remote-access.test.ts'],
+  data: ['test/e2e/volumes.test.ts', 'test/compat/deleted-volumes.test.ts'],
+  failover: ['test/e2e/failover.test.ts'],
+  restoring: ['test/e2e/backups.test.ts'],
+  upgrading: ['test/e2e/upgrade.test.ts', 'test/compat/transcript.test.ts'],
+  'rolling an upgrade back': ['test/e2e/upgrade-trial.test.ts'],
+};
+/** What these tests exercise depends on the kernel's version and configuration. */
+const kernelTests = /^agent\/network\//;
+/** The groups that are too long for one CI job, and the number of parts into which each is divided. */
+const partCounts: Readonly<Record<string, number>> = { 'full-lab': 4, 'full-long': 3 };
+/** The seeds and crash points of a sweep that its sample in the gate leaves out. */
 const restOfSweep = /^test\/sim\/.*\.full\.test\.ts$/;
 /** Every program reads or depends on these without importing them. */
 const globalInputs = /^package(-lock)?\.json$|\.proto$/;
 
 export function allJobs(sources: Sources): Job[] {
   const files = [...sources.keys()].filter((path) => path.endsWith('.test.ts')).sort();
+  const tests = files.map((name) => ({ kind: kindOf(name, sources), name }));
+  const repeated = tests.filter(({ kind, name }) => kind === 'integration' && kernelTests.test(name));
   return [
     ...checks.map((name): Job => ({ kind: 'check', name })),
-    ...files.map((name) => ({ kind: kindOf(name, sources), name })).filter(({ kind }) => kind !== 'manual'),
+    ...tests,
+    ...repeated.map(({ name }): Job => ({ kind: 'vm', name: `vm/${name}` })),
   ];
+}
+
+/** The test file that a job runs. */
+export function fileOf({ kind, name }: Job): string {
+  return kind === 'vm' ? name.slice('vm/'.length) : name;
 }
 
 function isQuick({ kind, name }: Job): boolean {
@@ -64,16 +56,22 @@ function isQuick({ kind, name }: Job): boolean {
   return ['check', 'static', 'pure', 'unit'].includes(kind) || name === mainClusterTest || shortSimulation.test(name);
 }
 
-function isInGate(job: Job): boolean {
-  const matches = (pattern: RegExp): boolean => pattern.test(job.name);
-  if (isQuick(job) || labsOfGate.some(matches)) return true;
-  if (job.kind === 'integration') return integrationOfGate.some(matches);
-  return job.kind === 'sim' && ![...slowSimulations, restOfSweep].some(matches);
+function isInGate({ kind, name }: Job): boolean {
+  if (kind === 'lab' || kind === 'long') return Object.values(labsOfGate).some((names) => names.includes(name));
+  return kind !== 'guest' && kind !== 'vm' && !restOfSweep.test(name);
+}
+
+/** Each job is in one group, so a CI service that runs all groups side by side runs every job once. */
+export function groupOf(job: Job): string {
+  if (isQuick(job)) return 'quick';
+  const group = `${isInGate(job) ? 'gate' : 'full'}-${job.kind}`;
+  const count = partCounts[group];
+  return count === undefined ? group : `${group}-${(hash('sha256', job.name, 'buffer').readUInt32BE() % count) + 1}`;
 }
 
 /** Whether an argument of `test/run` selects a job. */
 export function selects(word: string, job: Job): boolean {
-  if (word === 'quick') return isQuick(job);
+  if (word === groupOf(job)) return true;
   if (word === 'gate') return isInGate(job);
   if (word === 'full') return true;
   if (word === job.kind || (word === 'unit' && job.kind === 'pure')) return true;
@@ -83,7 +81,7 @@ export function selects(word: string, job: Job): boolean {
 /** The jobs that a change to these files can affect. README.md gives the rules. */
 export function affectedJobs(changed: readonly string[], jobs: readonly Job[], sources: Sources): Job[] {
   const runsBundle = ({ kind }: Job): boolean => kind === 'lab' || kind === 'long';
-  const inputs = jobs.map((job) => ({ job, files: loadedBy(job.name, sources) }));
+  const inputs = jobs.map((job) => ({ job, files: loadedBy(fileOf(job), sources) }));
   const usersOf = (path: string): Job[] => {
     if (globalInputs.test(path)) return jobs.filter((job) => !runsBundle(job));
     const importers = inputs.filter(({ files }) => files.some((file) => file.path === path));
@@ -99,7 +97,7 @@ export function affectedJobs(changed: readonly string[], jobs: readonly Job[], s
   const changesBundle = changed.some((path) => !isTestCode(path) && !path.endsWith('.md'));
   return jobs.filter(
     (job) =>
-      affected.has(job) ||
+      (affected.has(job) && job.kind !== 'vm') ||
       job.kind === 'check' ||
       selects('tidy', job) ||
       (changesBundle && job.name === mainClusterTest),

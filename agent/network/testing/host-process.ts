@@ -1,3 +1,4 @@
+import { flushCompileCache } from 'node:module';
 import { createInterface } from 'node:readline';
 import { systemClock, type Log } from '../../../proto/base/index.ts';
 import type { Flow } from '../../../proto/model/health/telemetry.ts';
@@ -12,6 +13,8 @@ import { wireguardDeviceOf } from './lab.ts';
  * `{ id, call, args }`, and answers `{ id, result }` or `{ id, error }`.
  */
 
+// Tests kill this process, and Node would write its compile cache only at an orderly exit.
+flushCompileCache();
 const [, , directory = ''] = process.argv;
 // Tests put fake programs there.
 process.env['PATH'] = `${directory}/bin:${process.env['PATH']}`;
