@@ -354,9 +354,10 @@ describe('a held container', () => {
     assert.match(await site.deploy({ db: database }), /tallship.on-stop.*finish the upgrade first/);
   });
 
-  it('is kept off a node of the previous release', async (t) => {
+  it('is kept off a node of a release without that label', async (t) => {
     const site = await Site.open(t);
-    site.host.capabilities = site.host.capabilities.filter((name) => name !== formatCapabilities.at(-1));
+    const newer = formatCapabilities.slice(formatCapabilities.indexOf('format-6'));
+    site.host.capabilities = site.host.capabilities.filter((name) => !newer.includes(name));
     site.host.restart(500);
     await site.settle();
     await site.deploy({ web: { image: 'app', ...hold } }, '--detach ');

@@ -246,7 +246,7 @@ test('a stored volume label that cannot work does not block scaling down', async
 });
 
 test('the count that a refusal names runs, also before an upgrade is finished', async (t) => {
-  const site = await Site.start(t, {}, formatVersion - 1);
+  const site = await Site.start(t, {}, 5);
   const { text } = await site.run('service scale s_app=50');
   const count = Number(/room for (\d+) of/.exec(text)?.[1]);
   await site.accept(site.run(`service scale s_app=${count}`));

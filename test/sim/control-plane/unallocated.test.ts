@@ -22,7 +22,7 @@ function assertFails(output: string, cause: string): void {
   assert.ok(output.split('tsctl: ')[1]?.includes(cause), output);
 }
 
-for (const version of [formatVersion - 1, formatVersion])
+for (const version of [5, formatVersion])
   test(`a new domain fails its command until its proxies have addresses, at version ${version}`, async (t) => {
     const { run } = await start(t, { hog: { image: 'web', deploy: { replicas: 4 } } }, version);
     const output = await run(addDomain);
