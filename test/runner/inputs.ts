@@ -12,6 +12,8 @@ export type Digests = ReadonlyMap<string, string>;
 const readsEverything: readonly Job['kind'][] = ['check', 'static', 'guest'];
 /** The rest of the runner only selects tests, which does not change their results. */
 const runsTests = /^test\/runner\/(blocking-output|outcomes|shared-process)\.ts$/;
+/** The scripts and fixtures in these directories are inputs only of the tests that load code from the directory, or name it. */
+const separateDirectories = ['test/apps/', 'test/compat/', 'test/firewalls/', 'test/vm/'];
 const pageName = /(?<=['"`/])[\w-]+\.md(?=['"`])/g;
 /** Code such as `'*.md'` or `${name}.md` can read any page. */
 const anyPage = /(?<![\w-])\.md['"`]/;
@@ -24,6 +26,8 @@ interface Mentions {
   /** Paths, as if each page were beside the source. */
   readonly pages: readonly string[];
   readonly helpers: readonly string[];
+  /** Those of `separateDirectories` that the source is in or names. */
+  readonly directories: readonly string[];
 }
 
 /** Works out which files can change the result of a job. README.md gives the rules, which include too much where they cannot tell. */
@@ -58,6 +62,8 @@ export class Inputs {
     // The simulated machine loads its modules by computed paths.
     if (kind === 'sim')
       parts.push(this.#group('sim', (path) => /^test\/sim\/(machine|agent)\/.*(?<!\.test)\.ts$/.test(path)));
+    for (const directory of this.#directoriesOf(job, used))
+      parts.push(this.#group(directory, (path) => path.startsWith(directory) && this.#isScriptOrFixture(path)));
     parts.push(this.#pagesOf(used));
     parts.push(...used.map(({ path }) => `${path} ${this.#digestOf(path)}`));
     return hash('sha256', parts.join('\n'));
@@ -65,7 +71,17 @@ export class Inputs {
 
   /** Scripts, fixtures, protos, settings and the code that runs tests: a test can depend on these without importing them. */
   #isSharedInput(path: string): boolean {
-    return !isPage(path) && (!this.#sources.has(path) || runsTests.test(path));
+    if (separateDirectories.some((directory) => path.startsWith(directory))) return false;
+    return runsTests.test(path) || this.#isScriptOrFixture(path);
+  }
+
+  #isScriptOrFixture(path: string): boolean {
+    return !isPage(path) && !this.#sources.has(path);
+  }
+
+  #directoriesOf({ kind }: Job, used: readonly SourceFile[]): Set<string> {
+    const named = used.flatMap((file) => this.#mentionsOf(file).directories);
+    return new Set([...named, ...(kind === 'vm' ? ['test/vm/'] : [])]);
   }
 
   /** The sources that a test file loads, and the helpers that its test code names in order to start them as programs. */
@@ -88,6 +104,9 @@ export class Inputs {
       anyPage: anyPage.test(text),
       pages: text.includes('.md') ? (text.match(pageName) ?? []).map((name) => join(dirname(path), name)) : [],
       helpers: names.flatMap((name) => this.#helpersByName.get(name) ?? []),
+      directories: separateDirectories.filter(
+        (one) => path.startsWith(one) || new RegExp(`['"\`/]${basename(one)}['"\`/]`).test(text),
+      ),
     };
     this.#mentions.set(file, mentions);
     return mentions;

@@ -20,6 +20,7 @@ export const labsOfGate: Readonly<Record<string, readonly string[]>> = {
   deploying: [mainClusterTest],
   scaling: ['test/e2e/services.test.ts'],
   rights: ['test/e2e/privileges.test.ts', 'test/e2e/remote-access.test.ts'],
+  'network policies': ['test/e2e/network-policy.test.ts'],
   data: ['test/e2e/volumes.test.ts', 'test/compat/deleted-volumes.test.ts'],
   failover: ['test/e2e/failover.test.ts'],
   restoring: ['test/e2e/backups.test.ts'],
