@@ -97,11 +97,12 @@ describe("the project's tests", () => {
   });
 
   it("include those of agent/network a second time, on Debian's kernel", () => {
-    const integration = names('integration').filter((path) => path.startsWith('agent/network/'));
-    assert.ok(integration.includes('agent/network/policy/policies.test.ts'));
+    const pure = new Set(names('pure'));
+    const others = names('agent/network').filter((path) => !pure.has(path));
+    for (const name of ['policies', 'support']) assert.ok(others.includes(`agent/network/policy/${name}.test.ts`));
     assert.deepEqual(
       names('vm'),
-      integration.map((path) => `vm/${path}`),
+      others.map((path) => `vm/${path}`),
     );
   });
 

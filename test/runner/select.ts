@@ -3,7 +3,7 @@ import { basename, dirname } from 'node:path';
 import { isTestCode, kindOf, loadedBy, type Kind, type Sources } from './kinds.ts';
 
 export interface Job {
-  /** A `vm` job repeats an integration test on Debian's kernel. */
+  /** A `vm` job repeats a test file on Debian's kernel. */
   readonly kind: Kind | 'check' | 'vm';
   /** The name of a check, or the path of a test file. That of a `vm` job begins with `vm/`. */
   readonly name: string;
@@ -39,7 +39,7 @@ const globalInputs = /^package(-lock)?\.json$|\.proto$/;
 export function allJobs(sources: Sources): Job[] {
   const files = [...sources.keys()].filter((path) => path.endsWith('.test.ts')).sort();
   const tests = files.map((name) => ({ kind: kindOf(name, sources), name }));
-  const repeated = tests.filter(({ kind, name }) => kind === 'integration' && kernelTests.test(name));
+  const repeated = tests.filter(({ kind, name }) => kind !== 'pure' && kernelTests.test(name));
   return [
     ...checks.map((name): Job => ({ kind: 'check', name })),
     ...tests,

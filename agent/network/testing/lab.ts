@@ -208,7 +208,7 @@ class HostProcess implements TestHost {
 
   async start(): Promise<void> {
     const [input, output] = [createPipe(), createPipe()];
-    const script = join(import.meta.dirname, 'host-process.ts');
+    const script = process.env['TALLSHIP_TEST_NETWORK_HOST'] ?? join(import.meta.dirname, 'host-process.ts');
     this.#child = spawnProcess(process.execPath, [script, this.#directory], {
       networkNamespace: this.namespace,
       descriptors: { 0: input.read, 1: output.write, 2: 2 },
