@@ -64,8 +64,19 @@ interface MacvlanConfig extends InterfaceConfig {
 export async function attachMacvlan(netlink: Netlink, config: MacvlanConfig): Promise<void> {
   const parent = await readLink(netlink, config.parent);
   const kind = { kind: 'macvlan', mode: config.mode, parentIndex: parent.index } as const;
-  const link = { name: config.device, kind, mac: config.mac, mtu: config.mtu || parent.mtu };
-  await withNamespace(config.namespace, (namespace) => netlink.applyAll([createLink({ ...link, namespace })]));
+  // Debian's kernels refuse a name that the parent's namespace has, such as eth0, although the link is created in another namespace.
+  // So the link gets its name afterwards. One that an interrupted attempt has left under the temporary name is used.
+  const name = `tsm${config.mac.replaceAll(':', '')}`;
+  const link = { name, kind, mac: config.mac, mtu: config.mtu || parent.mtu };
+  await withNamespace(config.namespace, (namespace) =>
+    netlink.applyAll([createLink({ ...link, namespace })], ['EEXIST']),
+  );
+  using inside = Netlink.open(config.namespace);
+  const index = await readLinkIndex(inside, name);
+  await inside.applyAll([changeLink(index, { name: config.device }, name)]).catch(async (error: unknown) => {
+    await inside.applyAll([removeLink(name)]);
+    throw error;
+  });
 }
 
 export async function configureDevice(
