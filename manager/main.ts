@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { createLog } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
-import { fatalPrefix, heartbeat, logLostExitCode } from '../proto/model/cluster/manager-exit.ts';
+import { fatalPrefix, heartbeat, logLostExitCode, managerPrefix } from '../proto/model/cluster/manager-exit.ts';
 import { readConfig } from './config.ts';
 import { startManager } from './manager.ts';
 import { dropPrivileges, withRealPaths } from './privileges.ts';
@@ -17,6 +17,7 @@ const log = createLog({ component: 'manager' });
 function fail(error: unknown): never {
   if (error instanceof Error) Reflect.set(error, 'message', withRealPaths(error.message));
   log.fatal({ err: error }, 'tsmanager is exiting after a fatal error');
+  if (error instanceof LogLostError) for (const address of error.managers) console.log(managerPrefix + address);
   console.log(fatalPrefix + (error instanceof Error ? error.message : String(error)));
   process.exit(error instanceof LogLostError ? logLostExitCode : 1);
 }

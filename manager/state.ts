@@ -21,7 +21,14 @@ export interface StateOptions {
 const outdatedMessage =
   "this manager's disk is outdated, so it votes only while all managers are up; if one is lost for good, run `tsctl cluster recover` on the manager with the newest state";
 
-export class LogLostError extends Error {}
+export class LogLostError extends Error {
+  readonly managers: readonly string[];
+
+  constructor(managers: readonly string[]) {
+    super('the Raft log was rolled back');
+    this.managers = managers;
+  }
+}
 
 export interface State {
   readonly store: Store;
@@ -29,6 +36,11 @@ export interface State {
   readonly lease: ReadLease;
   /** This member's Raft metrics. */
   readonly metrics: Registry;
+  /**
+   * Call this when a peer has proven that this manager's history is behind, with the managers' addresses that the peer knows. Raft stops at
+   * once, and the process exits so that its agent rejoins the cluster.
+   */
+  readonly noteBehind: (managers?: readonly string[]) => void;
 }
 
 /** Opens the store and its Raft member. A new cluster is bootstrapped from what the store holds before Raft opens. */
@@ -54,7 +66,11 @@ export async function openState(options: StateOptions): Promise<State> {
   }
   const metrics = new Registry();
   const { unconfirmedClaim: claim } = config;
-  const raft = await openRaft({
+  const noteBehind: State['noteBehind'] = (managers = []) => {
+    raft.stop({ handOver: false }).catch((error: unknown) => log.error({ err: error }, 'Raft did not stop cleanly'));
+    onFailure(new LogLostError(managers));
+  };
+  const raft: RaftNode = await openRaft({
     directory,
     cipher,
     clusterId,
@@ -92,14 +108,13 @@ export async function openState(options: StateOptions): Promise<State> {
         .view()
         .managers()
         .filter(({ manager }) => manager?.voter);
-      if (clusterVersion(store.view()) >= 4 && voters.length > 2)
-        onFailure(new LogLostError('the Raft log was rolled back'));
+      if (clusterVersion(store.view()) >= 4 && voters.length > 2) noteBehind();
     },
     metrics,
   });
   const lease = new ReadLease({ raft, isHonored: () => clusterVersion(store.view()) >= 3 });
   opened.lease = lease;
-  return { store, raft, lease, metrics };
+  return { store, raft, lease, metrics, noteBehind };
 }
 
 /**

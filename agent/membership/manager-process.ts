@@ -4,7 +4,7 @@ import { closeSync } from 'node:fs';
 import * as z from 'zod';
 import { Backoff, Notifier, sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
-import { fatalPrefix, heartbeat, logLostExitCode } from '../../proto/model/cluster/manager-exit.ts';
+import { fatalPrefix, heartbeat, logLostExitCode, managerPrefix } from '../../proto/model/cluster/manager-exit.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import {
@@ -66,8 +66,8 @@ export interface ManagerProcessOptions {
   readonly dataKeys?: (() => Promise<readonly string[]>) | undefined;
   /** The node's private key, in place of the contents of `keyFile`. */
   readonly nodeKey?: (() => string) | undefined;
-  /** Called when tsmanager exits with `logLostExitCode`. It is not restarted then. */
-  readonly onLogLost?: () => void;
+  /** Called when tsmanager exits with `logLostExitCode`, with the managers' addresses that it has learned. It is not restarted then. */
+  readonly onLogLost?: (managers: readonly string[]) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -212,6 +212,11 @@ export class ManagerProcess {
     closeSync(output.write);
     this.#child = child;
     let fatalError: string | undefined;
+    const managers: string[] = [];
+    const lines = createInterface({ input: streamOf(output.read, 'read') });
+    const outputEnded = new Promise((resolve) => {
+      lines.once('close', resolve);
+    });
     const watchdog = new ManagerWatchdog(clock, () => {
       fatalError = `it was frozen for ${silenceMsMax / 1000}s, and has been killed`;
       log.error('tsmanager is frozen; killing it');
@@ -226,17 +231,18 @@ export class ManagerProcess {
       if (code !== logLostExitCode) return;
       this.#stopping.abort();
       this.#config = undefined;
-      this.#options.onLogLost?.();
+      // The exit may be seen before the last lines are read.
+      void outputEnded.then(() => this.#options.onLogLost?.(managers));
     });
-    await writeFileAtomic(pidFileOf(configFile), String(child.pid));
-    const lines = createInterface({ input: streamOf(output.read, 'read') });
     const ready = new Promise<void>((resolve) => {
       lines.on('line', (line) => {
         if (line === 'ready') resolve();
         if (line === heartbeat.line && this.#child === child) watchdog.heard();
         if (line.startsWith(fatalPrefix)) fatalError = line.slice(fatalPrefix.length);
+        if (line.startsWith(managerPrefix)) managers.push(line.slice(managerPrefix.length));
       });
     });
+    await writeFileAtomic(pidFileOf(configFile), String(child.pid));
     const died = child.exited.then(({ code, signal }) => {
       throw new AppError(
         'unavailable',

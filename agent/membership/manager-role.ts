@@ -29,7 +29,7 @@ export type StartRequest = Pick<ManagerConfig, 'mode' | 'join' | 'init'>;
 interface ManagerHooks {
   /** Called before each start of tsmanager. It throws while tsmanager must not run. */
   readonly beforeStart: () => Promise<ManagerConfig['unconfirmedClaim']>;
-  readonly onLogLost: () => void;
+  readonly onLogLost: (managers: readonly string[]) => void;
 }
 
 const retryMs = 1000;

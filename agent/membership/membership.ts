@@ -98,7 +98,12 @@ export class Membership {
     this.claim = new HostClaim(this.#node, options);
     this.#role = new ManagerRole(this.#node, options, {
       beforeStart: () => this.#verifyClaim(),
-      onLogLost: () => this.noteRefused(this.member?.nodeId ?? '', new AppError('nodeTaken', logLostMessage)),
+      onLogLost: (managers) => {
+        this.#node.queue
+          .run(() => this.learnManagers([...new Set([...managers, ...this.managerAddresses])]))
+          .catch((error: unknown) => log.warn({ err: error }, "failed to save the managers' addresses"));
+        this.noteRefused(this.member?.nodeId ?? '', new AppError('nodeTaken', logLostMessage));
+      },
     });
     this.#rejoins = new Reconciler({
       reconcile: () => this.#node.queue.run(() => this.#rejoin()),
