@@ -5,10 +5,10 @@ import { planReplicas, type Decision, type Situation } from './plan.ts';
 
 const policy = { min: 2, max: 50, cpuPercent: 60, memoryPercent: 0, requestsPerSecond: 0, windowMs: 300_000 };
 
-/** One evaluation, long after the last. */
+/** One evaluation, after a window without load. */
 function decide(replicas: number, average: number, more: Partial<Situation> = {}): Decision {
   const metrics = [{ name: 'cpu', target: 60, total: average * replicas } as const];
-  const history = [{ atMs: 0, replicas, needed: replicas }];
+  const history = [{ atMs: 3595_000, replicas, needed: 0 }];
   return planReplicas({ policy, replicas, metrics, mayShrink: true, history, ...more }, 3600_000);
 }
 
@@ -76,6 +76,14 @@ it('scales up on partial data, and moves into the range without any', () => {
 it('keeps its history when the clock is set back', () => {
   const { replicas, history } = decide(8, 0, { history: [{ atMs: 1e12, replicas: 8, needed: 8 }] });
   assert.deepEqual([replicas, history[0]?.atMs], [8, 3600_000]);
+});
+
+it('waits for a whole window after the clock is set forward', () => {
+  assert.equal(decide(8, 0, { history: [{ atMs: 0, replicas: 8, needed: 8 }] }).replicas, 8);
+});
+
+it('keeps to its rate and its range on absurd loads', () => {
+  assert.deepEqual([follow(2, [1e18]), follow(40, [Infinity]), decide(8, -1e18).replicas], [[6], [50], 2]);
 });
 
 it('never reverses a scale-up within the window, and settles on a constant load', () => {

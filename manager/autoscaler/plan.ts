@@ -4,10 +4,13 @@
  */
 import type { AutoscalePolicy } from '../../proto/gen/tallship/v1/AutoscalePolicy.ts';
 import { clampReplicas, tolerance } from '../../proto/model/services/autoscale.ts';
+import { averagingMs } from './samples.ts';
 
 /** Within this period, the replica count may at most double or grow by `growthMin`, whichever is more. */
 const growthPeriodMs = 15_000;
 const growthMin = 4;
+/** The longest time between two evaluations that leaves no load unseen, because each covers the preceding reports. */
+const gapMsMax = averagingMs;
 
 export interface Metric {
   readonly name: 'cpu' | 'memory' | 'rps';
@@ -53,9 +56,10 @@ export function planReplicas(situation: Situation, nowMs: number): Decision {
   const [highest] = metrics.toSorted((a, b) => b.total / b.target - a.total / a.target);
   const byLoad = highest === undefined ? replicas : replicasFor(highest, replicas);
   // Clamp the history's timestamps to the present, in case the clock was set back. With an empty history, the current count is recorded as
-  // needed, because the recent load is unknown.
+  // needed, because the recent load is unknown. So it is after a gap, which a paused leader or a clock that was set forward leaves.
   const earlier = situation.history.map((one) => ({ ...one, atMs: Math.min(one.atMs, nowMs) }));
-  const needed = mayShrink && earlier.length > 0 ? byLoad : Math.max(byLoad, replicas);
+  const hasGap = nowMs - (earlier.at(-1)?.atMs ?? -Infinity) > gapMsMax;
+  const needed = mayShrink && !hasGap ? byLoad : Math.max(byLoad, replicas);
   const all = [...earlier, { atMs: nowMs, replicas, needed }];
   const within = (periodMs: number): Recommendation[] => all.filter(({ atMs }) => nowMs - atMs < periodMs);
 
