@@ -37,17 +37,18 @@ export const startingHealth: Health = { status: 'starting', failingStreak: 0, lo
 
 /**
  * Returns the container's health after one more probe. Failures do not count during the start period, which ends with the first success.
+ * An excused failure is only logged.
  */
 export function afterProbe(
   health: Health,
   probe: HealthProbe,
   plan: ProbePlan,
   ranMs: number,
-  isEarly = false,
+  isExcused = false,
 ): Health {
   const log = [...health.log, probe].slice(-logEntriesMax);
   if (probe.exitCode === 0) return { status: 'healthy', failingStreak: 0, log };
-  if (isEarly || (health.status === 'starting' && ranMs < plan.startPeriodMs)) return { ...health, log };
+  if (isExcused || (health.status === 'starting' && ranMs < plan.startPeriodMs)) return { ...health, log };
   const failingStreak = health.failingStreak + 1;
   return { status: failingStreak >= plan.retries ? 'unhealthy' : health.status, failingStreak, log };
 }

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../proto/base/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import type { ContainerConfig } from '../config.ts';
 import { ContainerEntry } from '../container-entry.ts';
 import { blankContainer } from '../lifecycle/create.ts';
 import { Events } from '../events.ts';
+import type { CollectedOutput } from '../processes/execs.ts';
 import { monitorHealth } from './monitor-health.ts';
 
 function runningEntry(config: ContainerConfig): ContainerEntry {
@@ -72,4 +74,25 @@ test('early failures neither count toward the retries nor postpone the regular p
   const { probesAtMs, seen } = await probeEarly(Infinity);
   assert.deepEqual(seen, ['1800000 health_status: unhealthy']);
   assert.ok(probesAtMs.length < 40, `${probesAtMs.length} probes`);
+});
+
+test('a probe that the host cannot launch is logged, and counts only against a container that is not healthy', async () => {
+  const statusAfter = async (passes: number): Promise<unknown[]> => {
+    const clock = new VirtualClock(0);
+    const entry = runningEntry({ name: 'web', image: 'web', healthcheck: { test: ['CMD', 'check'] } });
+    let probes = 0;
+    const collect = async (): Promise<CollectedOutput> => {
+      if (probes++ < passes) return { exitCode: 0, output: '' };
+      throw new AppError('internal', 'conmon exited before the command started');
+    };
+    const stop = new AbortController();
+    const monitoring = monitorHealth({ clock, events: new Events(clock) }, { collect }, entry, stop.signal);
+    await clock.advance(600_000);
+    stop.abort();
+    await monitoring;
+    const { status, log } = entry.container.health ?? assert.fail();
+    return [status, log.at(-1)?.output];
+  };
+  assert.deepEqual(await statusAfter(1), ['healthy', 'conmon exited before the command started']);
+  assert.deepEqual(await statusAfter(0), ['unhealthy', 'conmon exited before the command started']);
 });

@@ -33,16 +33,19 @@ export async function monitorHealth(
     if (signal.aborted || entry.container.status !== 'running') return;
     const freezes = entry.freeze.count;
     const start = timestamp(clock);
-    const result = await execs
-      .collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax })
-      .catch((error: unknown) => ({ exitCode: -1, output: toAppError(error).message }));
+    const { hasRun, ...result } = await execs.collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax }).then(
+      (collected) => ({ ...collected, hasRun: true }),
+      (error: unknown) => ({ exitCode: -1, output: toAppError(error).message, hasRun: false }),
+    );
     // After a failed probe, check for OOM kills. The container can outlive a child process that the kernel killed, which may be why the
     // check fails.
     const oomKills = result.exitCode === 0 ? 0 : ((await countOomKills?.()) ?? 0);
     // Discard a failed probe that overlapped a freeze, because it says nothing about the container's health.
     if (signal.aborted || (result.exitCode !== 0 && entry.freeze.count !== freezes)) return;
     const before = current();
-    const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs(), isEarly);
+    // A probe that the host cannot launch says nothing against a healthy container, and that host could not launch a replacement either.
+    const isExcused = isEarly || (!hasRun && before.status === 'healthy');
+    const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs(), isExcused);
     entry.change({ health, ...(oomKills > 0 && { oomKilled: true }) });
     if (health.status === before.status) return;
     events.emit(entry.container, `health_status: ${health.status}`);
