@@ -49,7 +49,7 @@ import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { RequestHistory, type PastReports } from './routes/index.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import { Shutdowns } from './shutdowns/index.ts';
-import type { Store } from './store/index.ts';
+import { AgreedDate, type Store } from './store/index.ts';
 import {
   markRolledBack,
   standbyNeeds,
@@ -96,6 +96,7 @@ export function startLeading({
   backups: BackupLeader;
   restores: RestoreRequests;
   detector: HealthList;
+  date: Pick<AgreedDate, 'now'>;
   running: Running[];
 } {
   const clock = systemClock;
@@ -156,7 +157,10 @@ export function startLeading({
     latestReports,
     onUnreadable: () => notifier.suspectRepository(),
   });
+  const agreed = stats && new AgreedDate({ store, clock, stats });
+  const date = agreed ?? clock;
   const running = [
+    ...(agreed ? [agreed] : []),
     requests,
     backups,
     startRestorer({
@@ -193,9 +197,15 @@ export function startLeading({
     }),
     startVolumeDeleter({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(deleteVolumeProtocol) }),
     startCloner({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(cloneProtocol) }),
-    startCheckpointer({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(checkpointProtocol) }),
+    startCheckpointer({
+      ...common('deployer'),
+      date,
+      writer: stackWriter(raft),
+      steps: relay.steps(checkpointProtocol),
+    }),
     startPreviewExpiry({
       ...common('previews'),
+      date,
       async submit(request, actor) {
         await submitDeployment(store, raft, request, actor);
         // Write the audit record here, because an expiry is not an API call and so bypasses the interceptor that records other removals.
@@ -214,5 +224,5 @@ export function startLeading({
     notifier,
     startEvents({ ...common('events'), raft, audit, publish }),
   ];
-  return { dispatcher, floating, backups, restores, detector: notifier, running };
+  return { dispatcher, floating, backups, restores, detector: notifier, date, running };
 }

@@ -50,10 +50,11 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   });
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);
-  const audit = new AuditLog({ store, raft, leader, clock: systemClock, log: createLog({ component: 'audit' }) });
+  let term: ReturnType<typeof startLeading> | undefined;
+  const date = { now: (): number => term?.date.now() ?? 0 };
+  const audit = new AuditLog({ store, raft, leader, clock: systemClock, date, log: createLog({ component: 'audit' }) });
   const quorumLog = createLog({ component: 'quorum' });
   const monitor = await openQuorumMonitor({ ...config, raft, credentials: () => credentials, log: quorumLog });
-  let term: ReturnType<typeof startLeading> | undefined;
   const terms = followTerms({
     raft,
     log,

@@ -1,15 +1,17 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
 import { kindOf } from '../../proto/model/stacks/deployment.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { updateStack } from '../deployments/index.ts';
-import type { Store, View } from '../store/index.ts';
+import type { AgreedDate, Store, View } from '../store/index.ts';
 import { listPreviews } from './admission.ts';
 
 export interface PreviewExpiryOptions {
   readonly store: Store;
   readonly clock: Clock;
+  readonly date: Pick<AgreedDate, 'now'>;
   readonly log: Log;
   readonly submit: (request: SubmitDeploymentRequest, actor: string) => Promise<unknown>;
 }
@@ -42,7 +44,9 @@ export function startPreviewExpiry(options: PreviewExpiryOptions): Running {
         ];
         const due = times.filter(({ dueMs }) => dueMs <= clock.now());
         await Promise.all(due.map(({ stack }) => remove(options, stack)));
-        const nextMs = Math.min(...times.filter((one) => !due.includes(one)).map(({ dueMs }) => dueMs));
+        // The agreed date trails the leader's clock, and no change of the store announces that it has caught up.
+        const againMs = clock.now() + reportPeriodMs;
+        const nextMs = Math.min(...times.map((one) => (due.includes(one) ? againMs : one.dueMs)));
         return nextMs === Infinity ? undefined : Math.min(nextMs, clock.now() + sleepMsMax);
       },
     },
@@ -61,17 +65,17 @@ function dueMsOf(view: View, stack: string, { expiresAtMs, isRemoving }: Preview
   return last.updatedAtMs + Math.min(retryMs.first * 2 ** (failures - 1), retryMs.max);
 }
 
-async function remove({ store, clock, submit }: PreviewExpiryOptions, stack: string): Promise<void> {
+async function remove({ store, date, submit }: PreviewExpiryOptions, stack: string): Promise<void> {
   // Check the expiry again in the transaction, because a deploy may just have renewed the preview. Once the preview is marked as being
   // removed, deploys are refused.
   await store.update((tx) => {
     updateStack(tx, stack, ({ preview, variablesExpireAtMs = Infinity }) => {
-      if (variablesExpireAtMs <= clock.now()) {
+      if (variablesExpireAtMs <= date.now()) {
         // An ordinary stack can take the name without a deploy, as through a restore, and then needs the variables.
         const isTaken = tx.view.lookup('SERVICE', 'stack', stack).length > 0;
         return isTaken ? { variablesExpireAtMs: undefined } : { variables: {}, envFiles: [], lockedVariables: [] };
       }
-      return preview && preview.expiresAtMs <= clock.now() ? { preview: { ...preview, isRemoving: true } } : {};
+      return preview && preview.expiresAtMs <= date.now() ? { preview: { ...preview, isRemoving: true } } : {};
     });
   }, actor);
   const view = store.view();

@@ -1,3 +1,4 @@
+export { AgreedDate } from './agreed-date.ts';
 export { type ChangeEvent } from './apply.ts';
 export { createMemoryStore } from './memory.ts';
 export { Projection, type Model } from './projection.ts';

@@ -152,7 +152,14 @@ export class TwoManagers {
     };
     const leader = new LeaderClient(raft, () => credentials);
     const { store } = this;
-    const audit = new AuditLog({ store, raft, leader, clock: systemClock, log: { warn: () => undefined } });
+    const audit = new AuditLog({
+      store,
+      raft,
+      leader,
+      clock: systemClock,
+      date: systemClock,
+      log: { warn: () => undefined },
+    });
     const unguarded = { Control: { ...own, Sync, Watch }, Audit: audit.service };
     const shared = { services: guardServices(unguarded, { store, raft, leader, audit }), onError: () => undefined };
     this.services.push(shared.services);

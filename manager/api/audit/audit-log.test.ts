@@ -30,7 +30,8 @@ async function start(formatVersion = 4) {
   });
   const leader = { isLeading: true, to: (): never => assert.fail('no leader is reachable') };
   const raft = { linearizableRead: async () => undefined };
-  const audit = new AuditLog({ store, raft, leader, clock, log: { warn: () => undefined } });
+  const date = { now: (): number => clock.now() };
+  const audit = new AuditLog({ store, raft, leader, clock, date, log: { warn: () => undefined } });
   const stored = async (): Promise<AuditRecord[]> => {
     await clock.advance(1000);
     await audit.flush();
@@ -40,7 +41,7 @@ async function start(formatVersion = 4) {
     (await stored()).map(({ action, stack, object, outcome, reason }) =>
       [action, stack, object, outcome, reason].join('|'),
     );
-  return { clock, store, leader, audit, stored, lines };
+  return { clock, date, store, leader, audit, stored, lines };
 }
 
 describe('the audit log', () => {
@@ -120,6 +121,17 @@ describe('the audit log', () => {
     assert.equal((await stored()).length, 1);
     await clock.advance(dayMs / 12);
     assert.equal((await stored()).length, 0);
+  });
+
+  it("removes no entry that only the leader's clock finds old", async () => {
+    const { audit, clock, date, stored } = await start();
+    audit.record(() => [deploy]);
+    await stored();
+    const trueNow = clock.now.bind(clock);
+    date.now = trueNow;
+    clock.now = () => trueNow() + 365 * dayMs;
+    await clock.advance(dayMs);
+    assert.equal((await stored()).length, 1);
   });
 });
 

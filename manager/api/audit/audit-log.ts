@@ -4,7 +4,7 @@ import type { AuditEntry, AuditEntryInput } from '../../../proto/gen/tallship/v1
 import { auditRetentionMsOf } from '../../../proto/model/rights/audit.ts';
 import { AppError, type Implementation } from '../../../proto/rpc/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
-import { clusterVersion, type Store } from '../../store/index.ts';
+import { clusterVersion, type AgreedDate, type Store } from '../../store/index.ts';
 import type { LeaderClient } from '../leader-client.ts';
 import { surplusEntries } from './retention.ts';
 
@@ -15,6 +15,7 @@ export interface AuditLogOptions {
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
   readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
   readonly clock: Clock;
+  readonly date: Pick<AgreedDate, 'now'>;
   readonly log: Pick<Log, 'warn'>;
 }
 
@@ -57,11 +58,11 @@ export class AuditLog {
 
   readonly service: Implementation<'Audit'> = {
     ListAudit: async ({ sinceMs, untilMs }, { signal }) => {
-      const { store, raft } = this.#options;
+      const { store, raft, clock } = this.#options;
       await this.flush();
       await raft.linearizableRead(signal);
       if (!this.#isEnabled) throw new AppError('unsupported', 'the audit log starts once all managers are upgraded');
-      const fromMs = Math.max(sinceMs, this.#keptSinceMs);
+      const fromMs = Math.max(sinceMs, clock.now() - this.#retentionMs);
       const entries = store.view().list('AUDIT_ENTRY');
       return { entries: entries.filter(({ atMs }) => atMs >= fromMs && atMs <= (untilMs || Infinity)) };
     },
@@ -105,9 +106,8 @@ export class AuditLog {
     return view.count('CLUSTER') > 0 && clusterVersion(view) >= 4;
   }
 
-  get #keptSinceMs(): number {
-    const { store, clock } = this.#options;
-    return clock.now() - auditRetentionMsOf(store.view().cluster()?.spec);
+  get #retentionMs(): number {
+    return auditRetentionMsOf(this.#options.store.view().cluster()?.spec);
   }
 
   #limit(record: AuditRecord): AuditRecord | undefined {
@@ -160,7 +160,7 @@ export class AuditLog {
   }
 
   async #append(entries: readonly AuditEntryInput[]): Promise<void> {
-    const { store, clock } = this.#options;
+    const { store, clock, date } = this.#options;
     await store.updateMany(entries, (tx, entry) => {
       // Skip entries that are already stored, because a follower sends a batch again if the response was lost.
       if (tx.get('AUDIT_ENTRY', entry.id ?? '') === undefined) tx.create('AUDIT_ENTRY', entry);
@@ -169,7 +169,7 @@ export class AuditLog {
     const count = view.count('AUDIT_ENTRY');
     const isDue = Math.abs(clock.now() - this.#pruned.atMs) >= prunePeriod.ms;
     if (!isDue && count < this.#pruned.count + prunePeriod.entries) return;
-    const surplus = surplusEntries(view.list('AUDIT_ENTRY'), this.#keptSinceMs);
+    const surplus = surplusEntries(view.list('AUDIT_ENTRY'), date.now() - this.#retentionMs);
     this.#pruned = { atMs: clock.now(), count: count - surplus.length };
     await store.updateMany(surplus, (tx, { id }) => void tx.remove('AUDIT_ENTRY', id));
   }

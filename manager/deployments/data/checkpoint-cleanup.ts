@@ -2,7 +2,8 @@
 import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { Steps } from '../../../proto/model/data/steps.ts';
-import type { Store, View } from '../../store/index.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import type { AgreedDate, Store, View } from '../../store/index.ts';
 import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
 import { checkpointLifeMs, copiesOfCheckpoint, sweepJobsOf } from '../../volumes/kept/index.ts';
 import { updateCheckpoints, withoutCopies } from './checkpoints.ts';
@@ -10,6 +11,7 @@ import { updateCheckpoints, withoutCopies } from './checkpoints.ts';
 interface Ports {
   readonly store: Store;
   readonly clock: Clock;
+  readonly date: Pick<AgreedDate, 'now'>;
   readonly steps: Steps<CheckpointStep, CheckpointReply>;
 }
 
@@ -68,9 +70,10 @@ export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly stri
   return [...expiries, ...deletions, ...sweepJobsOf(view, ports)];
 }
 
-async function expire({ store, clock }: Ports, { stack, id, atMs }: Expiry, signal: AbortSignal): Promise<void> {
+async function expire({ store, clock, date }: Ports, { stack, id, atMs }: Expiry, signal: AbortSignal): Promise<void> {
   const leftMs = atMs - clock.now();
   if (leftMs > 0) return sleep(clock, Math.min(leftMs, checkpointLifeMs), signal);
+  if (date.now() < atMs) return sleep(clock, reportPeriodMs, signal);
   await store.update((tx) =>
     updateCheckpoints(tx, stack, (records) =>
       records.map((one) => (one.id === id ? withoutCopies(one, 'it has expired') : one)),

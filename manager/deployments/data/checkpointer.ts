@@ -10,7 +10,7 @@ import type { Deployment } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import { completedJobsOf } from '../../orchestrator/index.ts';
-import type { View } from '../../store/index.ts';
+import type { AgreedDate, View } from '../../store/index.ts';
 import {
   retrySteps,
   runStep,
@@ -35,6 +35,7 @@ import { predatesRestore } from './replaced.ts';
 
 export interface CheckpointerOptions extends Omit<DeployerOptions, 'requests'> {
   readonly steps: Steps<CheckpointStep, CheckpointReply>;
+  readonly date: Pick<AgreedDate, 'now'>;
 }
 
 type Ports = Pick<CheckpointerOptions, 'store' | 'clock' | 'steps'>;

@@ -126,6 +126,11 @@ export class Installation implements OnCall {
     return (this.#manager ?? assert.fail()).view();
   }
 
+  /** The machine of the manager and the terminal. */
+  get managerMachine(): Machine {
+    return this.#machine;
+  }
+
   /** The terminal's home and working directory. */
   get directory(): string {
     return this.#terminal.directory;

@@ -51,7 +51,7 @@ export async function startManager({ init, programs, publish }: ManagerOptions):
   const { bus, ...reports } = openBus(store, programs, publish);
   const log = createLog({ component: 'manager' });
   const leader = new LeaderClient(raft, credentials);
-  const audit = new AuditLog({ store, raft, leader, clock: processClock, log });
+  const audit = new AuditLog({ store, raft, leader, clock: processClock, date: processClock, log });
   const started = Promise.withResolvers<ReturnType<typeof startLeading>>();
   const start = (followsOutage: boolean): ReturnType<typeof startLeading>['running'] => {
     const { telemetry } = bus;
