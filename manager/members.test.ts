@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { createLog, systemClock } from '../proto/base/index.ts';
+import { createLog, systemClock, VirtualClock } from '../proto/base/index.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import { startMembers } from './members.ts';
 import type { RaftMemberStatus, RaftStatus } from './raft/index.ts';
@@ -33,6 +33,30 @@ function statusOf(members: readonly RaftMemberStatus[]): RaftStatus {
 }
 
 describe('members', () => {
+  it('stay managers however long they are silent, and no worker takes their place', async () => {
+    const clock = new VirtualClock();
+    const store = createMemoryStore();
+    await store.update((tx) => {
+      tx.create('NODE', { id: 'm1', spec: { role: 'MANAGER' }, status: { state: 'DOWN' } });
+      for (const id of ['m2', 'm3']) tx.create('NODE', { id, spec: { role: 'MANAGER' }, status: { state: 'READY' } });
+      tx.create('NODE', { id: 'w', spec: { role: 'WORKER' }, status: { state: 'READY' } });
+    });
+    const removed: number[] = [];
+    const raft = {
+      status: () => statusOf([{ ...member(1), silentMs: 1e9 }, member(2), member(3)]),
+      onMembersChange: () => () => undefined,
+      remove: async (raftId: number) => void removed.push(raftId),
+    };
+    const running = startMembers({ store, clock, log, raft });
+    await clock.advance(24 * 3_600_000);
+    await running.stop();
+    const voters = store
+      .view()
+      .list('NODE')
+      .filter(({ spec, manager }) => spec.role === 'MANAGER' || manager?.voter);
+    assert.deepEqual([removed, voters.map(({ id }) => id)], [[], ['m1', 'm2', 'm3']]);
+  });
+
   it('finish a demotion although the node was promoted again', { timeout: 60_000 }, async () => {
     const store = createMemoryStore();
     await store.update((tx) => {

@@ -62,6 +62,15 @@ describe('a copy that lacks room', { skip }, () => {
     assert.deepEqual(checkpoints.list(), []);
   });
 
+  it('evicts a checkpoint of unknown size only from a disk that is filling up', async (t) => {
+    const { node, secure, checkpoints, room, host } = await start(t, { 'a-0': 1, 'b-0': 100, 'c-0': 100 }, 100);
+    t.mock.method(node.volumes.driver, 'measure', () => Promise.reject(new Error('I/O error')));
+    await assert.rejects(secure(100), { code: 'failedPrecondition' });
+    assert.equal(checkpoints.list().length, 3);
+    await room.make({ paths: [host.path], fits: () => freeOf(host.path) >= 150, isOpenEnded: true });
+    assert.deepEqual(checkpoints.list(), ['c-0']);
+  });
+
   it('evicts none if all would not be enough, if it only asks, or if it goes to another disk', async (t) => {
     const { secure, checkpoints, room, host } = await start(t, { 'a-0': 100, 'b-0': 100 }, 100);
     await assert.rejects(secure(300), { code: 'failedPrecondition' });

@@ -127,3 +127,10 @@ test("future dates neither end a stack's newer runs nor keep its older ones for 
   assert.equal(isEnded(ofStack('2099-01-01T03:00'), ...later.slice(0, 2)), false);
   assert.equal(isEnded(ofStack('2099-01-01T03:00'), ...later), true);
 });
+
+test('a run from years ahead takes the place of one run, and backups of emptied data use up the history', () => {
+  const runs = ['2026-01-01', '2026-01-02', '2026-01-03', '2036-01-01'].map((day) => runAt(`${day}T03:00`, volume()));
+  assert.deepEqual(expiredRuns(runs, 'c', { ...none, daily: 3 }), runs.slice(0, 1));
+  const emptied = { ...volume(), snapshotId: 'empty' };
+  assert.deepEqual(keptDays({ daily: 2 }, [volume()], [emptied], [emptied]), [2, 3]);
+});

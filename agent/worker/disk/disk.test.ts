@@ -106,6 +106,15 @@ describe('image collection', () => {
     assert.equal(builder.cacheEntries().length, 1);
   });
 
+  it("takes only the cluster's idle images if the list is empty by mistake and the clock is years ahead", async () => {
+    await build('mine');
+    await images.prepareRoot('c1', await deploy('running'));
+    await deploy('rollback');
+    await collect(100_000, []);
+    await images.releaseRoot('c1');
+    assert.deepEqual(names(), ['mine', 'running']);
+  });
+
   it('takes the least recently used while space is low, but not what was just built', async () => {
     for (const name of ['a', 'b', 'c']) await deploy(name);
     await collect(0, [], () => true);

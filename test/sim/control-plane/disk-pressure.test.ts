@@ -17,3 +17,21 @@ test('disk pressure does not separate a task from its anonymous volumes', async 
   await cluster.settle();
   assert.deepEqual(cluster.nodesOf('db'), [3]);
 });
+
+test('disk pressure on every node stops no task', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const { store, clock } = cluster.sim;
+  await cluster.deploy('web', [], { replicas: 3 });
+  const running = (): string[] => cluster.sim.agents.flatMap((agent) => agent.running().map(({ id }) => id));
+  const before = running();
+  for (const { id, description } of store.view().list('NODE'))
+    await store.update((tx) => tx.patch('NODE', id, { description: { ...description, diskPressure: 'full' } }));
+  await clock.advance(600_000);
+  assert.ok(
+    store
+      .view()
+      .list('NODE')
+      .every(({ description }) => description.diskPressure === 'full'),
+  );
+  assert.deepEqual([before.length, running()], [3, before]);
+});

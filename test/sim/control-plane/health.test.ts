@@ -238,3 +238,17 @@ for (const [restart, replacements] of [
     assert.deepEqual([liveIds(stack), status()?.healthy, status()?.error], [last, true, '']);
   });
 }
+
+test('replicas whose checks all fail at once are replaced once, and their successors wait for the cause to end', async (t) => {
+  const stack = await Stack.start(t);
+  const { cluster } = stack;
+  await stack.mustDeploy({ services: [checked('v1', 'true', { replicas: 2 })] });
+  const first = liveIds(stack);
+  const seen = new Set(first);
+  for (let tick = 0; tick < 1200; tick += 1) {
+    for (const { containers } of cluster.agents) for (const { id } of containers.list()) containers.unhealthy.add(id);
+    await cluster.clock.advance(100);
+    for (const id of liveIds(stack)) seen.add(id);
+  }
+  assert.deepEqual([seen.size, liveIds(stack).filter((id) => !first.includes(id)).length], [4, 2]);
+});
