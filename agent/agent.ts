@@ -265,7 +265,11 @@ function openGuards(
   parts: Pick<Agent, 'images' | 'volumes' | 'membership' | 'node' | 'stateDirectory'>,
 ): Pick<Agent, 'pruneGuard' | 'remoteVolumes'> {
   const { membership, node } = parts;
-  const cluster = [() => membership.managerAddresses, () => membership.credentials()] as const;
+  const cluster = [
+    () => membership.managerAddresses,
+    () => membership.credentials(),
+    () => membership.history.seen,
+  ] as const;
   const isMember = (): boolean => membership.member !== undefined;
   const pruneGuard = new PruneGuard({
     ...parts,

@@ -76,16 +76,18 @@ export class ClusterNode {
     const { nodeId } = member;
     const credentials = () => membership.credentials();
     const managers = () => membership.managerAddresses;
+    const seen = () => membership.history.seen;
     this.#options = options;
     this.#member = member;
     const spreadMs = (): number => this.#session.reconnectSpreadMs;
     this.#bus = openBus({ ...options, name: `agent ${nodeId}`, credentials, spreadMs });
     const proxyStatus = () => this.#ingress.status();
-    this.#floating = new FloatingLink({ ...options, nodeId, managers, credentials, proxyStatus });
+    this.#floating = new FloatingLink({ ...options, nodeId, managers, credentials, seen, proxyStatus });
     this.#workerNode = new WorkerNode({
       ...options,
       managers,
       credentials,
+      seen,
       transferPort: new TransferPort({ ...options, credentials }),
       node: {
         nodeId,
@@ -119,6 +121,10 @@ export class ClusterNode {
         error.reason === 'nodeTaken'
           ? membership.noteRefused(nodeId, error)
           : log.error({ err: error }, 'this node is no longer a member of the cluster; run `tsctl cluster leave`'),
+      onLeaderBehind: (error) => {
+        if (!membership.history.isAhead) log.error({ err: error }, 'this node does not obey an outdated leader');
+        membership.history.isAhead = true;
+      },
       publish: (subject, data) => this.#bus.publish(subject, data),
       random: Math.random,
     });
@@ -137,7 +143,7 @@ export class ClusterNode {
     this.#workerNode.steps.handle(dnsHookProtocol, (step, { signal }) => runDnsHook(hooks, step, signal));
     this.#session = this.#workerNode.session;
     this.#ingress = new IngressLink({ ...options, shipper: this.#workerNode.worker.logs });
-    const disk = { ...options, retained: retainedImages(managers, credentials) };
+    const disk = { ...options, retained: retainedImages(managers, credentials, seen) };
     this.#diskMonitor = new DiskMonitor({
       ...options,
       collector: new ImageCollector(disk),
@@ -250,12 +256,18 @@ export class ClusterNode {
       trust: membership.certificates.trust(),
     };
     const feeds = { digests: this.#ingress.digests() };
-    return { description, address: advertiseAddress, vtepAddress, feeds, claim: membership.claim.current };
+    const { seen } = membership.history;
+    const managers = membership.member?.role === 'manager' ? [...membership.managerAddresses] : [];
+    const claim = membership.claim.current;
+    return { description, address: advertiseAddress, vtepAddress, feeds, claim, managers, ...(seen && { seen }) };
   }
 
   #handleMessage(message: ManagerMessage): void {
     const { log, content, membership } = this.#options;
     const { managers, node, generation, claimSequence } = message;
+    membership.history
+      .observe(message)
+      .catch((error: unknown) => log.warn({ err: error }, "failed to save the leader's position"));
     membership
       .learnManagers(managers)
       .catch((error: unknown) => log.warn({ err: error }, 'failed to save the manager addresses'));

@@ -8,6 +8,7 @@ import { checkpointProtocol } from '../proto/model/data/checkpoint-steps.ts';
 import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/data/delete-volume.ts';
 import { probeTunnelAddress } from '../proto/model/cluster/host-probe.ts';
+import { withSeen, type Seen } from '../proto/model/cluster/with-seen.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/stacks/one-off.ts';
 import type { Task } from '../proto/model/index.ts';
 import { prefetchProtocol } from '../proto/model/images/prefetch.ts';
@@ -64,6 +65,7 @@ export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Omit<MoveStepsOptions, 'storage'> & {
     /** The path of the agent's own API socket, to which incoming tunnels are connected. */
     readonly socket: string;
+    readonly seen?: Seen;
     readonly content: Pick<Content, 'read'> & { readonly files: { readonly unchanged: Unchanged } };
     readonly network: ClusterNetwork & Pick<WorkerOptions, 'serve'>;
   };
@@ -129,7 +131,10 @@ export class WorkerNode {
       foundPaths,
       networks: this.#networks,
       leader: () => this.#leader(),
-      managerClients: () => options.managers().map((address) => this.#managers.of(address)),
+      managerClients: () =>
+        options.managers().map((address) => ({
+          renewLease: (request, call) => this.#managers.of(address).renewLease(withSeen(request, options.seen), call),
+        })),
       serve: (...request) => options.network.serve(...request),
       report: (task) => this.#report(task),
     });

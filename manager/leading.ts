@@ -36,7 +36,7 @@ import {
   startDeployer,
   startVolumeDeleter,
 } from './deployments/index.ts';
-import { isHostAlive, startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
+import { isHostAlive, LeaderHistory, startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import type { HealthList } from './health/index.ts';
@@ -73,6 +73,7 @@ export interface LeadingOptions {
   readonly ownNodeId?: string;
   /** Whether the cluster had no leader for a while before this term; see `TermsOptions.start`. */
   readonly followsOutage?: boolean;
+  readonly noteBehind?: (managers: readonly string[]) => void;
   /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
   readonly moveSteps?: Steps<MoveStep, MoveReply>;
 }
@@ -89,6 +90,7 @@ export function startLeading({
   audit,
   ownNodeId,
   followsOutage,
+  noteBehind,
   moveSteps,
 }: LeadingOptions): {
   dispatcher: Dispatcher;
@@ -106,8 +108,9 @@ export function startLeading({
     log: createLog({ component }),
   });
   const publish = (subject: string, data: Uint8Array): void => bus.publish(subject, data);
-  const { term } = raft.status();
+  const { term, epoch } = raft.status();
   const confirmTerm = (): Promise<boolean> => raft.confirmTerm(term);
+  const history = new LeaderHistory({ ...common('dispatcher'), epoch, confirmTerm, noteBehind });
   const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
   const shutdowns = new Shutdowns({ ...common('shutdowns'), raft, floating, ownNodeId });
   const dispatcher = startDispatcher({
@@ -115,6 +118,7 @@ export function startLeading({
     busAddresses: () => bus.addresses(),
     attach: (nodeId, requests) => allocator.attach(nodeId, requests),
     confirmTerm,
+    history,
     ownNodeId,
     followsOutage,
     shutdowns,
@@ -145,6 +149,7 @@ export function startLeading({
     stats: stats ?? { subscribe: () => () => {} },
     busNodeId: stats && ownNodeId,
     requests,
+    history,
     raft,
     isHostAlive,
     openRepository: () => backups.open(),
@@ -161,6 +166,7 @@ export function startLeading({
   const date = agreed ?? clock;
   const running = [
     ...(agreed ? [agreed] : []),
+    history,
     requests,
     backups,
     startRestorer({

@@ -5,7 +5,7 @@ import { requireMember } from './api/rights/require-operator.ts';
 import type { Bus } from './bus/index.ts';
 import { shortfallsOfLeaving } from './protection/index.ts';
 import type { RaftNode } from './raft/index.ts';
-import { retainedContainers, type Store, type View } from './store/index.ts';
+import { requireSeen, retainedContainers, type Store, type View } from './store/index.ts';
 import { remoteVolumes, retainedVolumes, standbyContainers } from './volumes/index.ts';
 
 interface NodeServicesOptions {
@@ -27,9 +27,11 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
       Append: async ({ batches }, context) => bus.appendLogs(requireMember(store.view(), context), batches),
     },
     ImageRetention: {
-      async List({ allowStale, forStandbys }, context) {
+      async List({ allowStale, forStandbys, seen }, context) {
         const nodeId = requireMember(store.view(), context);
         await catchUp(allowStale);
+        // Without a quorum, a follower may lag behind the node, and pruning images may be what restores the quorum.
+        if (!allowStale) requireSeen(store.view(), seen);
         return { references: retainedImages(store.view(), nodeId, forStandbys) };
       },
     },
@@ -39,14 +41,16 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
         await catchUp(true);
         return { shortfalls: shortfallsOfLeaving(store.view(), nodeId) };
       },
-      async List({ volumes }, context) {
+      async List({ volumes, seen }, context) {
         const nodeId = requireMember(store.view(), context);
         await catchUp(false);
+        requireSeen(store.view(), seen);
         return { volumes: retainedVolumes(store.view(), nodeId, volumes) };
       },
-      async Locate({ volumes }, context) {
+      async Locate({ volumes, seen }, context) {
         const nodeId = requireMember(store.view(), context);
         await catchUp(false);
+        requireSeen(store.view(), seen);
         return { volumes: remoteVolumes(store.view(), nodeId, volumes) };
       },
     },

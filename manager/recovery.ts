@@ -1,7 +1,7 @@
 import type { RaftNode } from './raft/index.ts';
 import type { Store } from './store/index.ts';
 
-/** Demotes the managers that a recovery has removed from Raft. One that returns becomes a worker, and its agent deletes the old state. */
+/** Demotes the managers that a recovery has removed from Raft. One that returns becomes a worker, and its agent sets the old state aside. */
 export async function demoteLostManagers(store: Store, raft: RaftNode, nodeId: string): Promise<void> {
   await untilLeading(raft);
   await store.update((tx) => {

@@ -34,6 +34,7 @@ import type { HealthList } from './health/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { ReadLease } from './read-lease.ts';
 import type { Store } from './store/index.ts';
+import { SecondVoter } from './second-voter.ts';
 import type { LatestReports } from './volumes/index.ts';
 
 /** A certificate renewal waits this long for a quorum, and then proceeds without one. */
@@ -119,11 +120,13 @@ export function createServices({
     StateEncryption: stateEncryption(store, raft),
     FloatingIps,
   };
+  const secondVoter = new SecondVoter(raft);
   const forNodes: Implementations = {
     Dispatcher: dispatcherService({
       dispatcher,
       view: () => store.view(),
       leader: () => raft.status().leader?.address,
+      needsVoteOf: (nodeId) => secondVoter.invite(nodeId),
     }),
     CertificateAuthority: createAuthority({
       store,
@@ -132,7 +135,7 @@ export function createServices({
       forward: (request, context) =>
         leader.isLeading ? undefined : leader.to('CertificateAuthority', context).issue(request),
     }),
-    RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
+    RaftTransport: { ...raft.service, Join: admitManagers(store, raft, secondVoter) },
     FloatingLeases,
     Quorum: quorumService({ ...quorum, store, latestReports }),
     ...nodeServices({ store, raft, bus }),
@@ -154,11 +157,14 @@ export function createServices({
 export function admitManagers(
   store: Store,
   raft: Pick<RaftNode, 'status' | 'service'>,
+  secondVoter?: SecondVoter,
 ): Implementation<'RaftTransport'>['Join'] {
   return async (request, context) => {
     const { leading, leader } = raft.status();
-    if (!leading) throw new NotLeaderError('this manager is not the leader', leader?.address);
     const nodeId = typeof context.peer === 'object' ? context.peer.nodeId : '';
+    const returning = secondVoter?.admit(nodeId, request.address);
+    if (returning !== undefined) return returning;
+    if (!leading) throw new NotLeaderError('this manager is not the leader', leader?.address);
     if (store.view().get('NODE', nodeId)?.spec.role !== 'MANAGER') {
       throw new AppError(
         'forbidden',

@@ -1,5 +1,6 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { withSeen, type Seen } from '../../proto/model/cluster/with-seen.ts';
 import { hookDirectory } from '../../proto/model/routes/provider-hooks.ts';
 import type { Credentials } from '../../proto/rpc/index.ts';
 import { hooksIn } from '../host/index.ts';
@@ -12,6 +13,7 @@ export interface OpenOptions {
   readonly nodeId: string;
   readonly managers: () => readonly string[];
   readonly credentials: () => Credentials;
+  readonly seen?: Seen;
   /** Returns the status of the ingress proxy, or undefined while the node needs no proxy. */
   readonly proxyStatus: () => ProxyStatus | undefined;
   readonly clock: Clock;
@@ -30,7 +32,8 @@ export function openFloatingIps(options: OpenOptions): NodeFloatingIps {
     proxyError: () => proxyErrorOf(options.proxyStatus()),
     kernel: new LinuxKernel(options.clock),
     hooks: hooksIn(hookDirectory, options.nodeId),
-    renew: (manager, renewal, signal) => clients.of(manager).renew(renewal, { signal, timeoutMs: requestTimeoutMs }),
+    renew: (manager, renewal, signal) =>
+      clients.of(manager).renew(withSeen(renewal, options.seen), { signal, timeoutMs: requestTimeoutMs }),
   });
   const close = (): void => clients.close();
   return {

@@ -53,7 +53,7 @@ export class CertificateRenewer {
       const identity = await node.queue.run(() => node.identity);
       const renewed = await (rotated === undefined
         ? this.#role.requestRenewal()
-        : renewCertificate(rotated, node.credentials()));
+        : renewCertificate(rotated, node.credentials(), node.history.seen));
       await node.queue.run(() => (node.identity === identity ? node.saveRenewal(renewed) : undefined));
     }
     if (this.#isDue() || this.hasOutdatedRoots())

@@ -1,6 +1,7 @@
 import { sign, X509Certificate } from 'node:crypto';
 import type { Availability } from '../../proto/gen/tallship/v1/Availability.ts';
 import type { IssueRequestInput } from '../../proto/gen/tallship/v1/IssueRequest.ts';
+import type { SeenHistory } from '../../proto/gen/tallship/v1/SeenHistory.ts';
 import { formatVersion } from '../../proto/model/cluster/format-version.ts';
 import { createSigningRequest, renewAtMs } from '../../proto/rpc/tls/certificates.ts';
 import { fetchRoot } from '../../proto/rpc/tls/fetch-root.ts';
@@ -63,13 +64,22 @@ function explainDates(error: unknown): never {
 }
 
 /** A new key and certificate with the node's current role, and the cluster's current roots. */
-export async function renewCertificate(address: string, present: NodeCredentials): Promise<NodeCredentials> {
+export async function renewCertificate(
+  address: string,
+  present: NodeCredentials,
+  seen?: SeenHistory,
+): Promise<NodeCredentials> {
   const { roots: root } = await probeRoots(address, present.root, timeoutMs);
   const { key, signingRequest } = await createSigningRequest();
   const prove = (held: string): Buffer => sign('sha256', Buffer.from(signingRequest), held);
   const { certificate: previousCertificate, earlierKeys = [] } = present;
   const proofs = { proof: prove(present.key), earlierProofs: earlierKeys.map(prove) };
-  const certificate = await issue(address, root, { signingRequest, previousCertificate, ...proofs });
+  const certificate = await issue(address, root, {
+    signingRequest,
+    previousCertificate,
+    ...proofs,
+    ...(seen && { seen }),
+  });
   if (!isIssuedBy(certificate, root)) throw new AppError('unavailable', 'it signs with a root that is not trusted');
   // Drop the earlier keys after a demotion, because a worker stores its keys unencrypted and their manager certificates are still valid.
   if (isManagerCertificate(previousCertificate) && !isManagerCertificate(certificate))

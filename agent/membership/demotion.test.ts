@@ -121,3 +121,15 @@ for (const [name, [peer, expected]] of Object.entries(forcedLeaves)) {
     assert.deepEqual(clusters(), expected);
   });
 }
+
+test('a reconnect makes a node forget its position only once it has refused its leader', async (t) => {
+  const address = await startPeer(t, 'worker', true);
+  const { membership } = await resume(t, 'worker', []);
+  const position = { epoch: 1, timelineId: 'a', version: 5 };
+  await membership.history.observe({ position });
+  await membership.reconnect([address]);
+  assert.deepEqual(membership.history.seen?.position, position);
+  membership.history.isAhead = true;
+  await membership.reconnect([address]);
+  assert.equal(membership.history.seen, undefined);
+});

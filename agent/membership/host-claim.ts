@@ -162,6 +162,7 @@ export class HostClaim {
       // never gives such a number.
       if (typeof answer === 'number') return answer || undefined;
       if (answer.reason === 'nodeTaken' || answer.code === 'forbidden') return undefined;
+      if (answer.reason === 'voteNeeded' && otherManagers(record).length === 1) throw answer;
       errors.push(answer);
     }
     throw new AppError('unavailable', [...new Set(errors.map(({ message }) => message))].join('; '));

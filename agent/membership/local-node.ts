@@ -3,6 +3,7 @@ import { Notifier, SerialQueue } from '../../proto/base/index.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
 import type { Keyring } from '../encryption/keyring.ts';
+import { HistoryRecord } from './history-record.ts';
 import { IdentityStore, type MembershipRecord, type StoredIdentity } from './identity-store.ts';
 
 export interface Member extends MembershipRecord {
@@ -14,6 +15,7 @@ export interface Member extends MembershipRecord {
 /** What this host knows about its node. The parts of `Membership` share it. */
 export class LocalNode {
   readonly store: IdentityStore;
+  readonly history: HistoryRecord;
   /** Serializes joins, leaves, moves and role changes. Otherwise two tsmanagers could write to one log. */
   readonly queue = new SerialQueue();
   readonly renewals = new Notifier();
@@ -26,6 +28,7 @@ export class LocalNode {
 
   constructor(stateDirectory: string, keyring: Keyring | undefined) {
     this.store = new IdentityStore(join(stateDirectory, 'agent'), keyring);
+    this.history = new HistoryRecord(join(stateDirectory, 'agent/seen-history.json'));
   }
 
   get member(): Member | undefined {
@@ -56,9 +59,10 @@ export class LocalNode {
     this.renewals.notify();
   }
 
-  forget(): Promise<void> {
+  async forget(): Promise<void> {
     this.record = this.identity = this.observed = undefined;
-    return this.store.forget();
+    await this.store.forget();
+    await this.history.forget();
   }
 
   #notMember(): never {

@@ -1,8 +1,8 @@
-import { chown, mkdir, open, readdir, rename, stat } from 'node:fs/promises';
+import { chown, mkdir, open, readdir, readFile, rename, stat } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncPath, openFlags, runOrThrow } from '../host/index.ts';
+import { fsyncPath, openFlags, runOrThrow, writeFileAtomic } from '../host/index.ts';
 import type { User } from './manager-user.ts';
 
 /*
@@ -70,4 +70,17 @@ export async function removeDirectoryAtomically(directory: string): Promise<void
   await rename(directory, removed);
   await fsyncPath(dirname(directory));
   await removeDirectory(removed);
+}
+
+/**
+ * Moves a directory into `aside`, which only root can enter, in place of what that held. `keyFile` is copied there if it exists. It is safe
+ * to interrupt and repeat, because the directory moves last.
+ */
+export async function setDirectoryAside(directory: string, aside: string, keyFile: string): Promise<void> {
+  await removeDirectoryAtomically(aside);
+  await mkdir(aside, { mode: 0o700 });
+  if (existsSync(keyFile))
+    await writeFileAtomic(join(aside, basename(keyFile)), await readFile(keyFile, 'utf8'), 0o600);
+  await rename(directory, join(aside, basename(directory)));
+  for (const parent of [aside, dirname(directory)]) await fsyncPath(parent);
 }

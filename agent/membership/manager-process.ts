@@ -16,7 +16,7 @@ import {
   writeFileAtomic,
   type Child,
 } from '../host/index.ts';
-import { removeDirectory, removeDirectoryAtomically } from './manager-directories.ts';
+import { removeDirectory } from './manager-directories.ts';
 import { ManagerSandbox } from './manager-sandbox.ts';
 import { findManagerUser } from './manager-user.ts';
 import { ManagerWatchdog, silenceMsMax } from './manager-watchdog.ts';
@@ -153,12 +153,15 @@ export class ManagerProcess {
     this.#config = undefined;
   }
 
-  /** Deletes the manager's log and state after it has left the cluster. */
-  async forget(config: Pick<ManagerConfig, 'stateDirectory' | 'busDirectory' | 'socket'>): Promise<void> {
+  /** Clears the manager's directories after it has left Raft. `clearState` deletes or moves the one with its log and state. */
+  async forget(
+    config: Pick<ManagerConfig, 'stateDirectory' | 'busDirectory' | 'socket'>,
+    clearState: (directory: string) => Promise<void>,
+  ): Promise<void> {
     await this.stop();
     await endOrphan(this.#options);
     await ManagerSandbox.remove(config);
-    await removeDirectoryAtomically(config.stateDirectory);
+    await clearState(config.stateDirectory);
     await removeDirectory(config.busDirectory);
   }
 

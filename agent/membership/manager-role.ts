@@ -7,8 +7,9 @@ import { AppError, type Credentials } from '../../proto/rpc/index.ts';
 import type { Keyring } from '../encryption/keyring.ts';
 import { firstThatAnswers } from './answering-manager.ts';
 import { reachableManagers, renewCertificate } from './certificate.ts';
+import type { MembershipRecord } from './identity-store.ts';
 import type { LocalNode } from './local-node.ts';
-import { removeDirectoryAtomically } from './manager-directories.ts';
+import { removeDirectoryAtomically, setDirectoryAside } from './manager-directories.ts';
 import { hasRetiredState, ManagerProcess, type ManagerConfig } from './manager-process.ts';
 import { otherManagers, ownAddress } from './record.ts';
 
@@ -79,11 +80,25 @@ export class ManagerRole {
   async start(request: StartRequest): Promise<void> {
     if (this.process.running) return;
     const unconfirmedClaim = request.mode === 'recover' ? undefined : await this.#beforeStart();
-    const member = this.#node.requireMember();
+    await this.#launch(this.#node.requireMember(), { ...request, unconfirmedClaim });
+  }
+
+  /** Sets an outdated state aside and starts tsmanager without one, while the host still waits for a leader to let it rejoin. */
+  async startEmpty(): Promise<void> {
+    const { identity } = this.#node;
+    if (this.process.running || identity === undefined) return;
+    const record = this.#node.requireRecord();
+    await this.setAside();
+    await this.#launch({ ...record, nodeId: identity.nodeId }, { mode: 'join', join: otherManagers(record) });
+  }
+
+  async #launch(
+    member: MembershipRecord & { readonly nodeId: string },
+    request: StartRequest & Pick<ManagerConfig, 'unconfirmedClaim'>,
+  ): Promise<void> {
     const { store } = this.#node;
     await this.process.start({
       ...request,
-      unconfirmedClaim,
       nodeId: member.nodeId,
       hostname: hostname(),
       advertiseAddress: ownAddress(member),
@@ -106,9 +121,25 @@ export class ManagerRole {
     });
   }
 
-  /** Stops tsmanager and deletes its state. */
-  discard(): Promise<void> {
-    return this.process.forget(this.paths);
+  /** Stops tsmanager and deletes its state, and any that was set aside. Only the user's command may lead here. */
+  async discard(): Promise<void> {
+    await this.process.forget(this.paths, removeDirectoryAtomically);
+    await removeDirectoryAtomically(this.#asideDirectory);
+  }
+
+  /** Stops tsmanager and sets its state aside, with the key that encrypts it. It replaces the state that was set aside before. */
+  setAside(): Promise<void> {
+    const { stateDirectory, log } = this.#options;
+    return this.process.forget(this.paths, async (directory) => {
+      // A manager that has never joined Raft has nothing that is worth the place of the earlier state.
+      if (!existsSync(join(directory, 'raft/identity.json'))) return removeDirectoryAtomically(directory);
+      await setDirectoryAside(directory, this.#asideDirectory, join(stateDirectory, 'agent/keyring.json'));
+      log.warn(`this host's former manager state is now in ${this.#asideDirectory}; it holds the cluster's secrets`);
+    });
+  }
+
+  get #asideDirectory(): string {
+    return join(this.#options.stateDirectory, 'former-manager');
   }
 
   /**
@@ -138,7 +169,7 @@ export class ManagerRole {
     const credentials = this.#node.credentials();
     const remote = otherManagers(this.#node.requireRecord());
     const managers = this.process.running ? [...(await reachableManagers(remote)), ...this.localAddresses] : remote;
-    return firstThatAnswers(managers, (address) => renewCertificate(address, credentials));
+    return firstThatAnswers(managers, (address) => renewCertificate(address, credentials, this.#node.history.seen));
   }
 
   async #followRole(): Promise<void> {
@@ -151,7 +182,7 @@ export class ManagerRole {
       if (isManager) await this.start({ mode: 'restart' });
       return;
     }
-    if (isManager || observed.spec.role === 'MANAGER') await this.#discardDemotedState(observed);
+    if (isManager || observed.spec.role === 'MANAGER') await this.#setDemotedStateAside(observed);
     const wanted = observed.spec.role === 'MANAGER' ? 'manager' : 'worker';
     if (member.role !== wanted) await this.#node.saveRenewal(await this.requestRenewal());
     if (this.#node.identity?.role !== wanted)
@@ -165,12 +196,12 @@ export class ManagerRole {
   }
 
   /**
-   * Deletes the manager state of a node that was removed from Raft. A removed member can never return, so this happens even if the node has
+   * Sets aside the manager state of a node that was removed from Raft. A removed member can never return, so this happens even if the node has
    * been promoted again.
    */
-  async #discardDemotedState({ manager, spec, retiredRaftId }: Node): Promise<void> {
+  async #setDemotedStateAside({ manager, spec, retiredRaftId }: Node): Promise<void> {
     if (manager !== undefined) return;
     if (spec.role === 'WORKER') await this.removeSnapshots();
-    if (spec.role === 'WORKER' || (await hasRetiredState(this.paths, retiredRaftId))) await this.discard();
+    if (spec.role === 'WORKER' || (await hasRetiredState(this.paths, retiredRaftId))) await this.setAside();
   }
 }

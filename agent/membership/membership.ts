@@ -19,6 +19,7 @@ import {
 } from './certificate.ts';
 import { issueFirstManager } from './cluster-root.ts';
 import { isDemotionConfirmed } from './demotion.ts';
+import type { HistoryRecord } from './history-record.ts';
 import { HostClaim } from './host-claim.ts';
 import type { MembershipRecord } from './identity-store.ts';
 import { LocalNode, type Member } from './local-node.ts';
@@ -137,6 +138,10 @@ export class Membership {
     return this.#node.refusal;
   }
 
+  get history(): HistoryRecord {
+    return this.#node.history;
+  }
+
   get renewals(): Input {
     return this.#node.renewals;
   }
@@ -182,6 +187,7 @@ export class Membership {
       if (stored === undefined) return;
       await this.#pendingJoin.clear();
       await this.claim.load(stored.identity.nodeId);
+      this.history.load(stored.identity.nodeId);
       this.#node.record = stored.record;
       this.#node.identity = stored.identity;
       if (stored.record.isBeginning === true) {
@@ -283,9 +289,11 @@ export class Membership {
     const managers = addresses.map(withPort);
     const answering = await findManagerOfCluster(managers, this.credentials().root);
     await this.#node.queue.run(async () => {
+      // On a node that is refusing its leader, the command is the user's word that the node is to follow these managers all the same.
+      if (this.history.isAhead) await this.history.forget();
       // Renew the certificate to verify the membership. A renewal works with an expired certificate and without a quorum, and fails for a
       // removed node.
-      await this.#node.saveRenewal(await renewCertificate(answering, this.credentials()));
+      await this.#node.saveRenewal(await renewCertificate(answering, this.credentials(), this.history.seen));
       await this.learnManagers([...new Set([answering, ...managers, ...this.managerAddresses])]);
     });
     if (own !== undefined && hasAny(own)) await this.move(own);
@@ -304,7 +312,7 @@ export class Membership {
       // credentials.
       await this.#node.saveRenewal(await renewCertificate(answering, this.credentials()));
       const generation = await this.claim.check(answering, { takeOver: true });
-      await this.#role.discard();
+      await this.#role.setAside();
       await this.learnManagers(managers);
       await this.claim.takeOver(generation);
       await updateAddresses(this.#node, this.#options.log);
@@ -386,7 +394,12 @@ export class Membership {
   async #rejoin(): Promise<void> {
     const { log, onChange } = this.#options;
     if (!this.claim.mayRejoin) return;
-    const generation = await this.claim.requestRejoin();
+    // What a restored host has seen since its boot may come from its own outdated manager.
+    await this.history.forget();
+    const generation = await this.claim.requestRejoin().catch(async (error: unknown) => {
+      if (toAppError(error).reason === 'voteNeeded') await this.#role.startEmpty();
+      throw error;
+    });
     if (generation === undefined) {
       log.error(this.#pendingRefusal);
       await this.#role.process.stop();
@@ -395,10 +408,10 @@ export class Membership {
       return this.claim.saveRefusal();
     }
     log.warn('this host was restored from an older disk, and rejoins; see `tsctl volume ls --cluster` for its volumes');
-    // Discard the state of a stopped manager, which then rejoins Raft as a learner; that is safe, because the leader has just committed
+    // Set aside the state of a stopped manager, which then rejoins Raft as a learner; that is safe, because the leader has just committed
     // without it. A manager that is running was started while there was no leader. It keeps its Raft ID and catches up, because the quorum
     // may depend on it.
-    if (!this.#role.process.running) await this.#role.discard();
+    if (!this.#role.process.running) await this.#role.setAside();
     await this.claim.takeOver(generation);
     await onChange(this.member);
   }
@@ -487,6 +500,7 @@ export class Membership {
     await this.#options.finishUpgrade?.();
     this.#node.identity = await this.#node.store.saveCredentials(credentials);
     await this.claim.load(this.#node.identity.nodeId);
+    this.history.load(this.#node.identity.nodeId);
     await this.#node.store.saveRecord(record);
     this.#node.record = record;
     await this.#pendingJoin.clear();

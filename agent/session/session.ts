@@ -36,6 +36,8 @@ export interface SessionPorts {
   readonly onDisconnected?: () => void;
   /** Called when the leader rejects this node, because it was removed (`forbidden`) or another host has its identity (`nodeTaken`). */
   readonly onRefused: (error: AppError) => void;
+  /** Called when the leader's history lacks what `hello` says that this node has seen. The session goes on looking for another leader. */
+  readonly onLeaderBehind?: (error: AppError) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -135,6 +137,7 @@ export class Session {
       if (signal.aborted) return;
       const { code, reason } = toAppError(error);
       if (code === 'forbidden' || reason === 'nodeTaken') this.#ports.onRefused(toAppError(error));
+      if (reason === 'historyBehind') this.#ports.onLeaderBehind?.(toAppError(error));
       this.#ports.log[code === 'conflict' ? 'info' : 'debug']({ address, err: error }, 'session ended');
       const next = this.#reconnectPolicy.next({ address, error, lastedMs: clock.now() - startedAtMs });
       leader = next.address;

@@ -163,7 +163,7 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
         const token = createToken(cluster.rootCertificate);
         tx.patch('CLUSTER', cluster.id, role === 'MANAGER' ? { managerToken: token } : { workerToken: token });
       }, actorOf(context));
-      return { ...find(store.view(), 'CLUSTER', ''), rootKey: '' };
+      return { ...find(store.view(), 'CLUSTER', ''), rootKey: '', timelines: [] };
     },
     CreateCredential: (request, context) => createCredential(store, request, actorOf(context)),
     ListCredentials: async () => ({ credentials: listCredentials(store.view()) }),

@@ -4,7 +4,7 @@ import type { IssueRequest } from '../../proto/gen/tallship/v1/IssueRequest.ts';
 import type { Cluster, Node } from '../../proto/model/index.ts';
 import { issueCertificate } from '../../proto/rpc/tls/certificates.ts';
 import { AppError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
-import type { Store } from '../store/index.ts';
+import { requireSeen, type Store } from '../store/index.ts';
 import { requireManagerVersion } from './manager-version.ts';
 import { RateLimit } from './rate-limit.ts';
 import { provenIdentity } from './renewal.ts';
@@ -63,10 +63,13 @@ export function createAuthority(options: AuthorityOptions): Implementation<'Cert
     async Issue(request, context) {
       checkRateLimit(limit, context);
       if (request.token === '') {
-        const { nodeId } = provenIdentity(store.view(), clusterOf(store), request);
+        const { nodeId, role } = provenIdentity(store.view(), clusterOf(store), request);
         // Without a quorum, use the local state: managers with expired certificates could otherwise never reconnect.
         await options.refresh().catch(() => undefined);
-        return answer(request, memberNode(store, nodeId));
+        const node = memberNode(store, nodeId);
+        // An older state may extend a certificate, for the same reason, but must not change its role.
+        if ((node.spec.role === 'MANAGER') !== (role === 'manager')) requireSeen(store.view(), request.seen);
+        return answer(request, node);
       }
       return options.forward(request, context) ?? answer(request, await admit(store, request));
     },

@@ -98,6 +98,23 @@ describe('certificate authority', () => {
     await assert.rejects(authority.Issue(request, context), { code: 'invalid' });
   });
 
+  it('extends the certificate of a node that has seen a later state, but does not change its role', async () => {
+    const joined = await createSigningRequest();
+    const empty = decode('IssueRequest', new Uint8Array());
+    const { certificate: previousCertificate = '', nodeId = '' } = await authority.Issue(
+      { ...empty, signingRequest: joined.signingRequest, token: tokens.managerToken },
+      context,
+    );
+    const { signingRequest } = await createSigningRequest();
+    const proof = sign('sha256', Buffer.from(signingRequest), joined.key);
+    const seen = { position: { epoch: 0, timelineId: '', version: store.view().version + 10 }, formerEpochs: [] };
+    const renew = () => authority.Issue({ ...empty, signingRequest, previousCertificate, proof, seen }, context);
+    assert.equal((await renew()).role, 'MANAGER');
+    const { spec } = store.view().get('NODE', nodeId) ?? assert.fail();
+    await store.update((tx) => tx.patch('NODE', nodeId, { spec: { ...spec, role: 'WORKER' } }));
+    await assert.rejects(renew(), { reason: 'historyBehind' });
+  });
+
   it('renews after the certificate ran out, with the role of the day, and not for the key of another', async () => {
     const joined = await createSigningRequest();
     const request = { ...decode('IssueRequest', new Uint8Array()) };

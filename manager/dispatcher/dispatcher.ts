@@ -20,7 +20,15 @@ import { isEqual } from '../../proto/model/index.ts';
 import { ingressFeed } from '../../proto/rpc/feed-page.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { networkState } from '../legacy/legacy-sender.ts';
-import { putInventory, type Batch, type ChangeEvent, type Store, type Transaction } from '../store/index.ts';
+import {
+  behindError,
+  putInventory,
+  requireSeen,
+  type Batch,
+  type ChangeEvent,
+  type Store,
+  type Transaction,
+} from '../store/index.ts';
 import { isToStart } from './assignment-set.ts';
 import { Attachments, type AttachmentOptions } from './network/attachments.ts';
 import { Broadcaster } from './broadcaster.ts';
@@ -29,6 +37,7 @@ import { ContentReplicator, type ContentReplicatorOptions } from './tunnels/cont
 import { Drains } from './routes/drains.ts';
 import { AffectedObjects } from './affected-objects.ts';
 import { HostClaims, isSameHost, isUnannouncedReboot, type HostClaimsOptions } from './liveness/host-claims.ts';
+import type { LeaderHistory } from './leader-history.ts';
 import { Leases, type LeaseOptions } from './liveness/leases.ts';
 import { Liveness } from './liveness/liveness.ts';
 import { NetworkStateCache } from './network/network-state-cache.ts';
@@ -57,6 +66,7 @@ export interface DispatcherOptions
   readonly log: Log;
   /** Returns the `host:port` addresses at which agents connect to the event bus. */
   readonly busAddresses: () => readonly string[];
+  readonly history?: Pick<LeaderHistory, 'position' | 'isBehind'>;
   readonly newId?: () => string;
   readonly shutdowns?: {
     advance(nodeId: string, step: ShutdownStep): Promise<ShutdownProgress>;
@@ -97,7 +107,10 @@ export class Dispatcher implements Running {
     },
     AnnounceExit: async (request, context) =>
       (await this.#options.shutdowns?.announceExit(nodeIdOf(context), request)) ?? {},
-    RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
+    RenewLease: async ({ taskId, seen }, context) => {
+      requireSeen(this.#options.store.view(), seen);
+      return this.#leases.renew(nodeIdOf(context), taskId);
+    },
     FetchContent: (request, context) =>
       relayContent(request, {
         fetcher: this.#endpointOf(nodeIdOf(context)),
@@ -325,6 +338,13 @@ export class Dispatcher implements Running {
     const hello = first.done === true ? undefined : first.value.hello;
     if (hello === undefined) throw new AppError('invalid', 'the first message of a session must be hello');
     await this.#built.promise;
+    const { history } = this.#options;
+    if (typeof context.peer === 'object' && (await history?.isBehind(context.peer, hello)) === true) {
+      // The node is alive, so its tasks and volumes must not be given to others on the strength of an older state.
+      if (this.#options.store.view().get('NODE', nodeId)?.status.state === 'READY')
+        this.#liveness.heard(nodeId, this.#options.clock.now());
+      throw behindError();
+    }
     const before = this.#requireNode(nodeId);
     await this.#admit(before, hello);
     // Check again for loss of leadership during the write, because a stopped dispatcher would never end this session.
@@ -332,6 +352,7 @@ export class Dispatcher implements Running {
     const view = (): ReturnType<Store['view']> => this.#options.store.view();
     const sources: Sources = {
       view,
+      position: history && (() => history.position()),
       ingress: () => this.#ingress,
       isHeld: (task) => (isToStart(task) ? this.#starts : this.#drains).isHeld(task, view()),
       network: (id) => this.#cache.feed(id),

@@ -1,4 +1,4 @@
-import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
+import { AppError, NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 import { Dispatcher, type DispatcherOptions } from './dispatcher.ts';
 import { refuseOutdatedDisk } from './liveness/host-claims.ts';
@@ -14,10 +14,12 @@ export interface Leadership {
   readonly leader: () => string | undefined;
   /** Returns this manager's view of the store, which may lag behind the leader's. */
   readonly view?: () => View;
+  /** Called when a node asks a follower to rejoin. Returns whether no leader can be elected without that node. */
+  readonly needsVoteOf?: (nodeId: string) => boolean;
 }
 
 /** Creates the Dispatcher RPC service, which every manager serves. A follower redirects agents to the leader. */
-export function dispatcherService({ dispatcher, leader, view }: Leadership): Implementation<'Dispatcher'> {
+export function dispatcherService({ dispatcher, leader, view, needsVoteOf }: Leadership): Implementation<'Dispatcher'> {
   const current = (): Implementation<'Dispatcher'> => {
     const service = dispatcher()?.service;
     if (service === undefined) throw new NotLeaderError('this manager is not the leader', leader());
@@ -26,8 +28,11 @@ export function dispatcherService({ dispatcher, leader, view }: Leadership): Imp
   return {
     Session: async (stream, context) => current().Session(stream, context),
     async CheckClaim(request, context) {
-      if (dispatcher() === undefined && view !== undefined && typeof context.peer === 'object')
+      if (dispatcher() === undefined && view !== undefined && typeof context.peer === 'object') {
         refuseOutdatedDisk(view(), context.peer.nodeId, request);
+        if (request.rejoin === true && needsVoteOf?.(context.peer.nodeId) === true)
+          throw new AppError('voteNeeded', 'the other manager cannot be elected without this one');
+      }
       return current().CheckClaim(request, context);
     },
     GetNetworkState: async (request, context) => current().GetNetworkState(request, context),

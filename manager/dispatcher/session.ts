@@ -1,6 +1,7 @@
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { AssignmentsInput } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { FeedDigests } from '../../proto/gen/tallship/v1/FeedDigests.ts';
+import type { HistoryPosition } from '../../proto/gen/tallship/v1/HistoryPosition.ts';
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
@@ -21,6 +22,7 @@ export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 /** The dispatcher state and callbacks that an agent session uses. The session reads the state on demand and keeps no copy. */
 export interface Sources {
   readonly view: () => View;
+  readonly position?: (() => HistoryPosition) | undefined;
   readonly ingress: () => IngressState;
   readonly network: (networkId: string) => Feed | undefined;
   /** Returns the proxy feed, or undefined if the session's node is not an ingress node. */
@@ -89,7 +91,13 @@ export class AgentSession {
   }
 
   write(message: ManagerMessageInput): Promise<void> {
-    return this.#stream.write(message);
+    return this.#stream.write(this.#withPosition(message));
+  }
+
+  /** The agent saves each new position to disk, so only messages that command this node carry one. */
+  #withPosition(message: ManagerMessageInput): ManagerMessageInput {
+    const position = this.#sources.position?.();
+    return position === undefined ? message : { ...message, position };
   }
 
   /** Writes without waiting; a failure ends the session. */
@@ -199,7 +207,7 @@ export class AgentSession {
       Object.assign(message, delegated);
       this.#delegated = delegated;
     }
-    return message;
+    return Object.keys(message).length === 0 ? message : this.#withPosition(message);
   }
 
   #assignmentChanges(view: View): AssignmentsInput | undefined {

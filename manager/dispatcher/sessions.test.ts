@@ -5,9 +5,10 @@ import { Metadata } from '@grpc/grpc-js';
 import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { AgentMessageInput } from '../../proto/gen/tallship/v1/AgentMessage.ts';
+import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import { decode, encode, type CallContext } from '../../proto/rpc/index.ts';
 import { Store } from '../store/index.ts';
-import { startDispatcher, type Dispatcher } from './index.ts';
+import { LeaderHistory, startDispatcher, type Dispatcher } from './index.ts';
 
 const peer = { nodeId: 'a', role: 'worker', clusterId: 'c' } as const;
 
@@ -37,6 +38,7 @@ describe('a session with an agent', () => {
   let isSlow: boolean;
   let store: Store;
   let dispatcher: Dispatcher;
+  let history: LeaderHistory;
 
   beforeEach(async () => {
     underway = [];
@@ -59,8 +61,10 @@ describe('a session with an agent', () => {
     });
     const log = createLog({ component: 'test', level: 'fatal' });
     const isHostAlive = (): Promise<boolean> => Promise.resolve(false);
+    history = new LeaderHistory({ store, clock, log, epoch: 0, confirmTerm: async () => true });
     dispatcher = startDispatcher({
       store,
+      history,
       clock,
       log,
       isHostAlive,
@@ -72,19 +76,49 @@ describe('a session with an agent', () => {
     isSlow = false;
     for (const commit of underway) commit();
     await dispatcher.stop();
+    await history.stop();
   });
 
-  function begin(write: () => Promise<void> = () => Promise.resolve()): { line: Line; ended: Promise<unknown> } {
+  const context: CallContext = { peer, signal: new AbortController().signal, metadata: new Metadata(), address: '' };
+
+  function begin(
+    write: (message: ManagerMessageInput) => Promise<void> = () => Promise.resolve(),
+    hello: AgentMessageInput['hello'] = {},
+  ): { line: Line; ended: Promise<unknown> } {
     const line = new Line();
-    const context: CallContext = { peer, signal: new AbortController().signal, metadata: new Metadata(), address: '' };
     const stream = { write, [Symbol.asyncIterator]: () => line[Symbol.asyncIterator]() };
-    line.send({ hello: {} });
+    line.send({ hello });
     const ended = dispatcher.service.Session(stream, context).then(
       () => 'ended',
       (error: unknown) => error,
     );
     return { line, ended };
   }
+
+  it('has the position with the welcome and the tasks, and not with a heartbeat response', async () => {
+    const sent: ManagerMessageInput[] = [];
+    const { line } = begin(async (message) => void sent.push(message));
+    await setImmediate();
+    const commands = sent.splice(0).filter(({ welcome, assignments }) => welcome ?? assignments?.tasks);
+    assert.deepEqual(
+      commands.map(({ position }) => position),
+      [history.position(), history.position()],
+    );
+    for (let count = 0; count < 2; count += 1) line.send({ heartbeat: {} });
+    await setImmediate();
+    assert.deepEqual(Object.keys(sent.at(-1) ?? {}), ['heartbeat']);
+  });
+
+  it('is refused, like a lease, to a node that has seen a later state, and the node is not called down', async () => {
+    const seen = { position: { epoch: 0, timelineId: 'lost', version: 1000 }, formerEpochs: [] };
+    for (let attempt = 0; attempt < 60; attempt += 1) {
+      const { ended } = begin(async () => assert.fail('the node was sent a message'), { seen });
+      assert.match(String(await ended), /lacks changes that this node has seen/);
+      await clock.advance(1000);
+    }
+    assert.equal(store.view().get('NODE', 'a')?.status.state, 'READY');
+    await assert.rejects(dispatcher.service.RenewLease({ taskId: 't', seen }, context), { reason: 'historyBehind' });
+  });
 
   it('ends when the node was called down though it was heard at the last moment, so that it begins anew', async () => {
     const { line, ended } = begin();

@@ -22,6 +22,7 @@ import { ProblemList, type Listed } from './problem-list.ts';
 import { acknowledge, problemsMax, recordFindings, recordListings, type Listing } from './record-findings.ts';
 import type { Probes } from './remedies/index.ts';
 import { RepositoryProbe } from './repository-probe.ts';
+import { historySubject, type NodesAhead } from './checks/history.ts';
 import { audienceOf } from './message-queue.ts';
 import { WakeTimers } from './wake-timers.ts';
 
@@ -39,6 +40,8 @@ export interface DetectorOptions {
   readonly requests: RequestHistory;
   /** Knows which managers the leader reaches. */
   readonly raft?: Pick<RaftNode, 'status'> | undefined;
+  /** Knows which nodes refuse the leader. */
+  readonly history?: NodesAhead | undefined;
   /** Probes the host of a node that is down. */
   readonly isHostAlive?: ((address: string) => Promise<boolean>) | undefined;
   /** Opens the backup repository, and rejects if that fails. */
@@ -126,14 +129,17 @@ export class Detector {
     const repositoryProbe = open && new RepositoryProbe({ store, clock, log, open, onChange: () => this.judgeAll() });
     this.#repositoryProbe = repositoryProbe;
     this.probes = probesOf(hostProbes, repositoryProbe);
-    const { requests, raft, busNodeId } = options;
-    this.#checks = createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft, busNodeId });
+    const { requests, raft, history, busNodeId } = options;
+    this.#checks = createChecks({ proxyReports, requests, hostProbes, repositoryProbe, raft, history, busNodeId });
+    const refusals: Input = {
+      subscribe: () => history?.changes.subscribe(() => this.#markId(`state-outdated/${historySubject}`)) ?? (() => {}),
+    };
     this.#checksByKind = new Map(this.#checks.map((check) => [check.kind, check]));
     this.#timers = new WakeTimers(clock, (id) => this.#markId(id));
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,
-      inputs: [probes, usage, statuses],
+      inputs: [probes, usage, statuses, refusals],
       onError: (error) => log.warn({ err: error }, 'cannot record problems; retrying'),
     });
     this.judgeAll();

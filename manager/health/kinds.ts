@@ -3,6 +3,7 @@
 /** The kinds that are normally a problem. */
 export const problemKinds = {
   'quorum-lost': 'The manager that answers has no leader.',
+  'state-outdated': 'Nodes refuse the leader, because its state is older than what they have seen.',
   'node-down': 'A node is down. For five minutes after a shutdown or a reboot of a worker, this is only a risk.',
   'host-sick':
     "A node's agent answers, but one of its disks, its container runtime or one of its sockets does not work.",

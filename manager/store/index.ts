@@ -28,3 +28,4 @@ export {
   runningJobs,
   runningJobsOf,
 } from './running-jobs.ts';
+export { behindError, containsSeen, requireSeen } from './timelines.ts';

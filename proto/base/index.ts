@@ -1,7 +1,7 @@
 export { untilAborted } from './abort.ts';
 export { Backoff, backoffMs, type BackoffOptions } from './backoff.ts';
 export { pastTime, sleep, systemClock, timeoutSignal, type Clock } from './clock.ts';
-export { follow, type Follower, type Running } from './follow-changes.ts';
+export { follow, type Follower, type Following, type Running } from './follow-changes.ts';
 export { newId } from './id.ts';
 export { LocalHealth, SilenceTimers } from './local-health.ts';
 export { createLog, type Log, type LogOptions } from './log.ts';

@@ -32,6 +32,10 @@ const errorReasons = {
   nodeTaken: 'alreadyExists',
   /** The calling manager's disk is outdated, because a follower has recorded a newer state of that disk. */
   diskOutdated: 'conflict',
+  /** The manager's history lacks changes that the calling node has seen, so the node must not act on its answer. */
+  historyBehind: 'unavailable',
+  /** A manager asks to rejoin, but no leader can be elected without it. It must first join Raft with an empty log. */
+  voteNeeded: 'unavailable',
   /** A volume cannot be given to another node, because other nodes still reach the host that has it, which may still be writing. */
   hostReachable: 'failedPrecondition',
   /** A container cannot have its address on a network now, but may later. */

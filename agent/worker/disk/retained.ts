@@ -1,6 +1,7 @@
 import type { PrunableVolume } from '../../../proto/gen/tallship/v1/PrunableVolume.ts';
 import type { RemoteVolume } from '../../../proto/gen/tallship/v1/RemoteVolume.ts';
 import type { RetainedVolume } from '../../../proto/gen/tallship/v1/RetainedVolume.ts';
+import { withSeen, type Seen } from '../../../proto/model/cluster/with-seen.ts';
 import { AppError, connect, toAppError, type Credentials } from '../../../proto/rpc/index.ts';
 
 /** The images that services, their rollback targets and this node's tasks refer to. Throws when no manager answers. */
@@ -19,22 +20,34 @@ export type RemoteVolumes = (names: readonly string[], signal: AbortSignal) => P
 const timeoutMs = 5000;
 const locateTimeoutMs = 1500;
 
-export function retainedImages(managers: () => readonly string[], credentials: () => Credentials): RetainedImages {
+export function retainedImages(
+  managers: () => readonly string[],
+  credentials: () => Credentials,
+  seen: Seen,
+): RetainedImages {
   const ask: RetainedImages = (allowStale, signal, forStandbys = false) =>
     askAny(managers(), 'images', async (address) => {
       const client = connect('ImageRetention', { address, credentials: credentials() });
-      return (await client.list({ allowStale, forStandbys }, { timeoutMs, signal }).finally(() => client.close()))
-        .references;
+      return (
+        await client
+          .list(withSeen({ allowStale, forStandbys }, seen), { timeoutMs, signal })
+          .finally(() => client.close())
+      ).references;
     });
   return (allowStale, ...rest) =>
     allowStale ? ask(false, ...rest).catch(() => ask(true, ...rest)) : ask(false, ...rest);
 }
 
-export function retainedVolumes(managers: () => readonly string[], credentials: () => Credentials): RetainedVolumes {
+export function retainedVolumes(
+  managers: () => readonly string[],
+  credentials: () => Credentials,
+  seen: Seen,
+): RetainedVolumes {
   return (volumes, signal) =>
     askAny(managers(), 'volumes', async (address) => {
       const client = connect('VolumeRetention', { address, credentials: credentials() });
-      return (await client.list({ volumes }, { timeoutMs, signal }).finally(() => client.close())).volumes;
+      return (await client.list(withSeen({ volumes }, seen), { timeoutMs, signal }).finally(() => client.close()))
+        .volumes;
     });
 }
 
@@ -42,15 +55,17 @@ export function retainedVolumes(managers: () => readonly string[], credentials: 
  * Returns a function that finds the volumes that are on other nodes. It asks all managers at once, because a container is waiting for the
  * answer.
  */
-export function remoteVolumes(managers: () => readonly string[], credentials: () => Credentials): RemoteVolumes {
+export function remoteVolumes(
+  managers: () => readonly string[],
+  credentials: () => Credentials,
+  seen: Seen,
+): RemoteVolumes {
   return (names, signal) =>
     Promise.any(
       managers().map(async (address) => {
         const client = connect('VolumeRetention', { address, credentials: credentials() });
-        const located = client.locate(
-          { volumes: names.map((name) => ({ name })) },
-          { timeoutMs: locateTimeoutMs, signal },
-        );
+        const volumes = names.map((name) => ({ name }));
+        const located = client.locate({ ...withSeen({ volumes }, seen) }, { timeoutMs: locateTimeoutMs, signal });
         return (await located.finally(() => client.close())).volumes;
       }),
     );

@@ -216,7 +216,7 @@ function infoCommand(context: Context): Command {
       const [cluster] = await (await context.control()).list('CLUSTER');
       if (cluster === undefined) throw new AppError('unavailable', 'the cluster is not initialized yet');
       // Leave out the join tokens and the root key. A token lets anyone join the cluster, so only `cluster token` shows it.
-      const { workerToken: _worker, managerToken: _manager, rootKey: _key, ...shown } = cluster;
+      const { workerToken: _worker, managerToken: _manager, rootKey: _key, timelines: _timelines, ...shown } = cluster;
       return shown;
     },
     docker: async () => {

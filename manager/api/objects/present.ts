@@ -27,7 +27,7 @@ function strip(
   const { kind, object } = content;
   switch (kind) {
     case 'CLUSTER':
-      return { ...object, rootKey: '' };
+      return { ...object, rootKey: '', timelines: [] };
     case 'SECRET':
       return { ...object, spec: { ...object.spec, data: nothing } };
     case 'TASK':

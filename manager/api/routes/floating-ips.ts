@@ -1,7 +1,7 @@
 import { systemClock } from '../../../proto/base/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../../proto/rpc/index.ts';
 import { eventsOf, FloatingRequests, type FloatingLeases } from '../../floating/index.ts';
-import type { Store } from '../../store/index.ts';
+import { requireSeen, type Store } from '../../store/index.ts';
 import { actorOf } from '../rights/require-operator.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 
@@ -50,7 +50,9 @@ export function floatingServices({ store, floating }: FloatingServicesOptions): 
     FloatingLeases: {
       async Renew(renewal, { peer }) {
         if (typeof peer !== 'object') throw new AppError('forbidden', 'only a node of this cluster may do this');
-        return leases().renew(peer.nodeId, renewal);
+        const current = leases();
+        requireSeen(store.view(), renewal.seen);
+        return current.renew(peer.nodeId, renewal);
       },
     },
   };

@@ -17,6 +17,7 @@ import { domainFailing } from './domains.ts';
 import { reportsMissing } from './event-bus.ts';
 import { withHostState, withNodeRecovery } from '../remedies/host-advice.ts';
 import { dockerCopyRunning, importUnfinished } from './imports.ts';
+import { stateOutdated, type NodesAhead } from './history.ts';
 import { jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
@@ -42,6 +43,7 @@ export interface CheckSources {
   readonly hostProbes: HostProbes;
   readonly repositoryProbe: RepositoryProbe | undefined;
   readonly raft?: Pick<RaftNode, 'status'> | undefined;
+  readonly history?: NodesAhead | undefined;
   readonly busNodeId?: string | undefined;
 }
 
@@ -56,6 +58,7 @@ export function createChecks({
   hostProbes,
   repositoryProbe,
   raft,
+  history,
   busNodeId,
 }: CheckSources): Check[] {
   const denials = new Denials();
@@ -67,6 +70,7 @@ export function createChecks({
   const ofDomains = domainFailing(proxyReports, requests, denials, failingServiceIds);
   const probes = probesOf(hostProbes, repositoryProbe);
   const checks: Check[] = [
+    stateOutdated(history),
     withHostState(nodeDown, hostProbes),
     hostSick,
     managerUnreachable(raft),

@@ -26,6 +26,8 @@ it('a manager without a majority takes no writes, and catches up when the partit
   const { managers } = new WholeCluster({ seed: 1, managers: 3, hosts: 0 });
   const { network } = managers;
   await managers.begin();
+  // The followers form a majority only once they have learned that the third manager votes.
+  await managers.run(1000);
   const old = managers.leader() ?? assert.fail();
   for (const { machine } of managers.managers.filter((manager) => manager !== old)) {
     network.line(old.machine, machine).isCut = true;

@@ -93,7 +93,7 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
   ],
   ['floating-ip-down', { object: '192.0.2.9' }, ['floating IPs']],
   // `table-problems.test.ts` and `listed-rows.test.ts` have the views of the backups and of the notification targets.
-  ['backup-paused backup-unreachable rehearsal-failed notify-failing reports-missing', {}, []],
+  ['backup-paused backup-unreachable rehearsal-failed notify-failing reports-missing state-outdated', {}, []],
 ];
 /** The kinds that are never a problem, and so change no colour. */
 const risks =

@@ -142,6 +142,7 @@ export class Server {
       member: { managers: [managerAddress] },
       observed: undefined as Node | undefined,
       queue: new SerialQueue(),
+      history: {},
       credentials: () => this.#credentials,
       saveRenewal: async (renewed: Credentials): Promise<void> => {
         await writeFile(`${stateDirectory}/identity.new`, JSON.stringify(renewed), { flush: true });

@@ -3,6 +3,7 @@
 
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from '../../tallship/v1/ClusterSpec.ts';
 import type { CredentialScopeInput as _tallship_v1_CredentialScopeInput, CredentialScope as _tallship_v1_CredentialScope } from '../../tallship/v1/CredentialScope.ts';
+import type { HistoryTimelineInput as _tallship_v1_HistoryTimelineInput, HistoryTimeline as _tallship_v1_HistoryTimeline } from '../../tallship/v1/HistoryTimeline.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ClusterInput {
@@ -34,6 +35,10 @@ export interface ClusterInput {
    * stay.
    */
   'delegated'?: (_tallship_v1_CredentialScopeInput);
+  /**
+   * The most recent timelines, oldest first. They are not sent to clients.
+   */
+  'timelines'?: (_tallship_v1_HistoryTimelineInput)[];
   /**
    * The `spec.force_rotate` of the last completed root rotation.
    */
@@ -69,6 +74,10 @@ export interface Cluster {
    * stay.
    */
   'delegated'?: (_tallship_v1_CredentialScope);
+  /**
+   * The most recent timelines, oldest first. They are not sent to clients.
+   */
+  'timelines': (_tallship_v1_HistoryTimeline)[];
   /**
    * The `spec.force_rotate` of the last completed root rotation.
    */

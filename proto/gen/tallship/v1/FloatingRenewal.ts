@@ -2,6 +2,7 @@
 // Original file: floating-ip.proto
 
 import type { FloatingReportInput as _tallship_v1_FloatingReportInput, FloatingReport as _tallship_v1_FloatingReport } from '../../tallship/v1/FloatingReport.ts';
+import type { SeenHistoryInput as _tallship_v1_SeenHistoryInput, SeenHistory as _tallship_v1_SeenHistory } from '../../tallship/v1/SeenHistory.ts';
 
 export interface FloatingRenewalInput {
   /**
@@ -12,6 +13,7 @@ export interface FloatingRenewalInput {
    * True if the agent is about to stop, together with its manager.
    */
   'stopping'?: (boolean);
+  'seen'?: (_tallship_v1_SeenHistoryInput);
 }
 
 export interface FloatingRenewal {
@@ -23,4 +25,5 @@ export interface FloatingRenewal {
    * True if the agent is about to stop, together with its manager.
    */
   'stopping': (boolean);
+  'seen'?: (_tallship_v1_SeenHistory);
 }

@@ -4,6 +4,7 @@
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
 import type { FeedDigestsInput as _tallship_v1_FeedDigestsInput, FeedDigests as _tallship_v1_FeedDigests } from '../../tallship/v1/FeedDigests.ts';
 import type { HostClaimInput as _tallship_v1_HostClaimInput, HostClaim as _tallship_v1_HostClaim } from '../../tallship/v1/HostClaim.ts';
+import type { SeenHistoryInput as _tallship_v1_SeenHistoryInput, SeenHistory as _tallship_v1_SeenHistory } from '../../tallship/v1/SeenHistory.ts';
 
 export interface HelloInput {
   'description'?: (_tallship_v1_NodeDescriptionInput);
@@ -25,6 +26,11 @@ export interface HelloInput {
    * True if this agent has announced its exit. A session without this flag clears `NodeStatus.exit_announced_at_ms`.
    */
   'isExiting'?: (boolean);
+  'seen'?: (_tallship_v1_SeenHistoryInput);
+  /**
+   * The `host:port` of each manager that the node knows. Only a manager node sends them.
+   */
+  'managers'?: (string)[];
 }
 
 export interface Hello {
@@ -47,4 +53,9 @@ export interface Hello {
    * True if this agent has announced its exit. A session without this flag clears `NodeStatus.exit_announced_at_ms`.
    */
   'isExiting'?: (boolean);
+  'seen'?: (_tallship_v1_SeenHistory);
+  /**
+   * The `host:port` of each manager that the node knows. Only a manager node sends them.
+   */
+  'managers': (string)[];
 }

@@ -2,6 +2,7 @@
 // Original file: ca.proto
 
 import type { AvailabilityInput as _tallship_v1_AvailabilityInput, Availability as _tallship_v1_Availability } from '../../tallship/v1/Availability.ts';
+import type { SeenHistoryInput as _tallship_v1_SeenHistoryInput, SeenHistory as _tallship_v1_SeenHistory } from '../../tallship/v1/SeenHistory.ts';
 
 export interface IssueRequestInput {
   /**
@@ -34,6 +35,7 @@ export interface IssueRequestInput {
    * Why the node cannot be a manager, sent only when it first joins. A join with a manager token is then refused with this message.
    */
   'managerRefusal'?: (string);
+  'seen'?: (_tallship_v1_SeenHistoryInput);
 }
 
 export interface IssueRequest {
@@ -67,4 +69,5 @@ export interface IssueRequest {
    * Why the node cannot be a manager, sent only when it first joins. A join with a manager token is then refused with this message.
    */
   'managerRefusal'?: (string);
+  'seen'?: (_tallship_v1_SeenHistory);
 }

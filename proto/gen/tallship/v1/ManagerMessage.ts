@@ -8,6 +8,7 @@ import type { TunnelRequestInput as _tallship_v1_TunnelRequestInput, TunnelReque
 import type { NodeInput as _tallship_v1_NodeInput, Node as _tallship_v1_Node } from '../../tallship/v1/Node.ts';
 import type { AttachmentResultsInput as _tallship_v1_AttachmentResultsInput, AttachmentResults as _tallship_v1_AttachmentResults } from '../../tallship/v1/AttachmentResults.ts';
 import type { ExtendedBridgesInput as _tallship_v1_ExtendedBridgesInput, ExtendedBridges as _tallship_v1_ExtendedBridges } from '../../tallship/v1/ExtendedBridges.ts';
+import type { HistoryPositionInput as _tallship_v1_HistoryPositionInput, HistoryPosition as _tallship_v1_HistoryPosition } from '../../tallship/v1/HistoryPosition.ts';
 import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from '../../tallship/v1/ContentCommand.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -58,6 +59,10 @@ export interface ManagerMessageInput {
    * Every node's directory for project files, in each of which a deployer may bind paths of its stacks. Sent with `delegated_stacks`.
    */
   'projectsDirectories'?: (string)[];
+  /**
+   * The leader's position. It comes with the welcome and with every command for this node, but not with feeds or heartbeat responses.
+   */
+  'position'?: (_tallship_v1_HistoryPositionInput);
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -108,5 +113,9 @@ export interface ManagerMessage {
    * Every node's directory for project files, in each of which a deployer may bind paths of its stacks. Sent with `delegated_stacks`.
    */
   'projectsDirectories': (string)[];
+  /**
+   * The leader's position. It comes with the welcome and with every command for this node, but not with feeds or heartbeat responses.
+   */
+  'position'?: (_tallship_v1_HistoryPosition);
   'content'?: (_tallship_v1_ContentCommand);
 }

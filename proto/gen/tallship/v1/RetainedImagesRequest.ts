@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: dispatcher.proto
 
+import type { SeenHistoryInput as _tallship_v1_SeenHistoryInput, SeenHistory as _tallship_v1_SeenHistory } from '../../tallship/v1/SeenHistory.ts';
 
 export interface RetainedImagesRequestInput {
   /**
@@ -11,6 +12,7 @@ export interface RetainedImagesRequestInput {
    * If true, lists only the images that a failover to this node's standby copies would need.
    */
   'forStandbys'?: (boolean);
+  'seen'?: (_tallship_v1_SeenHistoryInput);
 }
 
 export interface RetainedImagesRequest {
@@ -22,4 +24,5 @@ export interface RetainedImagesRequest {
    * If true, lists only the images that a failover to this node's standby copies would need.
    */
   'forStandbys': (boolean);
+  'seen'?: (_tallship_v1_SeenHistory);
 }
