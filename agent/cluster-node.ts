@@ -5,6 +5,7 @@ import { restoreProtocol } from '../proto/model/backups/restore.ts';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import { isInconclusive } from '../proto/model/health/conditions.ts';
 import type { Fault } from '../proto/model/health/faults/fault.ts';
 import type { RequestStats } from '../proto/model/routes/request-stats.ts';
 import type { Attachments } from './worker/attachments/index.ts';
@@ -180,7 +181,9 @@ export class ClusterNode {
   }
 
   get conditions(): Fault[] {
-    return [...this.#workerNode.monitor.conditions, ...this.#options.membership.manager.conditions];
+    // Leave out inconclusive tests, because `doctor` takes each of these conditions for an error.
+    const failures = this.#workerNode.monitor.conditions.filter((condition) => !isInconclusive(condition));
+    return [...failures, ...this.#options.membership.manager.conditions];
   }
 
   get imports(): WorkerNode['imports'] {

@@ -46,7 +46,7 @@ test('a test that hangs fails once, is not started again meanwhile, and delays n
   assert.ok(runs.second > 40);
   thawed.resolve(undefined);
   await clock.advance(10_000);
-  assert.deepEqual(reports.slice(1), [[]]);
+  assert.deepEqual(reports.slice(1), [['first', 'passed, but took 602s'], []]);
 });
 
 test('the next agent keeps a condition while its test hangs, and ends it with the first pass', async (t) => {
@@ -65,17 +65,35 @@ test('the next agent keeps a condition while its test hangs, and ends it with th
   assert.equal(await restart(hang), 0);
 });
 
-test('a slow test, a single failure and a test that cannot run are no conditions', async (t) => {
+test('a test that is in time and a single failure are no conditions', async (t) => {
   const errors = ['input/output error'];
-  for (const run of [
-    (clock: VirtualClock) => sleep(clock, 29_000).then(() => undefined),
-    async () => errors.pop(),
-    () => Promise.reject(new Error('cannot fork')),
-  ]) {
+  for (const run of [(clock: VirtualClock) => sleep(clock, 29_000).then(() => undefined), async () => errors.pop()]) {
     const { clock, reports } = start(t, run);
     await clock.advance(600_000);
     assert.deepEqual(reports, []);
   }
+});
+
+test('a test that cannot run is inconclusive, and takes back no failure', async (t) => {
+  let error: string | undefined = undefined;
+  const { clock, monitor } = start(t, async () => error ?? Promise.reject(new Error('cannot fork')));
+  const kindsAfter = (next: string | undefined): Promise<string[]> => {
+    error = next;
+    return clock.advance(60_000).then(() => monitor.conditions.map(({ kind }) => kind));
+  };
+  assert.deepEqual(await kindsAfter(undefined), ['test-inconclusive']);
+  assert.deepEqual(await kindsAfter('input/output error'), ['pool-unwritable']);
+  assert.deepEqual(await kindsAfter(undefined), ['pool-unwritable']);
+});
+
+test('a test that always passes late is inconclusive from its first answer on, until it hangs', async (t) => {
+  let durationMs = 90_000;
+  const { clock, reports } = start(t, (own) => sleep(own, durationMs).then(() => undefined));
+  await clock.advance(900_000);
+  assert.deepEqual(reports, [['no answer within 30s'], ['first', 'passed, but took 90s']]);
+  durationMs = 3_600_000;
+  await clock.advance(240_000);
+  assert.deepEqual(reports.slice(2), [['no answer within 120s']]);
 });
 
 test('a disk that fails now and then, with varying errors, is reported once', async (t) => {

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { Reconciler, sleep, type Clock, type Log } from '../../proto/base/index.ts';
-import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
+import { describeConditions, isInconclusive } from '../../proto/model/health/conditions.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
+import { toAppError } from '../../proto/rpc/index.ts';
 import { readJsonIfValid, replaceFileSync, settlesWithin } from '../host/index.ts';
 
 /** A test of one thing that tasks need. */
@@ -23,7 +25,7 @@ export interface ConditionMonitorOptions {
 }
 
 const periodMs = { healthy: 15_000, sick: 3000 } as const;
-/** A test that takes this long has failed. It is the time after which Linux gives up on a disk's command, so a busy disk stays below it. */
+/** A test that takes this long counts as hanging until it answers. It is the time after which Linux gives up on a disk's command. */
 const deadlineMs = 30_000;
 /** A failure counts only if it is still there after this time. */
 const confirmMs = 500;
@@ -38,6 +40,16 @@ interface TestState {
   /** The conditions from the first failure. Later errors do not replace them, because each change is a write to the Raft log. */
   conditions: readonly Fault[];
   passes: number;
+  /** True if the conditions rest only on a missing answer. */
+  isOverdue?: boolean;
+  /** How long the last run took if it passed after the deadline. The next run gets that much more time, because slow is not broken. */
+  slowMs?: number;
+}
+
+type Result = { readonly type: 'passed' } | { readonly type: 'failed' | 'slow' | 'unknown'; readonly reason: string };
+
+function hasFailed({ conditions }: TestState): boolean {
+  return conditions.some((condition) => !isInconclusive(condition));
 }
 
 /** Runs the host's tests, each on its own, and turns their failures into the node's conditions. */
@@ -70,9 +82,7 @@ export class ConditionMonitor {
   /** Runs the tests now, and from then on periodically. Resolves when `conditions` has the verdicts of all but the slow ones. */
   async check(): Promise<void> {
     await this.#rounds.run().catch(() => undefined);
-    const undecided = [...this.#states.values()].filter(
-      ({ conditions, passes }) => conditions.length === 0 || passes === passesMin - 1,
-    );
+    const undecided = [...this.#states.values()].filter((state) => !hasFailed(state) || state.passes === passesMin - 1);
     await settlesWithin(this.#options.clock, Promise.all(undecided.map(async ({ running }) => running)), checkMsMax);
   }
 
@@ -98,38 +108,69 @@ export class ConditionMonitor {
   }
 
   async #run(test: HostTest, state: TestState): Promise<void> {
+    let result = await this.#attempt(test, state);
+    const isNew =
+      (result.type === 'failed' && !hasFailed(state)) || (result.type === 'unknown' && state.conditions.length === 0);
+    if (isNew) result = await sleep(this.#options.clock, confirmMs).then(() => this.#attempt(test, state));
+    if (result.type === 'failed') return this.#fail(test, state, result.reason);
+    if (result.type === 'passed') return this.#pass(test, state);
+    // A late success shows that the test did not hang after all. It disproves no error, and neither does a test that could not run.
+    const isDisproved = result.type === 'slow' && state.isOverdue === true;
+    if (hasFailed(state) && !isDisproved) return result.type === 'slow' ? this.#pass(test, state) : undefined;
+    state.passes = 0;
+    if (state.conditions.some(isInconclusive)) return;
+    this.#set(state, [{ kind: 'test-inconclusive', params: { test: test.key, reason: result.reason } }]);
+  }
+
+  async #attempt(test: HostTest, state: TestState): Promise<Result> {
     const { clock } = this.#options;
-    const attempt = async (): Promise<string | undefined> => {
-      const result = test.run();
-      // Wait twice, because the first timer also ends if it was the agent that stalled, with the result yet to be read.
-      if ((await settlesWithin(clock, result, deadlineMs)) || (await settlesWithin(clock, result, confirmMs)))
-        return result;
-      const error = `no answer within ${deadlineMs / 1000}s`;
-      this.#fail(test, state, error);
-      return result.then(() => error);
-    };
-    let error = await attempt();
-    if (error !== undefined && state.conditions.length === 0) error = await sleep(clock, confirmMs).then(attempt);
-    if (error !== undefined) return this.#fail(test, state, error);
+    const startMs = clock.now();
+    const answer = test.run().then(
+      (reason): Result => (reason === undefined ? { type: 'passed' } : { type: 'failed', reason }),
+      (error: unknown): Result => ({ type: 'unknown', reason: `could not run: ${toAppError(error).message}` }),
+    );
+    // Wait twice, because the first timer also ends if it was the agent that stalled, with the result yet to be read.
+    const isInTime =
+      (await settlesWithin(clock, answer, deadlineMs)) || (await settlesWithin(clock, answer, confirmMs));
+    const extraMs = state.slowMs ?? 0;
+    if (!isInTime && (extraMs === 0 || !(await settlesWithin(clock, answer, extraMs)))) {
+      const isFirst = !hasFailed(state);
+      this.#fail(test, state, `no answer within ${Math.round((deadlineMs + extraMs) / 1000)}s`);
+      if (isFirst) state.isOverdue = true;
+    }
+    const result = await answer;
+    const isSlow = result.type === 'passed' && !isInTime;
+    state.slowMs = isSlow ? Math.max(0, clock.now() - startMs) : 0;
+    if (result.type === 'failed') state.isOverdue = false;
+    return isSlow ? { type: 'slow', reason: `passed, but took ${Math.round(state.slowMs / 1000)}s` } : result;
+  }
+
+  #pass(test: HostTest, state: TestState): void {
     state.passes += 1;
-    if (state.conditions.length === 0 || state.passes < passesMin || this.#isStopped) return;
+    if (state.conditions.length === 0 || state.passes < passesMin) return;
     this.#options.log.info({ test: test.key }, 'a test of the host passes again');
-    state.conditions = [];
-    this.#publish();
+    this.#set(state, []);
   }
 
   #fail(test: HostTest, state: TestState, error: string): void {
     state.passes = 0;
-    if (state.conditions.length > 0 || this.#isStopped) return;
-    state.conditions = test.conditionsFor(error);
-    this.#options.log.warn({ reason: state.conditions.map(describeFault).join('; ') }, 'this node takes no new tasks');
-    this.#publish();
+    if (hasFailed(state) || this.#isStopped) return;
+    this.#set(state, test.conditionsFor(error));
     // Test everything again, because disks often fail together.
     this.#rounds.markDirty();
   }
 
+  #set(state: TestState, conditions: readonly Fault[]): void {
+    if (this.#isStopped) return;
+    state.conditions = conditions;
+    state.isOverdue = false;
+    if (conditions.length > 0)
+      this.#options.log.warn({ reason: describeConditions(conditions) }, 'a test of the host does not pass');
+    this.#publish();
+  }
+
   #publish(): void {
-    const failed = [...this.#states].filter(([, { conditions }]) => conditions.length > 0);
+    const failed = [...this.#states].filter(([, state]) => hasFailed(state));
     try {
       replaceFileSync(this.#file, JSON.stringify(failed.map(([key, { conditions }]) => [key, conditions])));
     } catch (err) {

@@ -1,10 +1,11 @@
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { sicknessOf } from '../../proto/model/health/conditions.ts';
+import { barsOf } from '../../proto/model/health/conditions.ts';
 import { describeFault, withShortParams } from '../../proto/model/health/faults/fault.ts';
-import { compareTaskStates, isEqual, isFinal, optionsOf, type Node, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, isEqual, isFinal, optionsOf, type Task } from '../../proto/model/index.ts';
 import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { hasFailed } from '../../proto/model/services/task-status.ts';
 import { encodeWithRanges } from '../../proto/rpc/protocol.ts';
+import { partsForTask, type View } from '../store/index.ts';
 
 /**
  * Size limits for a task status, which every manager keeps in memory. Longer messages are truncated, and a status that still exceeds
@@ -44,12 +45,12 @@ export function acceptReport(
 }
 
 /**
- * Turns a failure on a sick node into a shutdown by its host, which counts against no service, release or restart policy. A one-off command
- * and a migration keep their result, because they must not run again.
+ * Turns a failure on a node that lacks something the task needs into a shutdown by its host, which counts against no service, release or
+ * restart policy. A one-off command and a migration keep their result, because they must not run again.
  */
-export function blameSickHost(task: Task, status: TaskStatus, node: Node | undefined): TaskStatus {
-  const ended = { ...task, status };
-  const [fault] = node !== undefined && hasFailed(ended) ? sicknessOf(node) : [];
+export function blameSickHost(task: Task, status: TaskStatus, view: View): TaskStatus {
+  const [ended, node] = [{ ...task, status }, view.get('NODE', task.nodeId)];
+  const [fault] = node !== undefined && hasFailed(ended) ? barsOf(node, partsForTask(task, view)) : [];
   if (fault === undefined || optionsOf(task).oneOff || hasFailedMigration(ended)) return status;
   return { ...status, state: 'SHUTDOWN', message: 'its node is sick', error: describeFault(fault), fault };
 }

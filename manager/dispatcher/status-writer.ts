@@ -55,7 +55,7 @@ export class StatusWriter {
       const { obstacle, ...rest } = status;
       const report = { ...rest, ...(obstacle && sinceVersion5(tx.view, { obstacle })) };
       const task = tx.get('TASK', taskId);
-      const blamed = task === undefined ? report : blameSickHost(task, report, tx.view.get('NODE', nodeId));
+      const blamed = task === undefined ? report : blameSickHost(task, report, tx.view);
       const accepted = acceptReport(task, nodeId, blamed, this.#clock.now());
       if (accepted !== undefined) tx.patch('TASK', taskId, { status: accepted });
     });

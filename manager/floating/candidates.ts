@@ -2,7 +2,7 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { FloatingRenewal } from '../../proto/gen/tallship/v1/FloatingRenewal.ts';
 import type { FloatingReport } from '../../proto/gen/tallship/v1/FloatingReport.ts';
 import type { FloatingIp } from '../../proto/model/routes/floating-ip.ts';
-import { isSick, shouldEvacuate } from '../../proto/model/health/conditions.ts';
+import { isBarred, shouldEvacuate } from '../../proto/model/health/conditions.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../proto/model/routes/ingress-settings.ts';
 import { isShuttingDown } from '../../proto/model/cluster/shutdown.ts';
@@ -65,7 +65,7 @@ export class Candidates {
   obstacleOf(view: View, ip: FloatingIp, nodeId: string): Obstacle | undefined {
     const obstacle = this.#ownObstacleOf(view, ip, nodeId);
     const node = view.get('NODE', nodeId);
-    if (obstacle !== undefined || node === undefined || !isSick(node)) return obstacle;
+    if (obstacle !== undefined || node === undefined || !isBarred(node)) return obstacle;
     // Compare only with the nodes that could take this address, because a sick holder is better than none.
     const able = [...this.#latest.keys()].filter(
       (id) => this.reportOf(ip, id) !== undefined && this.#ownObstacleOf(view, ip, id) === undefined,

@@ -6,7 +6,7 @@ export const problemKinds = {
   'state-outdated': 'Nodes refuse the leader, because its state is older than what they have seen.',
   'node-down': 'A node is down. For five minutes after a shutdown or a reboot of a worker, this is only a risk.',
   'host-sick':
-    "A node's agent answers, but one of its disks, its container runtime or one of its sockets does not work.",
+    "A node's agent answers, but one of its disks, its container runtime or one of its sockets does not work, is very slow, or cannot be tested.",
   'manager-unreachable': 'The leader cannot reach a manager whose node is not down.',
   'manager-not-voting': 'A new manager has not joined the other managers, or has not caught up with them.',
   'reports-missing': "A node is up, but its reports have not reached the leader's event bus for 90 seconds.",

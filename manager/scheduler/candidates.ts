@@ -1,7 +1,7 @@
 import { isUpToDate, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { isEncrypted, wireguardCapability } from '../../proto/model/network/encryption.ts';
 import { isEnforced } from '../../proto/model/network/policy-problems.ts';
-import { restartedTaskOf, type View } from '../store/index.ts';
+import { partsForTask, restartedTaskOf, type View } from '../store/index.ts';
 import { permanentRejection, temporaryRejection, Reasons, type Requirements } from './filters.ts';
 import { memberRule } from './members.ts';
 import type { SchedulerModel } from './model.ts';
@@ -32,7 +32,8 @@ export function requirementsOf(task: Task, service: Service | undefined, view: V
   if (networks.some((network) => isEncrypted(network, view.cluster()))) capabilities.push(wireguardCapability);
   const placement = placementOf(task, service);
   const needsPolicies = isEnforced((service ?? task).options?.policy);
-  return { task, placement, capabilities, needsPolicies, memberRule: memberRule(task, service, view) };
+  const parts = partsForTask(task, view);
+  return { task, placement, capabilities, parts, needsPolicies, memberRule: memberRule(task, service, view) };
 }
 
 /**

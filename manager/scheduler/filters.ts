@@ -1,5 +1,5 @@
 import { missingFeature } from '../../proto/gate/feature-gate.ts';
-import { isSick } from '../../proto/model/health/conditions.ts';
+import { isBarred, type HostPart } from '../../proto/model/health/conditions.ts';
 import { lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import type { Reason } from '../../proto/model/services/constraint.ts';
 import { appliesPolicies, whyNoPolicies } from '../../proto/model/network/policy-problems.ts';
@@ -12,6 +12,7 @@ export interface Requirements {
   readonly placement: Service['spec']['task']['placement'];
   /** The host capabilities, such as `vxlan`, that the task's networks require. */
   readonly capabilities: readonly string[];
+  readonly parts: readonly HostPart[];
   /** True if the service has a network policy that is not in audit mode, so that the node must enforce policies. */
   readonly needsPolicies: boolean;
   /**
@@ -32,12 +33,12 @@ export function permanentRejection(node: Node, requirements: Requirements): Reas
     lackingReadiness(node) ??
     lackingPlacement(node, requirements) ??
     lackingCapability(node, requirements) ??
-    lackingHealth(node)
+    lackingHealth(node, requirements)
   );
 }
 
-function lackingHealth(node: Node): Reason | undefined {
-  if (isSick(node)) return { one: 'is sick', many: 'are sick' };
+function lackingHealth(node: Node, { parts }: Requirements): Reason | undefined {
+  if (isBarred(node, parts)) return { one: 'is sick', many: 'are sick' };
   if (node.description.diskPressure === undefined) return undefined;
   return { one: 'is under disk pressure', many: 'are under disk pressure' };
 }

@@ -1,5 +1,10 @@
 import type { Failover } from '../../proto/gen/tallship/v1/Failover.ts';
 
+/** The longest span of writes that an automatic failover can have lost. A silent owner may write until its fence, which precedes the switch. */
+export function lostMsMaxOf({ lostMs, isOwnerConnected, atMs, snapshotAtMs }: Failover): number {
+  return isOwnerConnected === true ? lostMs : Math.max(lostMs, atMs - snapshotAtMs);
+}
+
 /**
  * Says how far the loss of a failover may reach. For a silent owner, `lostMs` is no upper limit, because it ends when the failure is
  * noticed. Only an automatic failover is sure to have a fence.

@@ -29,3 +29,4 @@ export {
   runningJobsOf,
 } from './running-jobs.ts';
 export { behindError, containsSeen, requireSeen } from './timelines.ts';
+export { partsForTask, partsForVolume } from './host-parts.ts';

@@ -15,7 +15,7 @@ import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { faultFields } from '../../../proto/model/health/recorded-faults.ts';
 import { AppError, NotLeaderError } from '../../../proto/rpc/index.ts';
-import type { Store, View } from '../../store/index.ts';
+import { partsForTask, type Store, type View } from '../../store/index.ts';
 
 /** The time that a node has to kill a container whose lease has expired. */
 const killMsMax = 5000;
@@ -83,7 +83,8 @@ export class Leases {
     // to stop.
     if (view.get('NODE', nodeId)?.status.state === 'DOWN') return { durationMs: 0, refusal: 'the node is down' };
     // A task that hangs on a sick node never reports its end, so only the expiry of its lease can show that it no longer writes.
-    if (!isWanted(task) && mayHang(view.get('NODE', nodeId))) return { durationMs: 0, refusal: 'the node is sick' };
+    if (!isWanted(task) && mayHang(view.get('NODE', nodeId), partsForTask(task, view)))
+      return { durationMs: 0, refusal: 'the node is sick' };
     const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;
     if (refusal !== undefined) return { durationMs: 0, refusal };
     const wantedMs = volumeLeaseMsOf?.(task, view) ?? outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;

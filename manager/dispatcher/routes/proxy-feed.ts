@@ -1,6 +1,6 @@
 import type { IngressCertificate } from '../../../proto/gen/tallship/v1/IngressCertificate.ts';
 import type { ProxyPool } from '../../../proto/gen/tallship/v1/ProxyPool.ts';
-import { isSick, shouldEvacuate } from '../../../proto/model/health/conditions.ts';
+import { isBarred, shouldEvacuate } from '../../../proto/model/health/conditions.ts';
 import { isEqual, type Node } from '../../../proto/model/index.ts';
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { hostsByCertificate } from '../../../proto/model/routes/certificates.ts';
@@ -56,7 +56,7 @@ export class ProxyFeed {
         if (routes.some(({ passwordSecret }) => passwordSecret === event.object.spec.name)) this.#noteService(id);
     if (event.kind === 'NODE') {
       const poolInputsOf = (node?: Node): unknown =>
-        node && [node.status.state, isSick(node), runsProxy(node, ingressSettingsOf(view))];
+        node && [node.status.state, isBarred(node), runsProxy(node, ingressSettingsOf(view))];
       this.#stale.pool ||=
         event.action !== 'updated' || !isEqual(poolInputsOf(event.object), poolInputsOf(event.previous));
     }
@@ -137,7 +137,7 @@ function poolOf(view: View): ProxyPool | undefined {
   const settings = ingressSettingsOf(view);
   const nodes = view.list('NODE').filter((node) => runsProxy(node, settings));
   const sickNodeIds = nodes.flatMap((node) => (shouldEvacuate(node, nodes) ? node.id : [])).toSorted();
-  const hasSpare = nodes.filter((node) => node.status.state === 'READY' && !isSick(node)).length > 1;
+  const hasSpare = nodes.filter((node) => node.status.state === 'READY' && !isBarred(node)).length > 1;
   return hasSpare || sickNodeIds.length > 0 ? { sickNodeIds, hasSpare } : undefined;
 }
 

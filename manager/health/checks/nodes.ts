@@ -1,6 +1,10 @@
 import { exhaustedResource, type Fullness } from '../../../proto/base/free-space.ts';
 import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdown.ts';
 import {
+  conditionsOf,
+  isBarred,
+  isInconclusive,
+  isSick,
   describeConditions,
   hasBadDisk,
   isOfDisk,
@@ -82,14 +86,14 @@ export const hostSick: Check = {
     const node = memberOf(view, nodeId);
     if (node === undefined) return nodeRemoved;
     if (node.status.state !== 'READY') return node.status.state === 'DOWN' ? covered : unknown;
-    const conditions = sicknessOf(node);
+    const conditions = isSick(node) ? sicknessOf(node) : conditionsOf(node).filter(isInconclusive);
     const [first] = conditions;
     if (first === undefined) return { state: 'ok', cause: 'the node passes its tests again' };
     const object = nameOf(node);
     const { remedy, repair } = adviceFor(first, object);
     const description = {
       object,
-      title: `node ${object} is sick, and takes no tasks`,
+      title: `node ${object} ${describeSickness(node)}`,
       cause: endWithAdvice(describeConditions(conditions), repair),
       remedy,
       nodeIds: [nodeId],
@@ -98,9 +102,15 @@ export const hostSick: Check = {
   },
 };
 
+function describeSickness(node: Node): string {
+  if (isBarred(node)) return 'is sick, and takes no tasks';
+  return isSick(node) ? 'is sick, and takes no tasks that need the broken part' : 'may be sick, but still takes tasks';
+}
+
 /** `repair` is the step that follows a remedy which only shows the cause. */
 function adviceFor(condition: Fault, hostname: string): { remedy: Remedy; repair?: string } {
   if (condition.kind === 'socket-dead') return { remedy: restartAgent(hostname) };
+  if (isInconclusive(condition)) return { remedy: suggest('doctor', hostname) };
   if (!isOfDisk(condition))
     return { remedy: suggest('doctor', hostname), repair: 'once that is repaired, the node takes tasks again' };
   // Only the kernel's log says whether the disk is broken, or merely needs the file system check of a reboot.

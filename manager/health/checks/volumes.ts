@@ -1,9 +1,13 @@
 import type { Replication } from '../../../proto/gen/tallship/v1/Replication.ts';
 import { isSick } from '../../../proto/model/health/conditions.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
-import { volumeOptionsOf, type ReplicationOptions } from '../../../proto/model/data/replication-options.ts';
+import {
+  maxAgeLabel,
+  volumeOptionsOf,
+  type ReplicationOptions,
+} from '../../../proto/model/data/replication-options.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
-import { describeLossEnd } from '../../store/describe-failover.ts';
+import { describeLossEnd, lostMsMaxOf } from '../../store/describe-failover.ts';
 import type { View } from '../../store/index.ts';
 import { lossOf, placeOf, unavailabilityOf } from '../../volumes/placement/data-faults.ts';
 import { Volumes } from '../../volumes/volumes.ts';
@@ -136,19 +140,24 @@ export const failover: Check = {
   judge(view, name) {
     const { lastFailover: last, standbys = [], shortage = '', error = '' } = view.get('REPLICATION', name) ?? {};
     if (last === undefined) return { state: 'removed', cause: notReplicated };
-    const { copies } = optionsOf(view, name);
+    const { copies, maxAgeMs } = optionsOf(view, name);
     const current = standbys.filter(({ snapshot }) => snapshot !== undefined && snapshot.generation >= last.generation);
     const restored =
       current.length + 1 >= copies
         ? `the volume has ${copies} copies again, but still lacks the writes after ${timeText(last.snapshotAtMs)}`
         : undefined;
     const lost = `the writes after ${timeText(last.snapshotAtMs)} are missing; ${describeLossEnd(last)}`;
+    // A failover begins within `max-age`, but the old tasks may write on until they have been stopped.
+    const excess =
+      last.isAutomatic && lostMsMaxOf(last) > maxAgeMs
+        ? `; up to ${Math.ceil(lostMsMaxOf(last) / 1000)}s of writes may be lost, although ${maxAgeLabel} is ${maxAgeMs / 1000}s`
+        : '';
     const kept = last.divergedVolume && `; if ${last.from} returns, its data is kept as volume ${last.divergedVolume}`;
     const end = copies === 1 ? notReplicated : restored;
     const description = {
       object: name,
       title: `volume ${name} failed over from ${last.from} to ${last.to}`,
-      cause: `${last.isAutomatic ? 'automatic' : 'manual'} failover; ${lost}${kept}`,
+      cause: `${last.isAutomatic ? 'automatic' : 'manual'} failover; ${lost}${excess}${kept}`,
       remedy: listRemedy,
       ...(shortage + error === '' && {
         wait: `the volume is in use on ${last.to}, and the cluster is replacing the lost copy`,

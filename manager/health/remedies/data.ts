@@ -3,12 +3,13 @@ import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { sharingAdvice } from '../../../proto/model/data/data-access.ts';
 import { backupTimesOf, hasReplicaCopies, promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { hasSuitableNode, releaseOf } from '../../../proto/model/data/restore-steps.ts';
-import { hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, isBarred } from '../../../proto/model/health/conditions.ts';
 import type { Place } from '../../../proto/model/health/faults/data.ts';
 import { suggest, suggestOn } from '../../../proto/model/health/remedy.ts';
 import { lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { entryOn, isFoundPath, localSource } from '../../volumes/inventory/node-inventory.ts';
+import { partsForVolume } from '../../store/index.ts';
 import { canHandOver, groupOf } from '../../volumes/replication/group.ts';
 import { nameOf } from '../check.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
@@ -71,8 +72,10 @@ function whileClosed({ source }: Place, node: Node, { view }: Present): Advice[]
     .filter((one) => acceptsTasks(one))
     .find((one) => users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined));
   // A move from a node with a bad disk is refused.
-  const away = hasBadDisk(node) ? [] : move(source, target && nameOf(target));
-  if (isSick(node)) return [{ remedy: suggest('doctor', nameOf(node)), purpose: 'find out what it lacks' }, ...away];
+  const parts = partsForVolume(source, view);
+  const away = hasBadDisk(node, parts) ? [] : move(source, target && nameOf(target));
+  if (isBarred(node, parts))
+    return [{ remedy: suggest('doctor', nameOf(node)), purpose: 'find out what it lacks' }, ...away];
   if (node.spec.availability === 'ACTIVE') return [];
   return [
     { remedy: suggest('node update', '--availability', 'active', nameOf(node)), purpose: 'activate it' },

@@ -7,7 +7,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { seeWaysOut } from '../../../proto/model/data/recovery-advice.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { hasBadDisk } from '../../../proto/model/health/conditions.ts';
-import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
+import { clusterVersion, type Transaction, type TryPlacement, type View, partsForVolume } from '../../store/index.ts';
 import { copiesOf } from '../inventory/copies.ts';
 import { explainExcluded, unpinnedDataOf } from '../inventory/data-inventory.ts';
 import { recordOf } from '../inventory/discovery.ts';
@@ -119,7 +119,8 @@ function holderOf({ source, from }: MoveOptions, volumes: Volumes): Node {
 function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): string | undefined {
   const { hostname } = node.description;
   if (!isReady(node.id, volumes.view)) return `${hostname} is down`;
-  if (hasBadDisk(node)) return `${hostname} cannot write to its disk`;
+  const parts = sources.flatMap((source) => partsForVolume(source, volumes.view));
+  if (hasBadDisk(node, parts)) return `${hostname} cannot write to its disk`;
   // Require all managers to be upgraded too, because an old manager that became leader would start tasks on either copy.
   const managers = volumes.nodes.filter(
     ({ spec, description }) => spec.role === 'MANAGER' && description.version !== '',

@@ -1,9 +1,10 @@
 /** Finds the faults that keep a task from its data. What to do about them is derived when they are read, in `health/remedies`. */
 import { acceptsTasks, isShuttingDown } from '../../../proto/model/cluster/shutdown.ts';
-import { isSick } from '../../../proto/model/health/conditions.ts';
+import { isBarred, type HostPart } from '../../../proto/model/health/conditions.ts';
 import type { Data, Place } from '../../../proto/model/health/faults/data.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Node, Task } from '../../../proto/model/index.ts';
+import { partsForVolume } from '../../store/index.ts';
 import { explainBlocked } from '../hold.ts';
 import { hasMember } from '../move/state.ts';
 import { rivalsOf } from '../inventory/discovery.ts';
@@ -63,18 +64,18 @@ export function misplacementOf(
   return misplaced(pin, target, { cause: 'placement', detail: `${describePin(pin, volumes)}, which ${reason}` });
 }
 
-function stateOf(node: Node | undefined): string | undefined {
+function stateOf(node: Node | undefined, parts: readonly HostPart[]): string | undefined {
   if (node === undefined) return 'removed';
   if (isShuttingDown(node)) return 'shutting down';
   if (node.status.state !== 'READY') return 'down';
-  if (isSick(node)) return 'sick';
+  if (isBarred(node, parts)) return 'sick';
   if (acceptsTasks(node)) return undefined;
   return node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
 }
 
 /** Why the node that holds the data takes no tasks; undefined when it does. */
 export function unavailabilityOf(source: string, nodeId: string, volumes: Volumes): Fault | undefined {
-  const state = stateOf(volumes.view.get('NODE', nodeId));
+  const state = stateOf(volumes.view.get('NODE', nodeId), partsForVolume(source, volumes.view));
   if (state === undefined) return undefined;
   return { kind: 'data-unavailable', params: { ...placeOf(source, nodeId, volumes), state } };
 }

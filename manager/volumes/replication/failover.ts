@@ -2,7 +2,7 @@
 import { pastTime } from '../../../proto/base/index.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
-import { isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, isBarred } from '../../../proto/model/health/conditions.ts';
 import { isFinal, type Replication } from '../../../proto/model/index.ts';
 import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/data/replication-options.ts';
@@ -13,7 +13,15 @@ import { describeAll, describeData } from '../inventory/node-inventory.ts';
 import { recordStale } from '../kept/stale.ts';
 import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
-import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
+import {
+  denyLeases,
+  fastLeaseMs,
+  hasEnoughManagers,
+  hasNoWriter,
+  isBehindFence,
+  managersMin,
+  wantsFailover,
+} from './fence.ts';
 import {
   canHandOver,
   canSend,
@@ -21,6 +29,7 @@ import {
   groupOf,
   isMeantToRun,
   obstacleOn,
+  runsWhileSick,
   startedTasksOf,
   stopTasks,
   type Group,
@@ -117,7 +126,7 @@ export function explainNoPromotion(group: Group): string | undefined {
  */
 function lostMsOf(group: Group, takenAtMs: number, nowMs: number): number {
   const ends = group.records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
-  return Math.max(0, Math.max(...ends, lastSickWriteMs(group, nowMs)) - takenAtMs);
+  return Math.max(0, Math.max(...ends, lastWriteMs(group, nowMs)) - takenAtMs);
 }
 
 /** What a promotion of a snapshot loses, and whether the leader can know that, because the owner still reports. */
@@ -127,16 +136,30 @@ export function lossOf(group: Group, takenAtMs: number, nowMs: number): { lostMs
 }
 
 /**
- * Until when the tasks of a sick owner may have written, or 0. They keep their leases, and a slow disk may still accept their writes. As for
- * a silent owner, neither the length of one lease nor the time since it went down is counted.
+ * Until when the tasks of an owner that answers, or that was sick before it went down, may have written. They keep their leases, and a disk
+ * that fails its test may still accept their writes. It is 0 for an owner that only fell silent.
  */
-function lastSickWriteMs(group: Group, nowMs: number): number {
-  const { view, ownerId } = group;
-  const owner = view.get('NODE', ownerId);
-  if (owner === undefined || !isSick(owner)) return 0;
+function lastWriteMs(group: Group, nowMs: number): number {
+  const owner = group.view.get('NODE', group.ownerId);
+  if (owner === undefined || (owner.status.state !== 'READY' && !isBarred(owner, ['pool']))) return 0;
   const ends = startedTasksOf(group).map(({ status }) => (isFinal(status.state) ? status.atMs : nowMs));
   const downAtMs = owner.status.state === 'DOWN' ? owner.updatedAtMs : Infinity;
-  return Math.min(downAtMs, Math.max(0, ...ends) - outageTimingsOf(view.cluster()?.spec).fenceLeaseMs);
+  // Ended tasks may have been removed from the history, and then nothing says when they ended.
+  return Math.min(downAtMs, ends.length === 0 ? nowMs : Math.max(...ends));
+}
+
+/** Until when a lost owner may recover without a failover. */
+function graceEndMs(group: Group, { takenAtMs }: Target, nowMs: number): number {
+  const { view, ownerId, records, intervalMs, isFast } = group;
+  const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
+  const lostAtMs = Math.max(...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs)));
+  // Tasks that run on an owner whose new snapshots keep arriving have a pool that works, whatever its test says.
+  if (runsWhileSick(group) && takenAtMs >= lostAtMs) return pastTime(takenAtMs, nowMs) + intervalMs + fenceLeaseMs;
+  // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease.
+  if (!isFast) return lostAtMs + fenceLeaseMs;
+  // A fast failover's lease ends sooner than a host can reboot, so it waits only for an owner that may still send its last writes.
+  if (!canSend(group)) return lostAtMs;
+  return lostAtMs + (hasBadDisk(view.get('NODE', ownerId)) ? fastLeaseMs : fenceLeaseMs);
 }
 
 export type FailoverDecision =
@@ -155,7 +178,7 @@ function explainUnprotected(group: Group): string | undefined {
 }
 
 export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPlacement): FailoverDecision {
-  const { view, sources, records, problem, maxAgeMs, isFast } = group;
+  const { view, sources, records, problem, maxAgeMs } = group;
   if (!sources.some((source) => wantsFailover(source, view))) return { type: 'wait' };
   const refuse = (reason: string): FailoverDecision => ({ type: 'refuse', reason });
   const unprotected = explainUnprotected(group);
@@ -167,7 +190,6 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (!isBehindFence(group)) return refuse('a task without a fence may still be writing to it');
   const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
-  const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
   const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
   if (lostMs > maxAgeMs) {
     const age = `${Math.ceil(lostMs / 1000)}s old at the time of the failure`;
@@ -180,11 +202,8 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   // Wait for an owner node that is expected back from a shutdown. It could not move the volumes to a standby node, and will probably return
   // with their newest data.
   if (isExpectedBack(view.get('NODE', group.ownerId))) return { type: 'wait' };
-  // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease. A fast
-  // failover has no grace period, because its short lease ends sooner than a host can reboot, unless the owner can still send its last writes.
-  const graceMs = isFast && !canSend(group) ? 0 : fenceLeaseMs;
   const untilMs = Math.max(
-    ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + graceMs),
+    graceEndMs(group, target, nowMs),
     ...records.map(({ promotion }) => pastTime(promotion?.startedAtMs ?? 0, nowMs) + retryMs),
   );
   if (untilMs > nowMs) return { type: 'wait', untilMs };

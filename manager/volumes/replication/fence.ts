@@ -16,7 +16,7 @@ import { edit } from './state.ts';
 export const managersMin = 3;
 
 /** The lease for `tallship.failover: fast`. It must outlast the time between two renewals and an election with a split vote. */
-const fastLeaseMs = 6000;
+export const fastLeaseMs = 6000;
 
 export function hasEnoughManagers(view: View): boolean {
   return view.managers().filter(({ manager }) => manager?.voter).length >= managersMin;

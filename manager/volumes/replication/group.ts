@@ -1,7 +1,7 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { Node, Replication, Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { hasBadDisk, isSick, mayHang } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, isBarred, mayHang } from '../../../proto/model/health/conditions.ts';
 import { intervalMsMinOf } from '../../../proto/model/data/replication-options.ts';
 import { pausesForEverySnapshot } from '../../legacy/snapshot-pauses.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
@@ -16,7 +16,7 @@ import { isRefillable } from '../inventory/unchanged.ts';
 import { mountsOfTask } from '../inventory/users.ts';
 import { copyOn, Volumes } from '../volumes.ts';
 import { obstacleToRefill } from './refill.ts';
-import { ownerProblemOf, type OwnerProblem } from './state.ts';
+import { ownerProblemOf, reportsNoData, type OwnerProblem } from './state.ts';
 
 /** Replicated volumes that services use together. They share their snapshots, their standby nodes and their failover. */
 export interface Group {
@@ -108,9 +108,11 @@ export function explainBusy({ view, sources }: Group): string | undefined {
   return undefined;
 }
 
-/** Whether the owner can take and send snapshots. */
-export function canSend({ view, ownerId, problem }: Group): boolean {
-  return problem === 'sick' ? !hasBadDisk(view.get('NODE', ownerId)) : problem === undefined || problem === 'behind';
+/** Whether the owner is asked for snapshots. A failed test of its disks does not end that, because its tasks may still be writing. */
+export function canSend({ view, ownerId, problem, sources }: Group): boolean {
+  const owner = view.get('NODE', ownerId);
+  if (problem !== 'sick' || owner === undefined) return problem === undefined || problem === 'behind';
+  return !sources.some((source) => reportsNoData(source, owner, view));
 }
 
 /** Whether the owner has the newest data, and can stop its tasks and send all their writes, so that the volumes can move without a loss. */
@@ -118,13 +120,14 @@ export function canHandOver(group: Group): boolean {
   const { view, ownerId, problem } = group;
   if (problem !== 'sick') return problem === undefined;
   if (group.records.some(({ isOwnerBehind }) => isOwnerBehind)) return false;
-  return canSend(group) && !(mayHang(view.get('NODE', ownerId)) && tasksOf(group).length > 0);
+  const owner = view.get('NODE', ownerId);
+  return canSend(group) && !hasBadDisk(owner) && !(mayHang(owner) && tasksOf(group).length > 0);
 }
 
-/** The time at which all of the owner's tasks had stopped, for a host shutdown or because the owner is sick. 0 if they have not. */
+/** The time whose writes the standbys need at once: when the owner stopped its tasks for a host shutdown, or fell sick. Otherwise 0. */
 export function stoppedAtMsOf({ view, ownerId, problem, records }: Group): number {
-  if (problem === 'sick') return Math.max(...records.map(({ ownerLostAtMs = 0 }) => ownerLostAtMs));
-  return view.get('NODE', ownerId)?.status.shutdown?.stoppedAtMs ?? 0;
+  const sickAtMs = problem === 'sick' ? records.map(({ ownerLostAtMs = 0 }) => ownerLostAtMs) : [];
+  return Math.max(view.get('NODE', ownerId)?.status.shutdown?.stoppedAtMs ?? 0, ...sickAtMs);
 }
 
 /**
@@ -146,6 +149,11 @@ export function tasksOf(group: Group): Task[] {
   return unfinishedTasks(group.ownerId, group.view).filter((task) => hasMember({ members: [...group.members] }, task));
 }
 
+/** Whether the owner counts as lost only because it fails a test, while tasks still run on the volumes. */
+export function runsWhileSick(group: Group): boolean {
+  return group.problem === 'sick' && tasksOf(group).some(({ status }) => status.state === 'RUNNING');
+}
+
 /** The owner's tasks that use the group's volumes and have had a container, including those that have ended. */
 export function startedTasksOf({ ownerId, view, members }: Group): Task[] {
   return view
@@ -163,7 +171,7 @@ export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement,
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
   if (node.status.shutdown !== undefined) return `${hostname} is shutting down`;
-  if (isSick(node)) return `${hostname} is sick`;
+  if (isBarred(node, ['pool'])) return `${hostname} is sick`;
   if (node.spec.availability !== 'ACTIVE')
     return `${hostname} is ${node.spec.availability === 'DRAIN' ? 'drained' : 'paused'}`;
   if (versionOf(node) < 3) return `${hostname} needs an upgrade to hold copies`;

@@ -1,7 +1,7 @@
 /** Derives from the replication records which jobs must run on the nodes. */
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
-import { hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, sicknessOf } from '../../../proto/model/health/conditions.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { untilStopped, type KeyedJob } from '../../store/jobs.ts';
@@ -27,7 +27,7 @@ interface Job extends Omit<KeyedJob, 'run'> {
 const prefetchPeriodMs = 3_600_000;
 const prefetchRetryMs = 60_000;
 
-/** A node with a bad disk gets no steps, because it may report that it has no data where it only cannot read it. */
+/** A node with a bad disk gets no clean-up and no copies, because it may report that it has no data where it only cannot read it. */
 function hasUsableDisks(nodeId: string, view: View): boolean {
   return isReady(nodeId, view) && !hasBadDisk(view.get('NODE', nodeId));
 }
@@ -93,7 +93,9 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
         }
       : { key: `verify ${name} ${nodeId}`, run: (context) => verify(context, group, nodeId) },
     { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
-    ...(canSync ? checkpointJobsOf(group, name, nodeId) : []),
+    ...(canSync && !(problem === 'sick' && hasBadDisk(view.get('NODE', ownerId)))
+      ? checkpointJobsOf(group, name, nodeId)
+      : []),
   ]);
   if (problem === undefined && isClean(ownerId) && needsConversion(group)) {
     const input = records.map(({ conversionFailedAtMs }) => conversionFailedAtMs).join();
@@ -102,7 +104,7 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
   if (problem !== undefined || shortageOf(group, nowMs) === 0) return jobs;
   const nodes = view
     .list('NODE')
-    .map((node) => [node.id, node.status.state, node.spec, isSick(node), isClean(node.id)]);
+    .map((node) => [node.id, node.status.state, node.spec, sicknessOf(node), isClean(node.id)]);
   return [
     ...jobs,
     { key: `recruit ${name}`, run: (context) => recruit(context, source), input: JSON.stringify([specs, nodes]) },

@@ -6,7 +6,7 @@ import { isObsolete } from './cleanup.ts';
 import { endConversion } from './convert.ts';
 import { beginPromotion, checkPromotion, decideFailover, explainNoPromotion, failPromotion } from './failover.ts';
 import { releaseFence, reviewFence, wantsFailover } from './fence.ts';
-import { explainBusy, groupOf, wantsCopies, type Group } from './group.ts';
+import { explainBusy, groupOf, obstacleOn, runsWhileSick, wantsCopies, type Group } from './group.ts';
 import { deleteStandbys, reviewObstacles, shortageOf, standbysOf, surplusOf } from './standbys.ts';
 import {
   activePromotion,
@@ -108,6 +108,13 @@ function turnOff(tx: Transaction, stored: Replication, group: Group | undefined)
   if (isDone) tx.remove('REPLICATION', stored.id);
 }
 
+function hasRegainedStandby(group: Group, nowMs: number, tryPlacement: TryPlacement): boolean {
+  return standbysOf(group, nowMs).some(({ nodeId, obstacle }) => {
+    const node = group.view.get('NODE', nodeId);
+    return obstacle !== '' && node !== undefined && obstacleOn(group, node, tryPlacement) === undefined;
+  });
+}
+
 /**
  * The second part of a review, for a whole group: decides on failover, fencing and surplus standbys. Returns the time at which the review
  * must be repeated even if nothing changes.
@@ -115,6 +122,13 @@ function turnOff(tx: Transaction, stored: Replication, group: Group | undefined)
 export function reviewGroup(tx: Transaction, group: Group, tryPlacement: TryPlacement): number {
   const { nowMs, view } = tx;
   if (group.records.some(activePromotion)) return Infinity;
+  const isKept = group.sources.every((source) => wantsCopies(source, view));
+  if (isKept && runsWhileSick(group) && hasRegainedStandby(group, nowMs, tryPlacement)) {
+    // Begin the grace period again. Without a standby, as when all hosts were slow, the owner could not show that its pool works.
+    for (const source of group.sources) edit(tx, source, (record) => ({ ...record, ownerLostAtMs: Math.floor(nowMs) }));
+    reviewObstacles(tx, group, tryPlacement);
+    return nowMs;
+  }
   const decision = decideFailover(group, nowMs, tryPlacement);
   if (decision.type === 'promote') {
     beginPromotion(tx, group, decision.target, { id: `auto${view.version}`, isAutomatic: true, isConfirmed: false });

@@ -1,4 +1,5 @@
 /** Runs the rounds that keep one standby node current, each when it is due, and skips them while the volumes are idle. */
+import { hasBadPool } from '../../../proto/model/health/conditions.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { confirm } from './confirmations.ts';
 import { runStep, update, type JobContext } from './context.ts';
@@ -85,6 +86,8 @@ async function confirmIdle(
   { view, sources, records, ownerId }: Group,
   toId: string,
 ): Promise<boolean> {
+  // A pool that has stopped committing may hide changes.
+  if (hasBadPool(view.get('NODE', ownerId))) return false;
   const snapshots = records.flatMap((record) => standbyOn(record, toId)?.snapshot ?? []);
   // If the last round took a new snapshot, assume that the volume is busy. Asking the owner would only cost a file system sync.
   if (snapshots.length < records.length || snapshots.some(({ id, takenAtMs }) => createdAtMsOf(id) >= takenAtMs))

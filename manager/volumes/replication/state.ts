@@ -3,7 +3,7 @@ import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
-import { conditionsOf, hasBadDisk, isSick } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, hasBadPool, isBarred } from '../../../proto/model/health/conditions.ts';
 import { isEqual, type Node, type Replication } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { isMissing, isRolledBack } from '../inventory/node-inventory.ts';
@@ -30,18 +30,23 @@ export function ownerProblemOf(source: string, view: View): OwnerProblem | undef
   const node = view.get('NODE', volume.ownerNodeId);
   if (node === undefined) return 'removed';
   if (node.status.state !== 'READY') return 'down';
-  const copy = volume.copies.find(({ nodeId }) => nodeId === node.id);
-  const lacksData = isMissing(view, node, source, copy) || isRolledBack(copy);
-  // A sick owner with working disks still sends snapshots, which an owner that lacks the data must not do.
+  const lacksData = reportsNoData(source, node, view);
+  // A node with a bad disk may report that it has no data where it only cannot read it.
   if (isTooSickFor(source, node, view) && (!lacksData || hasBadDisk(node))) return 'sick';
   if (lacksData) return 'missing';
   return view.get('REPLICATION', source)?.isOwnerBehind === true ? 'behind' : undefined;
 }
 
+/** Whether a node reports that its copy of a volume is gone, or has gone back in time. */
+export function reportsNoData(source: string, node: Node, view: View): boolean {
+  const copy = view.get('VOLUME', source)?.copies.find(({ nodeId }) => nodeId === node.id);
+  return isMissing(view, node, source, copy) || isRolledBack(copy);
+}
+
 /** Whether a sick node cannot write to a volume, or runs no task that uses the volume and cannot start one. */
 function isTooSickFor(source: string, node: Node, view: View): boolean {
-  if (!isSick(node)) return false;
-  if (conditionsOf(node).some(({ kind }) => kind === 'pool-unwritable')) return true;
+  if (hasBadPool(node)) return true;
+  if (!isBarred(node)) return false;
   const running = unfinishedTasks(node.id, view).filter(({ status }) => status.state === 'RUNNING');
   return !running.some((task) => mountsOfTask(task, view).some((one) => one.source === source));
 }

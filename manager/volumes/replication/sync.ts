@@ -1,5 +1,6 @@
 /** Brings one node's copies of a group's volumes up to date. */
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import { hasBadDisk, hasBadPool } from '../../../proto/model/health/conditions.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/data/replication-steps.ts';
@@ -203,6 +204,9 @@ class Round {
     const step = { type: 'snapshot', volumes, id, isFinal, ...(withoutPause && { withoutFreeze: true }) } as const;
     const { snapshots = {}, needsFreeze } = await runStep(context, this.#ownerId, step);
     if (needsFreeze === true) throw new PauseNeeded();
+    // Only a new snapshot shows that a pool works although its test fails. A pool that has stopped committing may hide changes.
+    if (hasBadPool(context.store.view().get('NODE', this.#ownerId)) && !Object.values(snapshots).includes(id))
+      throw new AppError('unavailable', `the pool of ${hostnameOf(this.#start, this.#ownerId)} fails its test`);
     this.#transfers.inFlight.add(snapshots);
     return { owner, takenAtMs, snapshots };
   }
@@ -210,6 +214,10 @@ class Round {
   async #checkOwner(records: readonly Replication[], owner: Inspection, target: Inspection): Promise<void> {
     const hostname = hostnameOf(this.#start, this.#ownerId);
     const behind = records.filter((record) => !isUpToDate(record, owner.of(record.id))).map(({ id }) => id);
+    // Record nothing from an owner with a bad disk that seems to lack data, because it may only be unable to read it.
+    const isLacking = behind.length > 0 || records.some(({ id }) => owner.of(id).volume !== 'pooled');
+    if (isLacking && hasBadDisk(this.#context.store.view().get('NODE', this.#ownerId)))
+      throw new AppError('failedPrecondition', `${hostname} has a bad disk, and does not find the newest data`);
     await update(this.#context, (tx) => {
       for (const { id } of this.#records(tx.view)) {
         const found = {

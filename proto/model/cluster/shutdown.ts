@@ -1,5 +1,5 @@
 import { writableMountsOf } from '../data/data-mounts.ts';
-import { isSick } from '../health/conditions.ts';
+import { isBarred } from '../health/conditions.ts';
 import type { Node, Service, Task } from '../objects.ts';
 import { optionsOf } from '../services/service-options.ts';
 
@@ -26,8 +26,9 @@ export function isAgentStopped(node: Node | undefined): boolean {
   return node?.status.exitAnnouncedAtMs !== undefined;
 }
 
+/** Whether a node takes tasks at all. A broken pool or socket still bars the tasks that need it. */
 export function acceptsTasks(node: Node | undefined): boolean {
-  return isStaying(node) && node?.spec.availability === 'ACTIVE' && !isSick(node);
+  return isStaying(node) && node?.spec.availability === 'ACTIVE' && !isBarred(node);
 }
 
 /**

@@ -30,6 +30,8 @@ export class SimulatedPool implements Pool {
   readonly snapshotRoot = `${stateDirectory}/pool`;
   readonly isMounted = true;
   isFull = false;
+  /** How much longer each operation takes. */
+  delayMs = 0;
   /** The next stream ends early, and neither end gets an error. */
   cutsNextStream = false;
   /** Called after each new subvolume. */
@@ -211,7 +213,7 @@ export class SimulatedPool implements Pool {
   }
 
   #work(effect: string): Promise<void> {
-    return requireProcess().perform(effect, () => this.#machine.world.between(1, 60));
+    return requireProcess().perform(effect, () => this.delayMs + this.#machine.world.between(1, 60));
   }
 }
 

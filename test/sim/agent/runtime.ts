@@ -7,6 +7,7 @@ import { normalizeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { SimProcess } from '../machine/process.ts';
 import { isLive, type Containers } from './containers.ts';
+import { stateDirectory } from '../control-plane/disk.ts';
 import type { HostFaults } from './faults.ts';
 import { blankContainer } from './product.ts';
 
@@ -150,10 +151,17 @@ export class FakeRuntime implements WorkerRuntime {
   async stop(reference: string): Promise<void> {
     await this.#perform('stop', reference, 1);
     // A process that waits for a disk cannot end.
-    await this.#faults.errorOf('pool');
+    if (this.find(reference)?.mounts.some(({ name }) => this.#isPooled(name)) === true)
+      await this.#faults.errorOf('pool');
     const container = this.get(reference);
     if (isLive(container)) this.#containers.signal(container);
     await this.wait(reference);
+  }
+
+  /** A `SimulatedPool` holds the volume, or a `FakePool` has marked it. */
+  #isPooled(name: string): boolean {
+    const { disk } = this.#process.machine;
+    return this.#volumes.isPooled(name) || disk.read(`${stateDirectory}/volumes/${name}/basis`) !== undefined;
   }
 
   async restart(reference: string): Promise<void> {

@@ -20,6 +20,8 @@ export interface WholeOptions {
   readonly managers: number;
   readonly hosts: number;
   readonly listener?: Listener;
+  /** What all nodes report about their format, instead of the current one. */
+  readonly formats?: readonly string[];
   /** Turns on replication and backups. It then writes and checks the data, instead of the `DataRule`. */
   readonly databases?: DatabaseObserver;
 }
@@ -44,7 +46,7 @@ export class WholeCluster {
   /** Only a manager's agent writes the manifests of backups. It shares that manager's network lines, but never crashes. */
   readonly #managerAgent: SimulatedHost | undefined;
 
-  constructor({ seed, managers, hosts, listener, databases }: WholeOptions) {
+  constructor({ seed, managers, hosts, listener, databases, formats = formatCapabilities }: WholeOptions) {
     this.#data = databases === undefined ? new DataRule() : undefined;
     this.managers = new ManagerCluster({
       seed,
@@ -52,7 +54,7 @@ export class WholeCluster {
       ...(listener && { listener }),
       boot: async (life): Promise<WholeProgram> =>
         bootManager(life, {
-          seed: (store) => this.#seed(store, databases !== undefined),
+          seed: (store) => this.#seed(store, databases !== undefined, formats),
           onTerm: (term) => this.#terms.set(life.options.nodeId, term),
           moveSteps: (dispatcher) =>
             observeMoveSteps(
@@ -82,6 +84,7 @@ export class WholeCluster {
         },
         report: (violation) => this.managers.report(violation),
       });
+      host.capabilities = [...host.capabilities.filter((name) => !formatCapabilities.includes(name)), ...formats];
       return host;
     };
     this.hosts = Array.from({ length: hosts }, (_, at) => createHost(`h${at + 1}`, `10.0.1.${at + 1}`));
@@ -113,9 +116,9 @@ export class WholeCluster {
     if (type === 'retire' && this.#data !== undefined) host.disk.remove(sources);
   }
 
-  async #seed(store: Store, isCurrent: boolean): Promise<void> {
+  async #seed(store: Store, isCurrent: boolean, formats: readonly string[]): Promise<void> {
     // A backup would wait for a node that is neither up nor down.
-    const current = { description: { capabilities: [...formatCapabilities] }, status: { state: 'DOWN' as const } };
+    const current = { description: { capabilities: [...formats] }, status: { state: 'DOWN' as const } };
     await store.update((tx) => {
       tx.create('CLUSTER', { id: 'c', spec: { name: 'test' } });
       for (const { machine } of this.managers.managers) {

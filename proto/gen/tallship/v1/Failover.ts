@@ -20,7 +20,7 @@ export interface FailoverInput {
    */
   'snapshotAtMs'?: (number | string | Long);
   /**
-   * The span of writes that may be lost: from the snapshot until the old owner was found to be lost.
+   * The span of writes that may be lost: from the snapshot until the old owner fell silent, or else until its tasks had ended.
    */
   'lostMs'?: (number | string | Long);
   /**
@@ -58,7 +58,7 @@ export interface Failover {
    */
   'snapshotAtMs': (number);
   /**
-   * The span of writes that may be lost: from the snapshot until the old owner was found to be lost.
+   * The span of writes that may be lost: from the snapshot until the old owner fell silent, or else until its tasks had ended.
    */
   'lostMs': (number);
   /**

@@ -1,4 +1,4 @@
-/** The conditions that an agent reports in `NodeDescription.conditions`, one for each of its tests that fails. */
+/** The conditions that an agent reports in `NodeDescription.conditions`, one for each of its tests that does not pass. */
 export const hostFaults = {
   'disk-unwritable': ({ path, error }: Record<'path' | 'error', string>): string =>
     `${path} cannot be written: ${error}`,
@@ -9,4 +9,5 @@ export const hostFaults = {
     `the socket ${path} accepts no connections: ${error}`,
   'manager-down': ({ error }: Record<'error', string>): string =>
     `the manager does not run: ${error}; the agent starts it again once the cause is gone`,
+  'test-inconclusive': ({ test, reason }: Record<'test' | 'reason', string>): string => `the test of ${test} ${reason}`,
 };

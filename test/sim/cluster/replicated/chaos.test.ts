@@ -8,8 +8,8 @@ const { runReplicatedChaos } = await import('./chaos.ts');
 
 describe('replicated volumes in simulated worlds full of trouble', () => {
   const total = new Tally();
-  // World 9 has two volumes, and world 12 ends with an automatic failover.
-  for (const seed of [2, 4, 9, 12]) {
+  // World 9 has two volumes, and world 12 ends with an automatic failover. World 1000 has slow disks during an upgrade on trial.
+  for (const seed of [2, 4, 9, 12, 1000]) {
     it(`lose only the rows that were reported, and keep those (world ${seed})`, async () => {
       const { violation, tally } = await runReplicatedChaos({ seed });
       if (tally !== undefined) total.addAll(tally);
@@ -19,7 +19,7 @@ describe('replicated volumes in simulated worlds full of trouble', () => {
   }
 
   it('meet every kind of event in these worlds', () => {
-    for (const event of ['automatic failovers', 'moves', 'backups', 'restores'])
+    for (const event of ['automatic failovers', 'fault slowDisk', 'moves', 'backups', 'restores'])
       assert.match(total.toString(), new RegExp(`\\d  ${event}$`, 'm'));
   });
 });

@@ -6,6 +6,7 @@ import { WholeCluster } from '../whole.ts';
 import { outage, outageWithOldCopy, storageFaults } from './faults.ts';
 import { ReplicatedRules } from './rules.ts';
 import { awaitCopies, destroyOwner, failsOver, settle, type Run } from './settle.ts';
+import { checkOnTrial, slowDown, trialFormats } from './slow-disks.ts';
 import {
   backUp,
   configureBackups,
@@ -16,6 +17,9 @@ import {
   userActionsOf,
   type Setup,
 } from './users.ts';
+
+/** Worlds from this seed on also have slow disks, and every third of them runs during an upgrade on trial. */
+const firstSlowSeed = 1000;
 
 function setupOf(seed: number): Setup {
   const random = createRandom(seed + 0x5eed);
@@ -37,15 +41,24 @@ function setupOf(seed: number): Setup {
 export async function runReplicatedChaos({ seed, listener, only, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {
   const setup = setupOf(seed);
   const rules: ReplicatedRules = new ReplicatedRules(setup, () => cluster);
-  const options = { seed, managers: setup.managers, hosts: 3, databases: rules };
+  const [isSlow, isOnTrial] = [seed >= firstSlowSeed, seed >= firstSlowSeed && seed % 3 === 1];
+  const options = {
+    seed,
+    managers: setup.managers,
+    hosts: 3,
+    databases: rules,
+    ...(isOnTrial && { formats: trialFormats }),
+  };
   const cluster: WholeCluster = new WholeCluster({ ...options, ...(listener && { listener }) });
   const { managers } = cluster;
   const run = { cluster, rules, setup };
   const phases = [
     begin,
+    ...(isSlow ? [slowDown] : []),
     () => disrupt(run, troubleMs, only),
     settle,
     ...(failsOver(setup) && seed % 3 === 0 ? [destroyOwner] : []),
+    ...(isOnTrial ? [checkOnTrial] : []),
   ];
   for (const phase of phases) if (managers.violation === undefined) await phase(run);
   const { digest, tally, nowMs } = managers.world;

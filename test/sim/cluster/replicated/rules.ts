@@ -1,4 +1,5 @@
 import type { Container } from '../../../../agent/runtime/index.ts';
+import { lostMsMaxOf } from '../../../../manager/store/describe-failover.ts';
 import type { View } from '../../../../manager/store/index.ts';
 import type { Failover } from '../../../../proto/gen/tallship/v1/Failover.ts';
 import type { Task } from '../../../../proto/model/index.ts';
@@ -145,7 +146,8 @@ export class ReplicatedRules implements DatabaseObserver {
     if (manual !== undefined) this.#break(rules.automatic, `it began although ${manual} does not ask for it`);
   }
 
-  #onFailover({ from, to, isAutomatic, snapshotAtMs, lostMs, id }: Failover, view: View, before: View): void {
+  #onFailover(failover: Failover, view: View, before: View): void {
+    const { from, to, isAutomatic, snapshotAtMs, lostMs, id, isOwnerConnected } = failover;
     const { sources, maxAgeMs } = this.#setup;
     const [host, old] = [this.#hostOf(to), this.#hostOf(from)];
     const texts = sources.map((source) => (host === undefined ? '' : textIn(host, source)));
@@ -155,14 +157,22 @@ export class ReplicatedRules implements DatabaseObserver {
     if (last === undefined || !this.#history.last.text.startsWith(text) || texts.some((one) => one !== text))
       return this.#break(rules.start, `${id} activates ${texts.map(describe).join(' and ')} on ${to}`);
     const lost = missingFrom(text, this.#history.last);
-    // The reported age, like max-age, ends when the owner was found lost. It may write on until its fence.
+    // For a silent owner, the reported age, like max-age, ends when it was found lost. It may write on until its fence.
     const early = lost.filter(({ atMs }) => atMs <= (this.#readyAtMs.get(from) ?? Infinity));
     const [firstMs = Infinity, lastMs = -Infinity] = [lost[0]?.atMs, early.at(-1)?.atMs];
     const [fromMs, toMs] = [snapshotAtMs - epochMs, snapshotAtMs - epochMs + lostMs + 1];
     const loss = `${id} loses rows from ${firstMs.toFixed(0)} to ${lastMs.toFixed(0)} ms`;
     if (firstMs < fromMs) this.#break(rules.interval, `${loss}, but reports a start at ${fromMs}`);
     if (lastMs > toMs) this.#break(rules.interval, `${loss}, but reports an end at ${toMs}`);
-    if (isAutomatic && lastMs - firstMs > maxAgeMs)
+    const lastLostMs = lost.at(-1)?.atMs ?? -Infinity;
+    if ((isAutomatic || isOwnerConnected === true) && lastLostMs > fromMs + lostMsMaxOf(failover) + 1)
+      this.#break(
+        rules.interval,
+        `${id} loses a row from ${lastLostMs.toFixed(0)} ms, after the longest loss that it reports`,
+      );
+    // The tasks of an owner that answers write on while the promotion stops them. The check above covers that time.
+    const beganAtMs = (before.get('REPLICATION', sources[0] ?? '')?.promotion?.startedAtMs ?? Infinity) - epochMs;
+    if (isAutomatic && Math.min(lastMs, beganAtMs) - firstMs > maxAgeMs)
       this.#break(rules.automatic, `${loss}, with a max-age of ${maxAgeMs} ms`);
     const names = sources.map((source) => view.get('REPLICATION', source)?.lastFailover?.divergedVolume ?? '');
     const isConfirmed = before.get('REPLICATION', sources[0] ?? '')?.promotion?.isConfirmed === true;
