@@ -47,7 +47,7 @@ import type { RaftNode } from './raft/index.ts';
 import { startRebalancer } from './rebalancer/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { RequestHistory, type PastReports } from './routes/index.ts';
-import { startScheduler, tryPlacement } from './scheduler/index.ts';
+import { fitsBeside, startScheduler, tryPlacement } from './scheduler/index.ts';
 import { Shutdowns } from './shutdowns/index.ts';
 import { AgreedDate, type Store } from './store/index.ts';
 import {
@@ -187,6 +187,7 @@ export function startLeading({
     floating,
     allocator,
     startOrchestrator({
+      fitsBeside,
       ...common('orchestrator'),
       proxies: dispatcher.ingress,
       restoreVolumes,

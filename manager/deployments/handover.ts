@@ -10,20 +10,19 @@ import { keepScaleLabel } from '../../proto/model/stacks/kept-scale.ts';
 import { PortIndex } from '../../proto/model/network/port-index.ts';
 import { fixedPorts, mergePorts, type PortRange } from '../../proto/model/network/port-range.ts';
 import { divideAllocated } from '../../proto/model/network/held-ports.ts';
-
-const noNode = 'node.id==none';
+import { isKeptOffNodes, noNodeConstraint } from '../../proto/model/services/constraint.ts';
 
 /** A spec that runs no task and holds no port or domain. A global service cannot be scaled, so it gets a constraint that no node meets. */
 export function stopped(spec: ServiceSpec): ServiceSpec {
   // Drop the keep-scale label, so that the next deploy does not keep the replica count of 0.
   const { [keepScaleLabel]: _, ...labels } = withoutAutoscaleLabel(withoutDomainLabels(spec.labels));
   if (!isGlobal(spec.mode)) return { ...spec, labels, ports: [], replicas: 0 };
-  const placement = { ...spec.task.placement, constraints: [noNode] };
+  const placement = { ...spec.task.placement, constraints: [noNodeConstraint] };
   return { ...spec, labels: withoutDomainLabels(spec.labels), ports: [], task: { ...spec.task, placement } };
 }
 
 function isStopped({ mode, replicas, task }: ServiceSpec): boolean {
-  return isGlobal(mode) ? task.placement.constraints.includes(noNode) : replicas === 0;
+  return isGlobal(mode) ? isKeptOffNodes(task) : replicas === 0;
 }
 
 /**

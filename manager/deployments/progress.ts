@@ -25,6 +25,7 @@ import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-ru
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
 import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
+import { lackingPlacementOf } from '../../proto/model/services/constraint.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { ofAnyVersion, runsCanary, type Awaited } from '../../proto/model/services/wait-rule.ts';
 import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
@@ -175,7 +176,10 @@ function assessRunning(view: View, { startVersion }: Deployment, condition: Wait
   const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);
   const progress = judge(service, tasks, { ...service, version: hasNewFailure ? 0 : startVersion }, 'started');
   const isUp = progress.running > 0 || tasks.some((task) => isActive(task) && task.status.state === 'RUNNING');
-  if (isUp || progress.state === 'done' || progress.wanted === 0) return done;
+  // Repeating a deploy must not turn its failure into a success while the service runs only where its file forbids that.
+  const serving = isJob(service.spec.mode) ? [] : tasks.filter(isServing);
+  const isMisplaced = serving.length > 0 && serving.every((task) => lackingPlacementOf(nodeOf(view, task), service));
+  if ((isUp && !isMisplaced) || progress.state === 'done' || progress.wanted === 0) return done;
   const detail = progress.detail || whereIs(nodeOf(view, all.find(isAway)));
   return {
     condition,

@@ -1,8 +1,9 @@
-import { isGlobal, isUpToDate, unmetConstraints, type Service, type Task } from '../../proto/model/index.ts';
+import { isGlobal, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
-import type { FindNode } from './slot.ts';
+import { lackingPlacementOf } from '../../proto/model/services/constraint.ts';
+import { isAssigned, type FindNode } from './slot.ts';
 
-/** Whether a task differs from its service's current spec, so that an update has to replace it. */
+/** Whether an update has to replace a task, because the task differs from its service's spec or its node no longer meets the placement. */
 export type IsDirty = (task: Task) => boolean;
 
 /**
@@ -16,13 +17,10 @@ export function dirtyCheck(service: Service, findNode: FindNode): IsDirty {
     known.set(task.specVersion, answer);
     return answer;
   };
-  const { constraints } = service.spec.task.placement;
-  const misplaced = (task: Task): boolean => {
-    const node = constraints.length === 0 || task.nodeId === '' ? undefined : findNode(task.nodeId);
-    return node !== undefined && unmetConstraints(node, constraints).length > 0;
-  };
+  const misplaced = (task: Task): boolean =>
+    isAssigned(task) && lackingPlacementOf(findNode(task.nodeId), service) !== undefined;
   // A global service's task on a paused node never counts as outdated, because it could be stopped but not replaced.
   const mayBeReplaced = ({ nodeId }: Task): boolean =>
     !isGlobal(service.spec.mode) || findNode(nodeId)?.spec.availability !== 'PAUSE';
-  return (task) => (differs(task) || misplaced(task) || awaitsOtherPort(task, service)) && mayBeReplaced(task);
+  return (task) => misplaced(task) || ((differs(task) || awaitsOtherPort(task, service)) && mayBeReplaced(task));
 }

@@ -15,6 +15,7 @@ import {
   memberServices,
   type Batch,
   type ChangeEvent,
+  type FitsBeside,
   type Store,
   type View,
 } from '../store/index.ts';
@@ -23,9 +24,10 @@ import { applyAction, type RestoreVolumes } from './apply.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
+import { Room } from './room.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
-import { isGood } from './slot.ts';
+import { isAssigned, isGood } from './slot.ts';
 
 export const taskHistoryDefault = 5;
 /**
@@ -49,8 +51,9 @@ export interface OrchestratorOptions {
   readonly log: Log;
   /** The visitors' requests, by which canaries and updates are judged. */
   readonly requests: RequestHistory;
-  readonly proxies?: Proxies;
+  readonly proxies?: Proxies | undefined;
   readonly restoreVolumes?: RestoreVolumes;
+  readonly fitsBeside: FitsBeside;
 }
 
 /** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
@@ -61,6 +64,7 @@ export function startOrchestrator({
   requests,
   proxies,
   restoreVolumes,
+  fitsBeside,
 }: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
@@ -76,8 +80,9 @@ export function startOrchestrator({
         const nowMs = clock.now();
         const due = withGroups(services.takeDue(nowMs), view);
         try {
-          await store.updateMany(planAll(due, view, clock, services, requests, proxies), (tx, { service, action }) =>
-            applyAction(tx, service, action, clock.now(), restoreVolumes),
+          await store.updateMany(
+            planAll(due, view, services, { clock, requests, proxies, fitsBeside }),
+            (tx, { service, action }) => applyAction(tx, service, action, clock.now(), restoreVolumes),
           );
         } catch (error) {
           for (const id of due) services.add(id);
@@ -113,15 +118,14 @@ interface Step {
 function planAll(
   ids: readonly string[],
   view: View,
-  clock: Clock,
   services: DirtyServices,
-  requests: RequestHistory,
-  allProxies: Proxies | undefined,
+  { clock, requests, proxies: allProxies, fitsBeside }: Omit<OrchestratorOptions, 'store' | 'log'>,
 ): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const nodes = (): Node[] => view.list('NODE');
   const outage = new OutageFacts(view);
+  const room = new Room(view, outage, fitsBeside);
   const deploying = new Map(view.lookup('DEPLOYMENT', 'running').map((one) => [one.status.stack, one]));
   const allTurns = new Turns(view);
   let live: ReturnType<typeof liveProxies> | undefined;
@@ -162,6 +166,7 @@ function planAll(
         historyMax,
         claimed,
         outage,
+        room,
         isDeploying,
         requests,
         watch,
@@ -309,6 +314,7 @@ function matters(previous: Task | undefined, task: Task): boolean {
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     previous.desiredState !== task.desiredState ||
     previous.nodeId !== task.nodeId ||
+    (task.slot === 0 && isAssigned(previous) !== isAssigned(task)) ||
     previous.evictedAtMs !== task.evictedAtMs ||
     previous.status.error !== task.status.error ||
     (task.desiredState === 'TASK_READY' && preparationOf(previous) !== preparationOf(task)) ||

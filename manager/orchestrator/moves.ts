@@ -1,7 +1,6 @@
 /** Decides how long a task keeps running while a drain or a rebalance moves its slot to another node. */
 import { isFinal, joinedServicesOf, type Task } from '../../proto/model/index.ts';
 import { hasFailed, isFailingCheck } from '../../proto/model/services/task-status.ts';
-import type { IsDirty } from './dirty.ts';
 import { isDrained, isUp, type Slot } from './slot.ts';
 import type { SuccessionContext } from './succession.ts';
 
@@ -10,13 +9,14 @@ export const preparationRetryMs = 60_000;
 /** How long the replacement in an automatic rebalance may take to become healthy. */
 const rebalanceMsMax = 15 * 60_000;
 
-type MoveContext = SuccessionContext & { readonly isDirty: IsDirty };
-
 /**
  * The task that keeps running until its replacement on another node is prepared. A task that is tied to its node's data or to another
  * container does not qualify, because its replacement cannot be prepared elsewhere.
  */
-export function movingTaskOf(tasks: readonly Task[], { isDirty, outage, findNode }: MoveContext): Task | undefined {
+export function movingTaskOf(
+  tasks: readonly Task[],
+  { isDirty, outage, findNode }: SuccessionContext,
+): Task | undefined {
   return tasks.find(
     (task) =>
       isUp(task) &&
@@ -51,7 +51,7 @@ export function explainFailedMove(
 }
 
 /** Cancels a slot's automatic rebalance if the replacement does not become healthy, or the spec has changed. Returns whether it did. */
-export function cancelFailedRebalance(slot: Slot, { findNode, isDirty, plan, nowMs }: MoveContext): boolean {
+export function cancelFailedRebalance(slot: Slot, { findNode, isDirty, plan, nowMs }: SuccessionContext): boolean {
   const task = slot.runners.find(({ rebalancedAtMs }) => rebalancedAtMs !== undefined);
   if (task?.rebalancedAtMs === undefined || isDrained(task, findNode)) return false;
   const { rebalancedAtMs } = task;

@@ -6,11 +6,13 @@ import type { ServiceInput } from '../../proto/gen/tallship/v1/Service.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import type { TaskState } from '../../proto/gen/tallship/v1/TaskState.ts';
 import { isGlobal, serviceModes, type Task } from '../../proto/model/index.ts';
+import { fitsBeside } from '../scheduler/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
+import { Room } from './room.ts';
 
 const nowMs = 1_000_000;
 
@@ -37,10 +39,10 @@ function planNow(store: Store, atMs = nowMs): readonly Action[] {
   if (service === undefined) return [];
   const findNode = (id: string): ReturnType<typeof view.get<'NODE'>> => view.get('NODE', id);
   const tasks = view.tasksOfService('s');
-  return planService(
-    { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax: 5, outage: new OutageFacts(view) },
-    atMs,
-  ).actions;
+  const outage = new OutageFacts(view);
+  const room = new Room(view, outage, fitsBeside);
+  return planService({ service, tasks, findNode, nodes: () => view.list('NODE'), historyMax: 5, outage, room }, atMs)
+    .actions;
 }
 
 async function carryOut(store: Store, actions: readonly Action[]): Promise<void> {

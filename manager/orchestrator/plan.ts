@@ -40,11 +40,14 @@ import {
 } from './slot.ts';
 import {
   incumbentOf,
+  isNeedless,
   mustGiveWay,
   preparationOf,
   withoutFailedSuccessors,
   type SuccessionContext,
 } from './succession.ts';
+import { keepMisplaced } from './misplaced-slots.ts';
+import type { Room } from './room.ts';
 import { updatedSlots, type UpdatedSlots } from './spare-slots.ts';
 import type { Turns } from './member-turns.ts';
 import { hookAllowance, planSharedHooks } from './shared-hooks.ts';
@@ -57,11 +60,12 @@ export interface ServiceSnapshot {
   /** All tasks of the service, including finished tasks. */
   readonly tasks: readonly Task[];
   readonly findNode: FindNode;
-  /** Returns all nodes. It is called only for global services, and for a replacement task that has no node. */
+  /** Returns all nodes. It is called only for global services. */
   readonly nodes: () => readonly Node[];
   /** Finished tasks kept per slot. */
   readonly historyMax: number;
   readonly outage: OutageFacts;
+  readonly room: Room;
   /** The slots that are tied to a copy of a volume, starting with the one that was tied first. See `claimedSlots`. */
   readonly claimed?: readonly number[] | undefined;
   /** True while a deployment of the service's stack is running. */
@@ -86,9 +90,7 @@ export interface ServiceSnapshot {
 /** How often an update or a drain that waits for a job is planned again. The job may belong to another service, whose changes trigger no plan. */
 const jobPollMs = 1000;
 
-interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'nodes' | 'outage'> {
-  readonly nowMs: number;
-  readonly plan: Plan;
+interface PlanContext extends SuccessionContext {
   /** The slots that must wait for their node to return or for a lease to expire; see `planOutage`. */
   readonly held: ReadonlySet<Slot>;
   /** Why the task in a slot may not be stopped yet, by slot number. */
@@ -96,7 +98,6 @@ interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'no
 }
 
 interface Context extends PlanContext {
-  readonly isDirty: IsDirty;
   readonly rollout: Rollout;
   /** Whether a task may be moved to a better node in this plan. Tasks move one at a time, and only while all other replicas are stable. */
   mayMove: boolean;
@@ -122,8 +123,9 @@ export function planService(given: ServiceSnapshot, nowMs: number): Plan {
   const isPerNode = isGlobal(service.spec.mode);
   const strays = slots.filter((slot) => (slot.number === 0) !== isPerNode);
   const own = slots.filter((slot) => (slot.number === 0) === isPerNode);
-  const common = { service, findNode, nowMs, plan, nodes: snapshot.nodes, outage: snapshot.outage };
-  const wanted = chooseSlots(own, snapshot.claimed, common);
+  const { outage, room } = snapshot;
+  const common = { service, findNode, isDirty: dirtyCheck(service, findNode), nowMs, plan, outage, room };
+  const wanted = chooseSlots(own, snapshot, common);
   const kept = [...wanted.slots, ...wanted.spare];
   for (const slot of strays) removeSlot(slot, 'REMOVE', plan);
   for (const slot of wanted.surplus) {
@@ -148,11 +150,14 @@ export function planService(given: ServiceSnapshot, nowMs: number): Plan {
 
 function chooseSlots(
   slots: readonly Slot[],
-  claimed: ServiceSnapshot['claimed'],
+  { claimed, nodes }: ServiceSnapshot,
   context: SuccessionContext,
 ): UpdatedSlots {
-  const { service, nodes, findNode } = context;
-  if (isGlobal(service.spec.mode)) return { ...globalSlots(service, slots, nodes(), findNode), spare: [] };
+  const { service, findNode } = context;
+  if (isGlobal(service.spec.mode)) {
+    const desired = globalSlots(service, slots, nodes(), findNode);
+    return { ...(isJob(service.spec.mode) ? desired : keepMisplaced(desired, context)), spare: [] };
+  }
   if (isJob(service.spec.mode)) return { ...replicatedSlots(service, slots, claimed), spare: [] };
   return updatedSlots(slots, claimed, context);
 }
@@ -186,12 +191,11 @@ function runJob(slots: readonly Slot[], context: PlanContext, snapshot: ServiceS
 
 function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot: ServiceSnapshot): void {
   const { isDeploying, requests, watch, turns, proxies, storesBaseline } = snapshot;
-  const { service, findNode, nowMs, plan } = base;
-  const isDirty = dirtyCheck(service, findNode);
+  const { service, findNode, isDirty, nowMs, plan } = base;
   const comparison = { service, isDirty, proxies, requests, watch, isDeploying, nowMs, plan };
   if (storesBaseline && planBaseline([...slots, ...spare], comparison)) return;
   const regression = regressionCheck([...slots, ...spare], comparison);
-  const canary = { ...base, isDirty, requests, regression, spare };
+  const canary = { ...base, requests, regression, spare };
   const isFree = (slot: Slot): boolean => !base.held.has(slot) && !withdrawCanaries(slot, canary);
   const free = updateOrder(slots).filter(isFree);
   keepPrevious(spare.filter(isFree), canary);
@@ -202,7 +206,7 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
       return old !== undefined && !slot.runners.includes(old);
     }),
   );
-  const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
+  const context = { ...base, rollout, mayMove: slots.every(isStable) };
   const model = modelOfAddedSlots(slots, context);
   // Added slots also wait in the plan that fails the update. A group's members never do, because they may need each other to become healthy.
   const holdsAdded = rollout.incumbent !== undefined || (rollout.keepsOldSpec && service.update.state === 'UPDATING');
@@ -318,6 +322,10 @@ function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolea
   const current = mayStay ?? currentTask(slot, isDirty);
   const others = slot.runners.filter((task) => task !== current);
   if (current === undefined) return fillSlot(slot, mayUpdate, context);
+  if (isNeedless(current, slot, context)) {
+    plan.add({ type: 'stop', taskId: current.id, desiredState: 'REMOVE' });
+    return false;
+  }
   const isOutdated = isDirty(current);
   const moves = current.leaving && context.mayMove;
   if (moves) context.mayMove = false;

@@ -1,10 +1,10 @@
 /** Keeps the old version at its number of replicas while an update that also lowers that number can still fail. */
-import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { optionsOf, type Service } from '../../proto/model/index.ts';
 import { replicatedSlots, type DesiredSlots } from './desired-slots.ts';
-import { dirtyCheck, type IsDirty } from './dirty.ts';
+import type { IsDirty } from './dirty.ts';
 import { currentUpdate } from './rollout.ts';
 import { isAssigned, type Slot } from './slot.ts';
-import { mustGiveWay, preparationOf, type SuccessionContext } from './succession.ts';
+import { isBlockedBy, mustGiveWay, type SuccessionContext } from './succession.ts';
 
 const pollMs = 1000;
 
@@ -22,11 +22,10 @@ export function updatedSlots(
   claimed: readonly number[] | undefined,
   context: SuccessionContext,
 ): UpdatedSlots {
-  const { service, findNode, nowMs } = context;
+  const { service, isDirty, nowMs } = context;
   const { stopped, specVersion, scaledVersion = 0 } = service;
   if (slots.length <= service.spec.replicas || stopped || scaledVersion > specVersion || optionsOf(service).memberOf)
     return { ...replicatedSlots(service, slots, claimed), spare: [] };
-  const isDirty = dirtyCheck(service, findNode);
   // The choice must stay the same throughout the update, although a slot has no healthy task while it is being updated.
   const isReached = ({ tasks, runners }: Slot): boolean =>
     tasks.some((task) => task.specVersion === specVersion) || runners.some((task) => !isDirty(task));
@@ -38,7 +37,7 @@ export function updatedSlots(
     ({ tasks, runners }) =>
       isOpen && runners.every(isDirty) && tasks.some((task) => isDirty(task) && task.desiredState !== 'REMOVE'),
   );
-  const spare = state === 'UPDATING' && needsRoom(wanted, isDirty, context) ? old.slice(0, -1) : old;
+  const spare = state === 'UPDATING' && needsRoom(wanted, context) ? old.slice(0, -1) : old;
   return { slots: wanted.slots, surplus: wanted.surplus.filter((slot) => !spare.includes(slot)), spare };
 }
 
@@ -49,19 +48,17 @@ function stopsAllFirst({ spec: { update } }: Service, slots: readonly Slot[], is
 }
 
 /** Whether a new task cannot be placed until another old task has stopped. Old tasks give way one at a time. */
-function needsRoom({ slots, surplus }: DesiredSlots, isDirty: IsDirty, context: SuccessionContext): boolean {
-  const old = surplus.flatMap(({ runners }) => runners).at(-1);
-  if (old === undefined || [...slots, ...surplus].some(({ stopping }) => stopping.length > 0)) return false;
+function needsRoom({ slots, surplus }: DesiredSlots, context: SuccessionContext): boolean {
+  const old = surplus.flatMap(({ runners }) => runners);
+  if (old.length === 0 || [...slots, ...surplus].some(({ stopping }) => stopping.length > 0)) return false;
   // A task that is blocked after its creation triggers no plan, so check again for as long as a new task has no node.
   if (slots.some(({ runners }) => !runners.every(isAssigned))) context.plan.wakeAt(context.nowMs + pollMs);
-  const isBlocked = (task: Task): boolean => !isDirty(task) && preparationOf(task).startsWith('needs');
   return slots.some(({ runners }) =>
-    runners.some(
-      (task) =>
-        isBlocked(task) &&
-        // In a stop-first update, the task's own predecessor gives way first.
-        (task.desiredState === 'RUNNING' || runners.length === 1) &&
-        mustGiveWay(old, task, context),
-    ),
+    runners.some((task) => {
+      if (context.isDirty(task)) return false;
+      // In a stop-first update, the task also gets the room of its own predecessor, which gives way first if that is enough.
+      const own = task.desiredState === 'TASK_READY' ? runners.filter((other) => other !== task) : [];
+      return !own.some((other) => mustGiveWay(other, task, context)) && isBlockedBy(old, task, context, own);
+    }),
   );
 }

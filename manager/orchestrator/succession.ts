@@ -2,13 +2,12 @@
  * Decides when the old task of a stop-first update must stop. The old task keeps running while its replacement pulls the image and creates
  * its container.
  */
-import { missingFeature } from '../../proto/gate/feature-gate.ts';
-import { appliesPolicies, isEnforced } from '../../proto/model/network/policy-problems.ts';
-import { isUpToDate, lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import { acceptsTasks } from '../../proto/model/cluster/shutdown.ts';
+import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
+import { compareTaskStates, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { OutageFacts } from './outage-facts.ts';
+import type { Room } from './room.ts';
 import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
 
 /**
@@ -20,8 +19,9 @@ const blockedMsMax = 5000;
 export interface SuccessionContext {
   readonly service: Service;
   readonly findNode: FindNode;
-  readonly nodes: () => readonly Node[];
+  readonly isDirty: IsDirty;
   readonly outage: OutageFacts;
+  readonly room: Room;
   readonly nowMs: number;
   readonly plan: Plan;
 }
@@ -37,45 +37,51 @@ export function preparationOf({ status }: Task): 'preparing' | 'prepared' | 'nee
 }
 
 /**
- * Returns the incumbent: the running, outdated task that keeps serving until its replacement is prepared. A task that must leave its node
- * does not qualify; see `movingTaskOf`.
+ * Returns the incumbent: the running task that an update replaces, and that keeps serving until its replacement is prepared. A task on a
+ * drained node does not qualify; see `movingTaskOf`.
  */
-export function incumbentOf(tasks: readonly Task[], { service, findNode }: SuccessionContext): Task | undefined {
-  const old = tasks.filter((task) => isUp(task) && !isUpToDate(task, service) && !isDrained(task, findNode));
+export function incumbentOf(tasks: readonly Task[], { isDirty, findNode }: SuccessionContext): Task | undefined {
+  const old = tasks.filter((task) => isUp(task) && isDirty(task) && !isDrained(task, findNode));
   return old.find(isGood) ?? old[0];
 }
 
-/** Whether the slot's old task must stop now, because its replacement is prepared or cannot be prepared while the old task runs. */
+/** Whether the slot's old task must stop now, because its replacement is prepared or can be prepared only once the old task has stopped. */
 export function mustGiveWay(incumbent: Task, successor: Task, context: SuccessionContext): boolean {
   const preparation = preparationOf(successor);
   if (preparation === 'preparing') return false;
-  if (preparation === 'prepared' || successor.storage?.stopFirst === true) return true;
-  if (preparation === 'needsAddress') return incumbent.endpointIds.length > 0;
-  return (
-    couldBePlaced(successor, incumbent, context) &&
-    context.plan.isDue(successor.createdAtMs + blockedMsMax, context.nowMs)
-  );
+  // A task with data may be leaving because it writes to the wrong copy.
+  if (preparation === 'prepared' || (incumbent.leaving && context.outage.mayWriteData(incumbent))) return true;
+  // The scheduler has already counted on the incumbent's room, except for generic resources and for a task that is leaving.
+  const isCounted = successor.spec.reservations.generic.length === 0 && !incumbent.leaving;
+  return isBlockedBy([incumbent], successor, context, isCounted ? [incumbent] : []);
 }
 
-/** Whether some node could run the replacement if that node were empty. If none could, stopping the old task would not help. */
-function couldBePlaced(
-  successor: Task,
-  { nodeId }: Task,
-  { service, findNode, nodes, outage }: SuccessionContext,
+/**
+ * Whether a task without an address or a node would get them if the `old` tasks stopped. `counted` are the running tasks whose room the
+ * scheduler gives to the task anyway.
+ */
+export function isBlockedBy(
+  old: readonly Task[],
+  task: Task,
+  { room, plan, nowMs }: SuccessionContext,
+  counted: readonly Task[] = [],
 ): boolean {
-  const isBound = successor.slot === 0 || outage.pinOf({ ...successor, nodeId }) !== undefined;
-  const { memoryBytes, nanoCpus } = successor.spec.reservations;
-  return (isBound ? [findNode(nodeId)] : nodes()).some(
-    (node) =>
-      node !== undefined &&
-      acceptsTasks(node) &&
-      node.description.diskPressure === undefined &&
-      lackingPlacement(node, service.spec.task) === undefined &&
-      missingFeature(node, successor) === undefined &&
-      (appliesPolicies(node) || !isEnforced(service.options?.policy)) &&
-      memoryBytes <= node.description.resources.memoryBytes &&
-      nanoCpus <= node.description.resources.nanoCpus,
-  );
+  const preparation = preparationOf(task);
+  if (preparation === 'preparing' || preparation === 'prepared') return false;
+  // Room that another service frees triggers no plan of this one.
+  plan.wakeAt(nowMs + blockedMsMax);
+  if (!room.fitsAfterExchange(task, [...old, ...counted])) return false;
+  if (task.storage?.stopFirst === true) return true;
+  if (preparation === 'needsAddress') return old.some(({ endpointIds }) => endpointIds.length > 0);
+  // A task that has room is waiting for its data. Stopping tasks ends that wait only if another server has the data.
+  const mayHelp = !room.fitsWithout(task, counted) || taskFaultOf(task.status)?.kind === 'database-in-use';
+  return mayHelp && plan.isDue(task.createdAtMs + blockedMsMax, nowMs);
+}
+
+/** Whether a slot's new task has not started, and is no longer needed because an older task may stay, as after a node has got its label back. */
+export function isNeedless(task: Task, { runners }: Slot, { isDirty, findNode }: SuccessionContext): boolean {
+  const mayStay = (old: Task): boolean => isUp(old) && !isDirty(old) && !old.leaving && !isDrained(old, findNode);
+  return compareTaskStates(task.status.state, 'STARTING') < 0 && runners.some(mayStay);
 }
 
 /**

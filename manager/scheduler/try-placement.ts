@@ -1,7 +1,7 @@
 import { hostPortsOf, occupiesNode, type Service, type Task } from '../../proto/model/index.ts';
-import type { TryPlacement, View } from '../store/index.ts';
+import type { FitsBeside, TryPlacement, View } from '../store/index.ts';
 import { findCandidates, requirementsOf } from './candidates.ts';
-import { permanentRejection, temporaryRejection } from './filters.ts';
+import { permanentRejection, temporaryRejection, type Requirements } from './filters.ts';
 import { SchedulerModel } from './model.ts';
 import { NodeLoad } from './node-load.ts';
 
@@ -31,13 +31,22 @@ export function roomFor(view: View, service: Service, like: Task, wanted: number
   return { count: wanted, reason: '' };
 }
 
+export const fitsBeside: FitsBeside = (view, task) =>
+  fitsOn(requirementsOf(task, view.get('SERVICE', task.serviceId), view));
+
 /** Whether a node other than the task's own could run it now. It reads only the tasks of the nodes that it tries. */
 export function fitsElsewhere(view: View, task: Task, service = view.get('SERVICE', task.serviceId)): boolean {
-  const requirements = requirementsOf(task, service, view);
-  return view.list('NODE').some((node) => {
-    if (node.id === task.nodeId || permanentRejection(node, requirements) !== undefined) return false;
+  const fits = fitsOn(requirementsOf(task, service, view));
+  return view
+    .list('NODE')
+    .some((node) => node.id !== task.nodeId && fits(node, () => view.tasksOfNode(node.id).filter(occupiesNode)));
+}
+
+function fitsOn(requirements: Requirements): ReturnType<FitsBeside> {
+  return (node, others) => {
+    if (permanentRejection(node, requirements) !== undefined) return false;
     const load = new NodeLoad();
-    for (const other of view.tasksOfNode(node.id)) if (occupiesNode(other)) load.add(other);
+    for (const other of others()) load.add(other);
     return temporaryRejection(load, node, requirements) === undefined;
-  });
+  };
 }

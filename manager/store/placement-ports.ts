@@ -63,3 +63,6 @@ export interface Reservation {
  * placed before it.
  */
 export type TryPlacement = (view: View, node: Node) => (task: Task, service: Service) => string | undefined;
+
+/** Returns a function that says whether a node would take the task if it held only `others`. The rules for data are not applied. */
+export type FitsBeside = (view: View, task: Task) => (node: Node, others: () => readonly Task[]) => boolean;

@@ -1,6 +1,8 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { securityOptionWarnings } from '../../../proto/model/containers/ignored-security-options.ts';
-import type { Service } from '../../../proto/model/index.ts';
+import { isEqual, isGlobal, unmetConstraints, type Service } from '../../../proto/model/index.ts';
+import { isKeptOffNodes } from '../../../proto/model/services/constraint.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { AppError } from '../../../proto/rpc/index.ts';
 import { allocationProblems, blockingProblems } from '../../allocator/index.ts';
@@ -75,6 +77,7 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
     ...rejectedReleaseWarnings(before, after, specs),
     ...securityWarnings(specs),
     ...portWarnings(after, specs),
+    ...constraintWarnings(before, specs),
     ...left.warnings,
     ...lostPolicyWarnings(before, specs),
     ...policyWarnings(after, specs, request.inactiveServices),
@@ -97,6 +100,23 @@ function securityWarnings(specs: readonly ServiceSpec[]): string[] {
   return specs.flatMap(({ name, task }) =>
     securityOptionWarnings(task.container.securityOpt).map((warning) => `service ${name}: ${warning}`),
   );
+}
+
+/** These are not errors, because a node may join or get its label later. */
+function constraintWarnings(view: View, specs: readonly ServiceSpec[]): string[] {
+  return specs.flatMap(({ name, mode, replicas, task }) => {
+    const { constraints } = task.placement;
+    if (constraints.length === 0 || (isGlobal(mode) ? isKeptOffNodes(task) : replicas === 0)) return [];
+    // A service that is down under these constraints already has a pending task that says so.
+    const stored = view.byName('SERVICE', name);
+    const isKnown = stored !== undefined && isEqual(stored.spec.task.placement.constraints, constraints);
+    if (isKnown && !view.tasksOfService(stored.id).some(isServing)) return [];
+    const isMet = (all: readonly string[]): boolean =>
+      view.list('NODE').some((node) => unmetConstraints(node, all).length === 0);
+    if (isMet(constraints)) return [];
+    const unmet = constraints.find((one) => !isMet([one])) ?? constraints.join(' and ');
+    return `service ${name}: no node meets ${unmet}, so no new task can start`;
+  });
 }
 
 /** These are not errors, because the service itself runs, as it does under Compose. */

@@ -1,9 +1,11 @@
-import { isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { isEqual, isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
+import { lackingPlacementOf } from '../../../proto/model/services/constraint.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
-import { isServing } from '../../../proto/model/services/task-status.ts';
+import { isActive, isServing, isUnplaced } from '../../../proto/model/services/task-status.ts';
+import { isPaused } from '../../../proto/model/services/update-state.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
@@ -32,7 +34,7 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
   subjects: allServices,
   affected({ kind, object, previous }, view) {
     if (kind === 'TASK') return [object.serviceId];
-    if (kind === 'NODE' && object.status.state !== previous?.status.state)
+    if (kind === 'NODE' && (object.status.state !== previous?.status.state || !isEqual(object.spec, previous.spec)))
       return view.tasksOfNode(object.id).map(({ serviceId }) => serviceId);
     return kind === 'SERVICE' ? [object.id] : [];
   },
@@ -47,6 +49,8 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
     if (optionsOf(service).schedule !== undefined && (fault === undefined || fault.kind === 'failed'))
       return judgeFailedRuns(view, id, context);
     if (fault === undefined) {
+      const misplaced = misplacedVerdict(view, service);
+      if (misplaced !== undefined) return misplaced;
       const task = view.tasksOfService(id).find((one) => frozen.has(one) && isServing(one));
       return task ? frozenVerdict(view, task, context.isNeeded) : { state: 'ok', cause: 'its tasks no longer fail' };
     }
@@ -75,6 +79,29 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
     return { ...verdict, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
   },
 });
+
+/** Reports a task that keeps serving on a node which no longer meets its placement, because its replacement cannot start. */
+function misplacedVerdict(view: View, { id, spec, update }: Service): Verdict | undefined {
+  const tasks = view.tasksOfService(id);
+  const waiting = tasks.find((task) => isActive(task) && isUnplaced(task) && task.status.blocked === true);
+  if (isJob(spec.mode) || (waiting === undefined && !isPaused(update.state))) return undefined;
+  for (const task of tasks.filter(isServing)) {
+    const node = view.get('NODE', task.nodeId);
+    const lack = lackingPlacementOf(node, { spec });
+    if (lack === undefined) continue;
+    const why =
+      waiting === undefined ? 'the update is paused' : `its replacement is pending: ${waiting.status.message}`;
+    const description = {
+      object: spec.name,
+      title: `service ${spec.name} runs on a node that ${lack.one}`,
+      cause: `${replicaOf(task, node)} keeps running, because ${why}`,
+      remedy: suggest('service ps', '--no-trunc', spec.name),
+      serviceIds: [id],
+    };
+    return { state: 'failing', description };
+  }
+  return undefined;
+}
 
 /** A frozen task counts as ready, so it is only a risk until another service fails for it. */
 function frozenVerdict(view: View, task: Task, isNeeded = false): Verdict {

@@ -1,5 +1,6 @@
 import type { Node } from '../../gen/tallship/v1/Node.ts';
 import type { Platform } from '../../gen/tallship/v1/Platform.ts';
+import type { Service } from '../../gen/tallship/v1/Service.ts';
 import type { TaskSpec } from '../../gen/tallship/v1/TaskSpec.ts';
 
 /** A parsed entry of `placement.constraints`. */
@@ -83,6 +84,11 @@ export function lackingPlacement(node: Node, { placement }: Pick<TaskSpec, 'plac
   return { one: `is not ${wanted}`, many: `are not ${wanted}` };
 }
 
+/** Why a service's task may not stay on its node, if the node is known. */
+export function lackingPlacementOf(node: Node | undefined, { spec }: Pick<Service, 'spec'>): Reason | undefined {
+  return node && lackingPlacement(node, spec.task);
+}
+
 /** Whether a node has one of the platforms. An empty list allows every node. */
 export function hasPlatform(node: Node, platforms: readonly Platform[]): boolean {
   const { os, architecture } = node.description.platform;
@@ -94,4 +100,11 @@ export function hasPlatform(node: Node, platforms: readonly Platform[]): boolean
 
 export function describePlatforms(platforms: readonly Platform[]): string {
   return platforms.map(({ os, architecture }) => `${os}/${architecture}`).join(' or ');
+}
+
+/** The constraint with which a deploy stops a global service, which cannot be scaled to 0. */
+export const noNodeConstraint = 'node.id==none';
+
+export function isKeptOffNodes({ placement }: Pick<TaskSpec, 'placement'>): boolean {
+  return placement.constraints.includes(noNodeConstraint);
 }

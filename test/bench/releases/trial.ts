@@ -2,7 +2,9 @@
 import type { Action } from '../../../manager/orchestrator/action.ts';
 import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
 import type { ServiceSnapshot } from '../../../manager/orchestrator/plan.ts';
+import { Room } from '../../../manager/orchestrator/room.ts';
 import { withFailedRelease } from '../../../manager/orchestrator/verdicts/failed-releases.ts';
+import { fitsBeside } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore } from '../../../manager/store/index.ts';
 import { createRandom, systemClock } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -30,7 +32,9 @@ const tookMsMax = 900_000;
 const past = { detailMs: 60_000, coarseMs: 30_000 };
 
 const node = decode('Node', encode('Node', { id: 'n', status: { state: 'READY' } })) as Node;
-const outage = new OutageFacts(createMemoryStore().view());
+const view = createMemoryStore().view();
+const outage = new OutageFacts(view);
+const room = new Room(view, outage, fitsBeside);
 const report = decode('NodeReport', encode('NodeReport', { nodeId: node.id }));
 const probes = { serving: true, tasks: { answers: { goodRoutes: [route] } } };
 const proxies = [
@@ -94,7 +98,7 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   const common = { findNode: () => node, nodes: () => [node], historyMax: 5, outage, proxies: () => proxies };
   const plan = (): readonly Action[] => {
     const state = { service: site.service, tasks: [...site.tasks.values()], requests, storesBaseline: true };
-    const snapshot: ServiceSnapshot = { ...common, ...state, ...settings };
+    const snapshot: ServiceSnapshot = { ...common, room, ...state, ...settings };
     return planner.planService(snapshot, nowMs).actions;
   };
   // Plan after each report, task change and monitor period. The leader also polls each second, which would only cost time here.

@@ -30,7 +30,7 @@ import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { RequestHistory } from '../../../manager/routes/index.ts';
 import { startRebalancer } from '../../../manager/rebalancer/index.ts';
 import type { Proxies } from '../../../manager/routes/index.ts';
-import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
+import { fitsBeside, startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes, volumeLeaseMsOf } from '../../../manager/volumes/index.ts';
@@ -218,7 +218,7 @@ export class SimulatedCluster {
       shutdowns,
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
-      startOrchestrator({ store, clock, log, proxies, requests, restoreVolumes }),
+      startOrchestrator({ store, clock, log, proxies, requests, restoreVolumes, fitsBeside }),
       startAutoscaler({ store, clock, log, scale: serviceScaler(raft), stats: this.stats }),
       startRebalancer({ store, clock, log }),
       startSweeper({ store, clock, log }),

@@ -131,6 +131,20 @@ describe('eviction', () => {
     for (const count of [3, 4, 5]) assert.equal((await after(10)).length, count);
   });
 
+  it('restarts nothing when all nodes go silent at once and return', async (t) => {
+    const { cluster, original, after } = await deploy(t, { replicas: 3 });
+    for (const agent of cluster.agents) agent.cut(true);
+    assert.deepEqual(await after(120), original);
+    assert.ok(
+      cluster.store
+        .view()
+        .list('NODE')
+        .every(({ status }) => status.state === 'DOWN'),
+    );
+    for (const agent of cluster.agents) agent.cut(false);
+    assert.deepEqual(await after(30), original);
+  });
+
   it('replaces a waiting task when its node is drained', async (t) => {
     const { cluster, host, original, after } = await deploy(t, wait);
     host.powerOff();

@@ -191,7 +191,7 @@ for (const [what, prefix, spec] of [
     assert.equal(scarce.service('web').update.message, 'update completed; 3 of 7 tasks could not be placed');
   });
 
-test('updates that do not fit stop only one replica, which a rollback brings back', async (t) => {
+test('updates that do not fit stop no replica', async (t) => {
   const scarce = await start(t, 1);
   await scarce.create('web', { ...memory(1), replicas: 4 });
   await scarce.create('other', memory(1));
@@ -199,24 +199,24 @@ test('updates that do not fit stop only one replica, which a rollback brings bac
     const { id } = scarce.service('web');
     await scarce.cluster.update(id, (spec) => ({ ...spec, task: { ...spec.task, ...memory(gibibytes).task } }));
     await scarce.wait(20);
-    assert.equal(scarce.running('web').length, gibibytes === 1 ? 4 : 3);
+    assert.equal(scarce.running('web').length, 4);
   }
 });
 
-test('an update that fits nowhere stops only one replica of a paused node', async (t) => {
+test('an update that fits nowhere stops no replica of a paused node', async (t) => {
   const scarce = await start(t, 1, 29);
   await scarce.create('web', { replicas: 4 });
   await scarce.setAvailability('node1', 'pause');
   assert.equal((await scarce.tsctl(`${update} web`)).code, 1);
   await scarce.wait(20);
-  assert.deepEqual(imagesOf(scarce, 'web'), ['app:0', 'app:0', 'app:0']);
+  assert.deepEqual(imagesOf(scarce, 'web'), ['app:0', 'app:0', 'app:0', 'app:0']);
 });
 
 const placement = { constraints: ['node.id==node2'] };
-for (const [what, change] of [
-  ['node', { placement }],
-  ['network', { networks: [{ network: 'small' }, { network: 'full' }] }],
-] satisfies [string, ServiceSpecInput['task']][])
+for (const [what, change, running] of [
+  ['node', { placement }, 3],
+  ['network', { networks: [{ network: 'small' }, { network: 'full' }] }, 2],
+] satisfies [string, ServiceSpecInput['task'], number][])
   test(`retrying a move to a full ${what} stops no further replica`, async (t) => {
     const scarce = await start(t, 2);
     await scarce.cluster.store.update((tx) => {
@@ -232,7 +232,7 @@ for (const [what, change] of [
       const { id } = scarce.service('web');
       await scarce.cluster.update(id, (spec) => ({ ...spec, task: { ...spec.task, ...change, forceUpdate } }));
       await scarce.wait(20);
-      assert.equal(scarce.running('web').length, 2);
+      assert.equal(scarce.running('web').length, running);
     }
   });
 
