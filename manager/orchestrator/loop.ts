@@ -21,6 +21,7 @@ import {
 } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction, type RestoreVolumes } from './apply.ts';
+import { copiesAmong } from './data-copies.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
@@ -167,6 +168,7 @@ function planAll(
         claimed,
         outage,
         room,
+        copiesOf: copiesAmong(view, tasks),
         isDeploying,
         requests,
         watch,

@@ -10,6 +10,7 @@ import { fitsBeside } from '../scheduler/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
+import { copiesAmong } from './data-copies.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
 import { Room } from './room.ts';
@@ -41,8 +42,19 @@ function planNow(store: Store, atMs = nowMs): readonly Action[] {
   const tasks = view.tasksOfService('s');
   const outage = new OutageFacts(view);
   const room = new Room(view, outage, fitsBeside);
-  return planService({ service, tasks, findNode, nodes: () => view.list('NODE'), historyMax: 5, outage, room }, atMs)
-    .actions;
+  return planService(
+    {
+      service,
+      tasks,
+      findNode,
+      nodes: () => view.list('NODE'),
+      historyMax: 5,
+      outage,
+      room,
+      copiesOf: copiesAmong(view, tasks),
+    },
+    atMs,
+  ).actions;
 }
 
 async function carryOut(store: Store, actions: readonly Action[]): Promise<void> {

@@ -9,6 +9,7 @@ import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
 import { mayOverlap } from '../../proto/model/cluster/shutdown.ts';
 import { Plan } from './action.ts';
 import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type CanaryContext } from './canary.ts';
+import type { CopiesOf } from './data-copies.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
 import {
@@ -66,6 +67,7 @@ export interface ServiceSnapshot {
   readonly historyMax: number;
   readonly outage: OutageFacts;
   readonly room: Room;
+  readonly copiesOf: CopiesOf;
   /** The slots that are tied to a copy of a volume, starting with the one that was tied first. See `claimedSlots`. */
   readonly claimed?: readonly number[] | undefined;
   /** True while a deployment of the service's stack is running. */
@@ -139,7 +141,7 @@ export function planService(given: ServiceSnapshot, nowMs: number): Plan {
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
   else if (isJob(service.spec.mode)) runJob(wanted.slots, context, snapshot);
   else keepRunning(wanted, context, snapshot);
-  if (!service.stopped) planSharedHooks(kept, own, service, plan);
+  if (!service.stopped) planSharedHooks(kept, own, service, snapshot.copiesOf, plan);
   for (const slot of kept) {
     endCrashSeries(slot, context);
     explainWait(slot, context, snapshot.jobs?.isExplained ? waits : undefined);

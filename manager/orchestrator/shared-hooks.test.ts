@@ -23,7 +23,7 @@ function decisions(...given: (readonly [role: string, state: Task['status']['sta
   );
   const plan = new Plan();
   const slots = groupSlots(tasks, () => undefined);
-  planSharedHooks(slots, slots, decode('Service', encode('Service', {})), plan);
+  planSharedHooks(slots, slots, decode('Service', encode('Service', {})), () => [], plan);
   return plan.actions;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Decides which task runs the `pre_start` hooks that a service's replicas share. As in Compose, a task runs them unless a replica of its
- * version has got past them. They run within that task, so they have its volumes, addresses and network policy.
+ * Decides which task runs the `pre_start` hooks that a service's replicas share. A task runs them unless replicas of its version have got
+ * past them with every copy of the data that it mounts. They run within that task, so they have its volumes, addresses and network policy.
  */
 import { isJob, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import {
@@ -19,15 +19,16 @@ import {
 import { hasFailed } from '../../proto/model/services/task-status.ts';
 import { hasSameRuntime, isUpToDate } from '../../proto/model/services/up-to-date.ts';
 import type { Plan } from './action.ts';
+import type { CopiesOf } from './data-copies.ts';
 import type { Rollout } from './rollout.ts';
 import { isAssigned, type Slot } from './slot.ts';
 
 /** The label that leaves a new task's shared hooks undecided. `model` is the task whose spec the new task reuses. */
-export function pendingHooksLabel({ spec, declaredReplicas }: Service, model: Task | undefined): Task['labels'] {
+export function pendingHooksLabel({ spec }: Service, model: Task | undefined): Task['labels'] {
   const task = model?.spec ?? spec.task;
   if (task.container.preStart.length === 0) return {};
   const labels = model === undefined || hasSameRuntime(task, spec.task) ? spec.labels : model.labels;
-  const scoped = labelsWithHookScopes({ ...spec, labels, task }, declaredReplicas);
+  const scoped = labelsWithHookScopes({ ...spec, labels, task });
   return withSharedHooks({ [preStartLabel]: scoped[preStartLabel] ?? '' }, 'pending');
 }
 
@@ -35,7 +36,13 @@ export function pendingHooksLabel({ spec, declaredReplicas }: Service, model: Ta
  * Lets the tasks of `slots` that are due to start run or skip the shared hooks. The dispatcher holds each task back until then. `all` also
  * has the slots that the service no longer fills, such as a global service's slot on a drained or lost node.
  */
-export function planSharedHooks(slots: readonly Slot[], all: readonly Slot[], service: Service, plan: Plan): void {
+export function planSharedHooks(
+  slots: readonly Slot[],
+  all: readonly Slot[],
+  service: Service,
+  copiesOf: CopiesOf,
+  plan: Plan,
+): void {
   const isDue = (task: Task): boolean => task.desiredState === 'RUNNING' && awaitsHooks(task);
   let due = slots.flatMap(({ runners }) => runners.filter(isDue));
   if (due.length === 0) return;
@@ -45,16 +52,28 @@ export function planSharedHooks(slots: readonly Slot[], all: readonly Slot[], se
     const isSameVersion = versionCheck(first, service);
     const own = due.filter(isSameVersion);
     due = due.filter((task) => !isSameVersion(task));
-    if (busy.some(isSameVersion)) continue;
-    const { passed = [], failed = [] } = Object.groupBy(slots, (slot) => outcomeOf(slot, isSameVersion));
+    const outcomes = slots.map((slot) => ({ slot, ...outcomeOf(slot, isSameVersion) }));
     // The only replica of a service runs the hooks in each new task, so its own slot does not count.
     const isSingle = !declaresManyTasks(service.spec);
-    const skipping = own.filter((task) => passed.some(({ runners }) => !isSingle || !runners.includes(task)));
+    const passed = outcomes.flatMap(({ slot, passed: task }) =>
+      task === undefined || (isSingle && slot.runners.some(isDue)) ? [] : task,
+    );
+    const isPrepared = coverageOf(passed, copiesOf);
+    const isBeingPrepared = coverageOf(busy.filter(isSameVersion), copiesOf);
+    const skipping = own.filter((task) => isPrepared(task) && !isBeingPrepared(task));
     for (const { id } of skipping) plan.add({ type: 'decideHooks', taskId: id, role: 'skipped' });
     const isBlocked = all.some(({ ended }) => ended.some((task) => blocksSpec(task, service) && isSameVersion(task)));
-    if (skipping.length > 0 || isBlocked) continue;
-    chosen ??=
-      slots.length === 1 ? own.find(isAssigned) : choose(own, needsVerdicts(service, plan) ? [] : failed, service);
+    if (skipping.length > 0 || isBlocked || busy.some(isSameVersion)) continue;
+    // After a failure, only the restart policy of the failed slot retries the hooks. Once they have succeeded somewhere, a failure holds
+    // up only the replicas that have the same data.
+    const failed = needsVerdicts(service, plan) ? [] : outcomes.filter((one) => one.failed !== undefined);
+    const hasFailedFor = coverageOf(
+      failed.flatMap((one) => one.failed ?? []),
+      passed.length === 0 ? () => [] : copiesOf,
+    );
+    const mayTry = (task: Task): boolean =>
+      !hasFailedFor(task) || failed.some(({ slot }) => slot.runners.includes(task));
+    chosen ??= slots.length === 1 ? own.find(isAssigned) : choose(own.filter(mayTry), service);
   }
   if (chosen === undefined) return;
   // The hooks of two versions never run at once. Those of a superseded version are stopped, because they may hang.
@@ -67,6 +86,12 @@ export function planSharedHooks(slots: readonly Slot[], all: readonly Slot[], se
   if (role === 'once' && chosen.specVersion < service.specVersion)
     plan.add({ type: 'stop', taskId: chosen.id, desiredState: 'SHUTDOWN' });
   else plan.add({ type: 'decideHooks', taskId: chosen.id, role });
+}
+
+/** Returns whether `others` have all the data of a task between them. For a task without data, any of them does. */
+function coverageOf(others: readonly Task[], copiesOf: CopiesOf): (task: Task) => boolean {
+  const copies = new Set(others.flatMap((task) => copiesOf(task)));
+  return (task) => others.length > 0 && copiesOf(task).every((copy) => copies.has(copy));
 }
 
 /**
@@ -83,7 +108,7 @@ export function hookAllowance(
   if (allowance === 0 || (allowance === Infinity && !startFirst)) return allowance;
   if (!hasHookRole({ labels: pendingHooksLabel(service, undefined) }, 'pending')) return allowance;
   const isNew = versionCheck({ spec: spec.task, specVersion }, service);
-  if (slots.some((slot) => outcomeOf(slot, isNew) === 'passed')) return allowance;
+  if (slots.some((slot) => outcomeOf(slot, isNew).passed !== undefined)) return allowance;
   // A slot that the update adds is filled at once, so it tries without taking a replica out of service.
   const tries = ({ tasks, runners }: Slot): boolean => tasks.length === 0 || runners.some(isNew);
   return slots.some((slot) => unplaced?.has(slot) !== true && tries(slot)) ? 0 : Math.min(allowance, 1);
@@ -123,10 +148,8 @@ function needsVerdicts({ spec, update }: Service, { actions }: Plan): boolean {
 }
 
 /** Chooses the replica that runs the hooks. It must be prepared, so that one without a node or an image does not hold up the others. */
-function choose(due: readonly Task[], failed: readonly Slot[], service: Service): Task | undefined {
-  // After a failure, only the restart policy of the failed slot retries the hooks.
-  const mayTry = (task: Task): boolean => failed.length === 0 || failed.some(({ runners }) => runners.includes(task));
-  return due.find((task) => task.status.state === 'TASK_READY' && mayTry(task) && !isSuperseded(task, service));
+function choose(due: readonly Task[], service: Service): Task | undefined {
+  return due.find((task) => task.status.state === 'TASK_READY' && !isSuperseded(task, service));
 }
 
 /** Whether a task is outdated, and was not created by an update that keeps the old version running. */
@@ -143,11 +166,15 @@ function runsHooks(task: Task): boolean {
   return isAssigned(task) && !awaitsHooks(task) && !isPast(task);
 }
 
-/** What has become of a version's shared hooks in a slot. A task that has ended counts until the slot is stopped or gets another version. */
-function outcomeOf({ tasks, runners }: Slot, isSameVersion: (task: Task) => boolean): 'passed' | 'failed' | 'none' {
-  if (runners.some((task) => isSameVersion(task) && isPast(task))) return 'passed';
+/**
+ * The task that has passed or failed a version's shared hooks in a slot. A task that has ended counts until the slot is stopped or gets
+ * another version.
+ */
+function outcomeOf({ tasks, runners }: Slot, isSameVersion: (task: Task) => boolean): { passed?: Task; failed?: Task } {
+  const passed = runners.find((task) => isSameVersion(task) && isPast(task));
+  if (passed !== undefined) return { passed };
   const last = tasks.find((task) => !isWanted(task) || !isSameVersion(task) || !awaitsHooks(task));
-  if (last === undefined || !isWanted(last) || !isSameVersion(last)) return 'none';
-  if (isPast(last)) return 'passed';
-  return hasFailed(last) ? 'failed' : 'none';
+  if (last === undefined || !isWanted(last) || !isSameVersion(last)) return {};
+  if (isPast(last)) return { passed: last };
+  return hasFailed(last) ? { failed: last } : {};
 }

@@ -102,7 +102,7 @@ const notes: Readonly<Record<string, string>> = {
   'services.*.ports':
     'A port is published on every node. On `host`, `none` and macvlan networks, ports are ignored with a warning. SCTP ports are refused.',
   'services.*.pre_start':
-    'The hook runs [once for all replicas](stack-services.md#hooks), or before every task if `per_replica` is true.',
+    "The hook runs [once for each copy of the service's data](stack-services.md#hooks), or before every task if `per_replica` is true.",
   'services.*.pre_stop': "Each `pre_stop` hook may run for as long as the service's `stop_grace_period`.",
   'services.*.pull_policy': 'The default [pull policy](registries.md#pull-policy) acts like `always`.',
   'services.*.restart': 'The default restart policy is `always`, while in Docker Compose it is `no`.',

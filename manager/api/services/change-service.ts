@@ -1,7 +1,7 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isEqual, isJob, isUpToDate, optionsOf, type Service } from '../../../proto/model/index.ts';
-import { keepHookScopes, labelsWithHookScopes } from '../../../proto/model/services/pre-start.ts';
+import { keepHookScopes } from '../../../proto/model/services/pre-start.ts';
 import { autoscaleLabel, clampReplicas } from '../../../proto/model/services/autoscale.ts';
 import { isScaling, manualScaleProblem, withReplicas } from '../../../proto/model/stacks/kept-scale.ts';
 import { label } from '../../../proto/model/labels/table.ts';
@@ -62,18 +62,15 @@ function planRuns(tx: Transaction, spec: ServiceSpec, before?: ServiceSpec): Pic
  */
 export function updateService(
   tx: Transaction,
-  stored: Service,
+  service: Service,
   { object, isDeployed, isAutoscaled }: ObjectChange<'SERVICE'>,
   references: References,
 ): void {
-  // Only a file says which replicas run a hook. Any other change keeps that, although it may alter the replica count that has implied it.
-  const service = isDeployed
-    ? stored
-    : { ...stored, spec: { ...stored.spec, labels: labelsWithHookScopes(stored.spec, stored.declaredReplicas) } };
   if (service.removing) throw new AppError('notFound', `service ${service.spec.name} is being removed`);
   if (object.version !== 0 && object.version < Math.max(service.specVersion, service.scaledVersion ?? 0)) {
     throw new AppError('conflict', `service ${service.spec.name} was modified concurrently; reload it and try again`);
   }
+  // Only a file says which replicas run a hook, so any other change keeps that.
   const wanted = keepSecretVariables(
     isDeployed ? object.spec : keepHookScopes(object.spec, service.spec),
     service.spec,

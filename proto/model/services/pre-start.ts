@@ -34,15 +34,13 @@ export function declaresManyTasks({ mode, replicas }: Pick<ServiceSpec, 'mode' |
 }
 
 /**
- * A spec's labels, with the scopes of its hooks. Releases before format version 6 did not store `per_replica`, but demanded it of every
- * service that was declared with several replicas.
+ * A spec's labels, with the scopes of its hooks. Releases before format version 6 did not store `per_replica`, and ran every hook before
+ * every task.
  */
-export function labelsWithHookScopes(spec: ServiceSpec, declaredReplicas = spec.replicas): ServiceSpec['labels'] {
-  const { labels, mode } = spec;
-  const { preStart } = spec.task.container;
+export function labelsWithHookScopes({ labels, task }: ServiceSpec): ServiceSpec['labels'] {
+  const { preStart } = task.container;
   if (preStart.length === 0 || preStartLabel in labels) return labels;
-  const scope: HookScope = declaresManyTasks({ mode, replicas: declaredReplicas }) ? 'per-replica' : 'single';
-  return { ...labels, [preStartLabel]: preStart.map(() => scope).join() };
+  return { ...labels, [preStartLabel]: preStart.map((): HookScope => 'per-replica').join() };
 }
 
 /** Carries the scopes over to a spec that has lost them, if its hooks are the same. */

@@ -98,7 +98,7 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   const common = { findNode: () => node, nodes: () => [node], historyMax: 5, outage, proxies: () => proxies };
   const plan = (): readonly Action[] => {
     const state = { service: site.service, tasks: [...site.tasks.values()], requests, storesBaseline: true };
-    const snapshot: ServiceSnapshot = { ...common, room, ...state, ...settings };
+    const snapshot: ServiceSnapshot = { ...common, room, copiesOf: () => [], ...state, ...settings };
     return planner.planService(snapshot, nowMs).actions;
   };
   // Plan after each report, task change and monitor period. The leader also polls each second, which would only cost time here.

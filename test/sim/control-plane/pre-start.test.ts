@@ -294,7 +294,7 @@ test('an update that tolerates some failures is rolled back after its hook has f
 test('an update of the service keeps its hooks shared', async (t) => {
   const { cluster, run, hooks } = await start(t);
   const container = { image: 'v1', preStart: [{ command: ['pre_start', 'a'] }] };
-  await cluster.create({ name: 'old', replicas: 1, task: { container } });
+  await cluster.create({ name: 'old', replicas: 1, labels: { [preStartLabel]: 'single' }, task: { container } });
   await cluster.clock.advance(3000);
   hooks();
   for (const flags of ['--replicas 3', '--label-rm tallship.pre-start']) {
@@ -326,10 +326,7 @@ test('a global service and each run of a job run the hook once', async (t) => {
 test('services of an earlier release keep their meaning when scaled, before the upgrade is finished', async (t) => {
   const { cluster, run, hooks } = await start(t, 5);
   for (const behavior of ['compose', 'swarm']) {
-    for (const [replicas, added] of [
-      [1, ''],
-      [2, 'a a'],
-    ] as const) {
+    for (const replicas of [1, 2]) {
       const name = `${behavior}${replicas}`;
       const container = { image: 'v1', preStart: [{ command: ['pre_start', 'a'] }] };
       await cluster.create({ name, replicas, labels: { 'tallship.behavior': behavior }, task: { container } });
@@ -338,28 +335,30 @@ test('services of an earlier release keep their meaning when scaled, before the 
       await run(`service scale ${name}=1`);
       await run(`service scale ${name}=2`);
       await run(`service scale ${name}=3`);
-      assert.equal(hooks(), added, name);
+      assert.equal(hooks(), 'a a', name);
     }
   }
 });
 
 for (const version of [5, formatVersion])
-  test(`deploying again stores a per_replica that an earlier release has dropped, at version ${version}`, async (t) => {
-    const { cluster, run, deploy, hooks, replicas } = await start(t, version);
-    const web = { pre_start: [hook('own', { per_replica: true })] };
-    await deploy(web);
-    const { id, spec } = cluster.store.view().byName('SERVICE', 'shop_web') ?? assert.fail();
-    const { [preStartLabel]: _, ...labels } = spec.labels;
-    await cluster.store.update((tx) => void tx.patch('SERVICE', id, { spec: { ...spec, labels } }));
-    await run('service scale shop_web=3');
-    assert.equal(hooks(), 'own', 'the added replicas skip the hook');
-    await run('service scale shop_web=1');
-    const [before] = replicas();
-    await deploy(web);
-    assert.deepEqual([hooks(), replicas().map((one) => one.id)], ['', [before?.id]]);
-    await run('service scale shop_web=3');
-    assert.equal(hooks(), 'own own');
-  });
+  for (const isPerReplica of [true, false])
+    test(`a hook of an earlier release runs for every task until a file says otherwise: ${version}, ${isPerReplica}`, async (t) => {
+      const { cluster, run, deploy, hooks, replicas } = await start(t, version);
+      const web = { pre_start: [hook('own', { per_replica: isPerReplica })] };
+      await deploy(web);
+      const { id, spec } = cluster.store.view().byName('SERVICE', 'shop_web') ?? assert.fail();
+      const { [preStartLabel]: _, ...labels } = spec.labels;
+      await cluster.store.update((tx) => void tx.patch('SERVICE', id, { spec: { ...spec, labels } }));
+      await run('service scale shop_web=3');
+      assert.equal(hooks(), 'own own own');
+      await run('service scale shop_web=1');
+      await cluster.clock.advance(15_000);
+      const [before] = replicas();
+      await deploy(web);
+      assert.deepEqual([hooks(), replicas().map((one) => one.id)], ['', [before?.id]]);
+      await run('service scale shop_web=3');
+      assert.equal(hooks(), isPerReplica ? 'own own' : '');
+    });
 
 for (const before of [undefined, 'v0'])
   test(`a hook that has succeeded is not repeated if its task cannot start, after version ${before}`, async (t) => {
