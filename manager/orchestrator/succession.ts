@@ -3,7 +3,7 @@
  * its container.
  */
 import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
-import { compareTaskStates, type Service, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, dataMountsOf, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { OutageFacts } from './outage-facts.ts';
@@ -73,9 +73,19 @@ export function isBlockedBy(
   if (!room.fitsAfterExchange(task, [...old, ...counted])) return false;
   if (task.storage?.stopFirst === true) return true;
   if (preparation === 'needsAddress') return old.some(({ endpointIds }) => endpointIds.length > 0);
-  // A task that has room is waiting for its data. Stopping tasks ends that wait only if another server has the data.
-  const mayHelp = !room.fitsWithout(task, counted) || taskFaultOf(task.status)?.kind === 'database-in-use';
+  const mayHelp = !room.fitsWithout(task, counted) || old.some((one) => blocksData(one, task));
   return mayHelp && plan.isDue(task.createdAtMs + blockedMsMax, nowMs);
+}
+
+/**
+ * Whether a task's wait for its data cannot end while the old task runs. Either two servers exchange their data, or the old task's own copy
+ * is unusable, and the user can decide about that copy only once nothing uses it.
+ */
+function blocksData(old: Task, { status }: Task): boolean {
+  const fault = taskFaultOf(status);
+  if (fault?.kind !== 'data-missing' && fault?.kind !== 'data-outdated' && fault?.kind !== 'data-stale')
+    return fault?.kind === 'database-in-use';
+  return dataMountsOf(old).some(({ source }) => source === fault.params.source);
 }
 
 /** Whether a slot's new task has not started, and is no longer needed because an older task may stay, as after a node has got its label back. */
