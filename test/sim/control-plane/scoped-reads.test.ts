@@ -242,7 +242,7 @@ test('a credential that is limited to stacks sees its own, and nothing of the ot
     await fail('blog_web');
     await run('status', /No problems found[^]*shop\.test is in maintenance/);
     await fail('shop_web');
-    await run('status -o json', /service shop_web has 0 of 1 tasks ready/, 1);
+    await run('status -o json', /service shop_web runs on a node that does not match node.id==x/, 1);
   });
 });
 
