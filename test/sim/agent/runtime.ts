@@ -151,7 +151,7 @@ export class FakeRuntime implements WorkerRuntime {
   async stop(reference: string): Promise<void> {
     await this.#perform('stop', reference, 1);
     // A process that waits for a disk cannot end.
-    if (this.find(reference)?.mounts.some(({ name }) => this.#isPooled(name)) === true)
+    if (this.find(reference)?.mounts.some(({ name }) => name !== '' && this.#isPooled(name)) === true)
       await this.#faults.errorOf('pool');
     const container = this.get(reference);
     if (isLive(container)) this.#containers.signal(container);
