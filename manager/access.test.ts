@@ -78,6 +78,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   // Once a stream is open, Raft's own gate checks the sender of each message against the members.
   'RaftTransport.Stream': ['manager', 'demoted'],
   'RaftTransport.SendSnapshot': ['manager', 'demoted'],
+  'RaftTransport.GetHistory': ['manager', 'demoted'],
   'RaftTransport.Join': ['manager'],
   'Telemetry.ReadFlows': readers,
   'Telemetry.ReadStats': readers,

@@ -29,6 +29,7 @@ it('a demoted manager does not become one again by asking a leader that does not
   const service: Implementation<'RaftTransport'> = {
     Stream: never,
     SendSnapshot: never,
+    GetHistory: never,
     Join: async () => ({ raftId: 2, epoch: 1, members: [] }),
   };
   let leading = false;

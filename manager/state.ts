@@ -100,16 +100,9 @@ export async function openState(options: StateOptions): Promise<State> {
         // Before format version 4, treat no answer as "not outdated", because an older manager's answer may look like a failed connection.
         return isOutdated ?? (clusterVersion(store.view()) < 4 ? false : undefined);
       }),
-    onLogLost() {
-      // The Raft log has lost acknowledged entries. Exit, so that the host rejoins, only in a cluster of format version 4 or later with
-      // more than two voters. An older leader cannot take this host back. With two voters, the other voter needs this one for its quorum,
-      // and resends its log after an election.
-      const voters = store
-        .view()
-        .managers()
-        .filter(({ manager }) => manager?.voter);
-      if (clusterVersion(store.view()) >= 4 && voters.length > 2) noteBehind();
-    },
+    onLogLost: noteBehind,
+    // A leader before format version 4 cannot take a host back.
+    canRejoin: () => clusterVersion(store.view()) >= 4,
     metrics,
   });
   const lease = new ReadLease({ raft, isHonored: () => clusterVersion(store.view()) >= 3 });

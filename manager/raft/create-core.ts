@@ -19,6 +19,7 @@ const inflightMessagesMax = 256;
 export function createCore(
   { self, disk, clock, tuning, log }: CoreOptions,
   findSnapshotFor: RaftStorage['snapshot'],
+  mayCampaign: () => boolean,
 ): RawNode {
   const { memory } = disk;
   const storage: RaftStorage = {
@@ -44,6 +45,7 @@ export function createCore(
     preVote: true,
     disableProposalForwarding: true,
     stepDownOnRemoval: true,
+    mayCampaign,
     log: (level, text) => log[level](text),
   });
 }

@@ -21,7 +21,7 @@ import type { MemberTransport, TransportHooks } from './ports.ts';
 import { notLeaderError, Proposals, type Proposed } from './proposals.ts';
 import { Reads } from './reads.ts';
 import { Replica } from './replica.ts';
-import { RestoreGuard } from './membership/restore-guard.ts';
+import { HistoryCheck } from './membership/history-check.ts';
 import { allIds, type Roster } from './membership/roster.ts';
 import { Liveness } from './liveness.ts';
 import { Snapshotter } from './snapshots/snapshotter.ts';
@@ -31,7 +31,7 @@ import type { Leadership, RaftNode, RaftOptions, RaftPeer, RaftStatus } from './
 import { Waits } from './waits.ts';
 import { Writer } from './writer.ts';
 
-type PassedOptions = Pick<RaftOptions, 'stateMachine' | 'onFailure' | 'onLogLost' | 'isDiskOutdated'>;
+type PassedOptions = Pick<RaftOptions, 'stateMachine' | 'onFailure' | 'onLogLost' | 'canRejoin' | 'isDiskOutdated'>;
 
 export interface MemberOptions extends PassedOptions, CoreOptions {
   readonly connect: (hooks: TransportHooks) => MemberTransport;
@@ -45,7 +45,6 @@ const readiesPerTurn = 16;
 const leaderlessTimeoutsMax = 5;
 /** A peer is reported as silent after this many election timeouts, which exceeds the longest gap between its pre-votes. */
 const silentTimeoutsMin = 15;
-const restoreCheckTicks = 5;
 
 /**
  * The event loop around the pure Raft core. Ticks, messages, proposals and completed writes are fed to the core, and `#turn`
@@ -69,8 +68,7 @@ export class Member implements RaftNode {
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #memberChanges = new Notifier();
   readonly #ticker: Ticker;
-  /** Filters election messages in case the disk was restored from a snapshot. Unset once this member has caught up with a leader. */
-  #restoreGuard: RestoreGuard | undefined;
+  readonly #history: HistoryCheck;
   /** The leadership last reported to listeners. */
   #reported: Leadership | undefined;
   #isTurnDue = false;
@@ -87,7 +85,11 @@ export class Member implements RaftNode {
   constructor(options: MemberOptions) {
     const { disk, clock, tuning, stateMachine, roster } = options;
     this.#options = options;
-    this.#core = createCore(options, (receiver) => this.#findSnapshotFor(receiver));
+    this.#core = createCore(
+      options,
+      (receiver) => this.#findSnapshotFor(receiver),
+      () => this.#history.mayCampaign,
+    );
     this.#ticker = new Ticker(clock, tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#replica = new Replica(stateMachine, (disk.latest?.snapshot ?? emptySnapshot).metadata, roster);
     this.#liveness = new Liveness(
@@ -104,7 +106,7 @@ export class Member implements RaftNode {
     this.#membership = this.#createMembership();
     this.#transport = options.connect(this.#createHooks());
     this.#outbox = this.#createOutbox();
-    this.#restoreGuard = this.#createRestoreGuard();
+    this.#history = this.#createHistoryCheck();
     this.service = this.#transport.service;
     this.#schedule();
   }
@@ -137,6 +139,7 @@ export class Member implements RaftNode {
     return new Outbox({
       isSpare: (message) => this.#core.isSpare(message),
       send: (message) => {
+        if (!this.#history.trusts(message.to)) return;
         this.#liveness.noteSent(message);
         this.#transport.send(message);
       },
@@ -177,14 +180,22 @@ export class Member implements RaftNode {
     });
   }
 
-  #createRestoreGuard(): RestoreGuard | undefined {
-    const { isDiskOutdated } = this.#options;
-    if (isDiskOutdated === undefined) return undefined;
-    return new RestoreGuard({
-      isDiskOutdated,
-      otherVoters: () => this.#core.status().confState.voters.filter((id) => id !== this.raftId),
+  #createHistoryCheck(): HistoryCheck {
+    return new HistoryCheck({
+      ...this.#options,
+      core: this.#core,
+      replica: this.#replica,
+      epoch: this.#options.self.epoch,
+      electionTicks: this.#options.tuning.electionTicks,
       find: (raftId) => this.#find(raftId),
-      logEnd: () => ({ index: this.#core.lastIndex, logTerm: this.#core.lastTerm }),
+      ask: (peer) => this.#transport.askHistory(peer),
+      onBehind: (managers) => {
+        if (this.#ended !== undefined) return;
+        this.#end(new AppError('unavailable', "this manager's disk is outdated; try another one")).catch(
+          () => undefined,
+        );
+        this.#options.onLogLost?.(managers);
+      },
     });
   }
 
@@ -193,6 +204,8 @@ export class Member implements RaftNode {
       roster: () => this.#replica.roster,
       countedMs: () => this.#ticker.countedMs,
       step: (message) => this.#step(message),
+      onGreeting: (peer) => this.#history.noteGreeting(peer),
+      describeHistory: (askerId) => this.#history.describe(askerId),
       onBatchEnd: () => this.#turn(),
       hasCommitted: (index) => index <= this.#core.committed,
       add: (node, signal) => this.#membership.add(node, signal),
@@ -329,21 +342,18 @@ export class Member implements RaftNode {
   /** Passes a peer's message to the core. The resulting effects are processed when the transport finishes its batch of messages. */
   #step(message: Message): StepResult {
     if (this.#ended !== undefined) return 'ignored';
-    const isAdmitted = this.#orFail(() => this.#restoreGuard?.admits(message) ?? true) === true;
-    const result = (isAdmitted ? this.#orFail(() => this.#core.step(message)) : undefined) ?? 'ignored';
-    const isHeartbeat = message.type === 'heartbeat';
-    if (isHeartbeat && result === 'beyondLog') this.#options.onLogLost?.();
-    // Remove the restore guard once a leader's heartbeat is accepted and an entry of its term is applied. The log then has all entries of
-    // earlier terms, and everything that this leader has recorded it as having.
-    if (isHeartbeat && result === 'accepted' && this.#replica.term === message.term) this.#restoreGuard = undefined;
+    const result = this.#orFail(() => this.#history.step(message)) ?? 'ignored';
     this.#refusal = undefined;
     this.#liveness.noteReceived(message);
+    // A member that asks its leader for a vote does not follow it, and is of no use to the quorum.
+    if (message.type === 'preVote' && this.#core.role === 'leader') this.#liveness.noteGone(message.from);
     this.#orFail(() => this.#leaderWatch.noteHeard(message));
     this.#transport.noteHeard(message.from);
     return result;
   }
 
   #tick(): void {
+    this.#history.tick();
     if (this.#replica.isOnlyVoter(this.raftId)) this.#leadAlone();
     this.#leaderWatch.tick();
     const { slowdown } = this.#ticker.health;
@@ -353,7 +363,6 @@ export class Member implements RaftNode {
     this.#waits.tick();
     this.#forgetProposals();
     this.#greet();
-    this.#guardRestore();
     this.#leaveFullDisk();
     this.#turn();
   }
@@ -382,12 +391,6 @@ export class Member implements RaftNode {
     const isLed = leader !== noNode && this.#isReachable(leader);
     this.#ticksWithoutLeader = isLed ? 0 : this.#ticksWithoutLeader + 1;
     if (this.#ticksWithoutLeader % this.#options.tuning.electionTicks === 1) this.#transport.greet();
-  }
-
-  #guardRestore(): void {
-    if (this.#restoreGuard === undefined) return;
-    if (this.#leadership().leading) this.#restoreGuard = undefined;
-    else if (this.#ticksWithoutLeader % restoreCheckTicks === 1) this.#restoreGuard.askPeers();
   }
 
   /**
@@ -553,7 +556,7 @@ export class Member implements RaftNode {
       applied: this.#replica.index,
       snapshotIndex: this.#options.disk.latest?.snapshot.metadata.index ?? 0,
       isDiskFull: this.#isDiskFull,
-      refusal: this.#refusal,
+      refusal: this.#history.refusal ?? this.#refusal,
       silentMs: (raftId) => this.#liveness.silentMs(raftId),
       isSilent: this.#ticksWithoutLeader * tickMs > limitMs ? isSilent : undefined,
       isReachable: (raftId) => this.#isReachable(raftId),

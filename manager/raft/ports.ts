@@ -1,3 +1,4 @@
+import type { RaftHistory } from '../../proto/gen/tallship/v1/RaftHistory.ts';
 import type { Implementation } from '../../proto/rpc/index.ts';
 import type { MemoryStorage, Message, Snapshot, SnapshotMetadata, StepResult } from './core/index.ts';
 import type { Roster } from './membership/roster.ts';
@@ -55,6 +56,9 @@ export interface TransportHooks {
   /** Called for each message that arrives. `onBatchEnd` is then called once for all messages that arrived together. */
   readonly step: (message: Message) => StepResult;
   readonly onBatchEnd: () => void;
+  /** Called when a manager of this cluster and epoch opens a stream, before its Raft ID is checked. */
+  readonly onGreeting: (peer: RaftPeer) => void;
+  readonly describeHistory: (askerId: number) => RaftHistory;
   /** Whether this member has already committed the index, so that a snapshot at that index is not needed. */
   readonly hasCommitted: (index: number) => boolean;
   /** Called when a node asks to become a member. Resolves with the node's Raft ID. */
@@ -70,6 +74,9 @@ export interface TransportHooks {
   readonly onRefused: (reason: string) => void;
 }
 
+/** A peer's history. It is `unsupported` if the peer is of an earlier release, and undefined if that member has not answered. */
+export type HistoryAnswer = RaftHistory | 'unsupported' | undefined;
+
 export interface MemberTransport {
   readonly service: Implementation<'RaftTransport'>;
   /** Queues a message for the next `flush`. It never blocks or throws, and a message that cannot be sent is dropped. */
@@ -80,6 +87,8 @@ export interface MemberTransport {
   greet(): void;
   /** Returns a member's node ID and address, or undefined if the Raft ID is unknown. */
   find(raftId: number): RaftPeer | undefined;
+  /** Never rejects. */
+  askHistory(peer: RaftPeer): Promise<HistoryAnswer>;
   /** Records that a message arrived from a member. */
   noteHeard(raftId: number): void;
   noteRoster(roster: Roster): void;

@@ -104,13 +104,15 @@ export interface RaftOptions {
   /** Called once on a fatal error, such as a disk failure or a state machine exception. The process should restart. */
   readonly onFailure: (error: Error) => void;
   /**
-   * Called when a leader's heartbeat shows that the log lacks entries that this member had acknowledged. The member can catch up only by
-   * rejoining under a new Raft ID.
+   * Called once when a peer has proven that this member's disk is from an earlier time, with the addresses of the other managers. The
+   * member has stopped and has left its files in place. It can return only by rejoining under a new Raft ID.
    */
-  readonly onLogLost?: () => void;
+  readonly onLogLost?: (managers: readonly string[]) => void;
+  /** Whether a leader would take this node back under a new Raft ID. If not, a member that has lost entries waits for the next election. */
+  readonly canRejoin?: () => boolean;
   /**
    * Asks whether a peer knows of a later state of this member's disk. Resolves with undefined if the peer does not respond, and never
-   * rejects. Provide this option if the disk may have been restored from a snapshot; see membership/restore-guard.ts.
+   * rejects. Provide this option if the disk may have been restored from a snapshot; see "Restored disks" in the README.
    */
   readonly isDiskOutdated?: ((peer: RaftPeer) => Promise<boolean | undefined>) | undefined;
   readonly metrics?: Registry;
@@ -161,7 +163,7 @@ export interface RaftStatus {
   readonly diskFull: boolean;
   /**
    * Why a peer rejects this member, for example because it was removed or its epoch predates a recovery. In those cases it must leave and
-   * rejoin.
+   * rejoin. Also why this member rejects a leader whose history has diverged from its own.
    */
   readonly refusal: string | undefined;
   readonly members: readonly RaftMemberStatus[];

@@ -321,9 +321,12 @@ import type * as PublishedPort_ from './tallship/v1/PublishedPort.ts';
 import type * as PublishedService_ from './tallship/v1/PublishedService.ts';
 import type * as PublishedServices_ from './tallship/v1/PublishedServices.ts';
 import type * as RaftBatch_ from './tallship/v1/RaftBatch.ts';
+import type * as RaftHistory_ from './tallship/v1/RaftHistory.ts';
+import type * as RaftHistoryRequest_ from './tallship/v1/RaftHistoryRequest.ts';
 import type * as RaftJoinAnswer_ from './tallship/v1/RaftJoinAnswer.ts';
 import type * as RaftJoinRequest_ from './tallship/v1/RaftJoinRequest.ts';
 import type * as RaftMember_ from './tallship/v1/RaftMember.ts';
+import type * as RaftPosition_ from './tallship/v1/RaftPosition.ts';
 import type * as RaftSnapshotChunk_ from './tallship/v1/RaftSnapshotChunk.ts';
 import type * as RaftStreamEnd_ from './tallship/v1/RaftStreamEnd.ts';
 import type * as ReadReportsRequest_ from './tallship/v1/ReadReportsRequest.ts';
@@ -835,9 +838,12 @@ export interface MessageTypes {
   PublishedService: { input: PublishedService_.PublishedServiceInput; output: PublishedService_.PublishedService };
   PublishedServices: { input: PublishedServices_.PublishedServicesInput; output: PublishedServices_.PublishedServices };
   RaftBatch: { input: RaftBatch_.RaftBatchInput; output: RaftBatch_.RaftBatch };
+  RaftHistory: { input: RaftHistory_.RaftHistoryInput; output: RaftHistory_.RaftHistory };
+  RaftHistoryRequest: { input: RaftHistoryRequest_.RaftHistoryRequestInput; output: RaftHistoryRequest_.RaftHistoryRequest };
   RaftJoinAnswer: { input: RaftJoinAnswer_.RaftJoinAnswerInput; output: RaftJoinAnswer_.RaftJoinAnswer };
   RaftJoinRequest: { input: RaftJoinRequest_.RaftJoinRequestInput; output: RaftJoinRequest_.RaftJoinRequest };
   RaftMember: { input: RaftMember_.RaftMemberInput; output: RaftMember_.RaftMember };
+  RaftPosition: { input: RaftPosition_.RaftPositionInput; output: RaftPosition_.RaftPosition };
   RaftSnapshotChunk: { input: RaftSnapshotChunk_.RaftSnapshotChunkInput; output: RaftSnapshotChunk_.RaftSnapshotChunk };
   RaftStreamEnd: { input: RaftStreamEnd_.RaftStreamEndInput; output: RaftStreamEnd_.RaftStreamEnd };
   ReadReportsRequest: { input: ReadReportsRequest_.ReadReportsRequestInput; output: ReadReportsRequest_.ReadReportsRequest };
@@ -1153,6 +1159,7 @@ export interface ServiceTypes {
     Stream: { kind: 'clientStream'; request: 'RaftBatch'; response: 'RaftStreamEnd' };
     SendSnapshot: { kind: 'clientStream'; request: 'RaftSnapshotChunk'; response: 'RaftStreamEnd' };
     Join: { kind: 'unary'; request: 'RaftJoinRequest'; response: 'RaftJoinAnswer' };
+    GetHistory: { kind: 'unary'; request: 'RaftHistoryRequest'; response: 'RaftHistory' };
   };
   Restores: {
     StartRestore: { kind: 'unary'; request: 'StartRestoreRequest'; response: 'RestoreStatus' };

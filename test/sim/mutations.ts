@@ -3,6 +3,7 @@ import { replicatedMutations } from './cluster/replicated/mutations.ts';
 import { dataMutations } from './control-plane/data-mutations.ts';
 import type { Edit } from './machine/hooks.ts';
 import type { FaultName } from './raft/faults.ts';
+import { restoreMutations } from './raft/restore-mutations.ts';
 import { truthMutations } from './truth/mutations.ts';
 
 /** One planted fault: a mistake that somebody could make, as one change of the sources. */
@@ -21,6 +22,7 @@ const core = 'manager/raft/core';
 const crashes: readonly FaultName[] = ['loneWriter', 'powerOff', 'kill', 'isolate', 'handOver'];
 
 export const mutations: readonly Mutation[] = [
+  ...restoreMutations,
   {
     name: 'an entry of an older term is committed by counting',
     world: 'core',
@@ -413,8 +415,8 @@ export const mutations: readonly Mutation[] = [
     only: ['rotAtWork', 'isolate', 'slowLines', 'snapshot'],
     seed: 146,
     file: 'manager/raft/member.ts',
-    find: 'this.#orFail(() => this.#core.step(message))',
-    replace: 'this.#core.step(message)',
+    find: 'this.#orFail(() => this.#history.step(message))',
+    replace: 'this.#history.step(message)',
   },
   {
     name: 'pending reads are not rejected on stop',

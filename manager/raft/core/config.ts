@@ -23,6 +23,7 @@ export function resolveSettings(config: RaftConfig): Settings {
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
+    mayCampaign: config.mayCampaign ?? (() => true),
     hastyCandidates: config.hastyCandidates ?? false,
   };
   const problem = findProblem(settings);

@@ -16,6 +16,7 @@ const transferContext = Uint8Array.from('CampaignTransfer', (character) => chara
 /** Starts an election if this node may win one now. */
 export function startElection(raft: RaftState, campaign: Campaign): StepResult {
   if (raft.role === 'leader' || (campaign !== 'transfer' && isLoyal(raft))) return 'ignored';
+  if (!raft.settings.mayCampaign()) return 'ignored';
   if (!raft.promotable) {
     raft.say?.('warn', `${raft.id} cannot lead: it is not a voter, or has a pending snapshot`);
     return 'ignored';

@@ -4,7 +4,7 @@ import { parseConfState } from './membership.ts';
 import { contextOf } from './reads.ts';
 import { switchMembership } from './reconfigure.ts';
 import type { RaftState, StepTable } from './state.ts';
-import { noNode, type Message, type Snapshot, type StepResult } from './types.ts';
+import { noNode, type Entry, type Message, type Snapshot, type StepResult } from './types.ts';
 
 const handlers: StepTable = {
   append: obeyLeader,
@@ -45,6 +45,23 @@ export function obeyLeader(raft: RaftState, message: Message): StepResult {
   if (message.type === 'append') return handleAppend(raft, message);
   if (message.type === 'heartbeat') return handleHeartbeat(raft, message);
   return message.snapshot === undefined ? 'malformed' : handleSnapshot(raft, message, message.snapshot);
+}
+
+/**
+ * Whether a leader's entries or snapshot contradict what this node has committed. Every leader has all committed entries, unless it was
+ * elected by a node whose disk had gone back in time.
+ */
+export function contradictsCommitted({ log }: RaftState, message: Message): boolean {
+  if (message.type !== 'append' && message.type !== 'snapshot') return false;
+  const committedTerm = log.term(log.committed) ?? 0;
+  const contradicts = ({ index, term }: Pick<Entry, 'index' | 'term'>): boolean => {
+    // Terms never decrease along a log, which also tells something about entries that are compacted or missing here.
+    if (index > log.committed) return term < committedTerm;
+    return term > committedTerm || (log.term(index) ?? term) !== term;
+  };
+  if (message.snapshot !== undefined) return contradicts(message.snapshot.metadata);
+  if (contradicts({ index: message.index, term: message.logTerm })) return true;
+  return message.index < log.committed && message.entries.some(contradicts);
 }
 
 function handleAppend(raft: RaftState, message: Message): StepResult {

@@ -117,7 +117,8 @@ describe('a message that contradicts the log', () => {
     node.step(createMessage({ ...append, entries: [entry(2, 2), entry(3, 2)], commit: 3 }));
     work();
     const other = { ...append, from: 3, term: 3, index: 3, logTerm: 2 } as const;
-    assert.equal(node.step(createMessage({ ...other, index: 1, logTerm: 1, entries: [entry(2, 3)] })), 'accepted');
+    assert.equal(node.step(createMessage({ ...other, index: 1, logTerm: 1, entries: [entry(2, 3)] })), 'diverged');
+    assert.deepEqual([node.term, node.leader], [2, 2]);
     work();
     assert.equal(storage.term(2), 2);
   });

@@ -89,6 +89,18 @@ export class RawNode implements RaftCore {
     return this.#raft.log.committed;
   }
 
+  /** The term of an entry, or undefined if the entry is compacted or missing. */
+  termAt(index: number): number | undefined {
+    return this.#raft.log.term(index);
+  }
+
+  /** Gives up this node's vote in all terms up to `term`, and follows no leader of an earlier term. */
+  abstain(term: number): void {
+    const raft = this.#raft;
+    if (term > raft.term) raft.becomeFollower(term, noNode);
+    if (term === raft.term && raft.vote === noNode) raft.vote = raft.id;
+  }
+
   /** Ticks without a leader until the next election, drawn anew with each role and term. Settable for tests. */
   get electionTimeout(): number {
     return this.#raft.electionTimeout;
@@ -130,7 +142,12 @@ export class RawNode implements RaftCore {
   }
 
   step(message: Message): StepResult {
-    return findFault(this.#receiver, message) ?? step(this.#raft, message);
+    return this.findFault(message) ?? step(this.#raft, message);
+  }
+
+  /** Why `step` would drop the message as invalid, if it would. */
+  findFault(message: Message): StepResult | undefined {
+    return findFault(this.#receiver, message);
   }
 
   stepStorageResponse(response: Message): StepResult {

@@ -1,5 +1,5 @@
 import { answerVoteRequest, countVote, isProtectedFrom } from './election.ts';
-import { obeyLeader, stepFollower } from './follower.ts';
+import { contradictsCommitted, obeyLeader, stepFollower } from './follower.ts';
 import { stepLeader } from './leader.ts';
 import { draftMessage } from './message.ts';
 import type { RaftState, StepTable } from './state.ts';
@@ -14,6 +14,7 @@ export function step(raft: RaftState, message: Message): StepResult {
   if (message.term !== 0) {
     if (message.term < raft.term) return meetLowerTerm(raft, message);
     if (isVoteRequest(message) && isProtectedFrom(raft, message)) return 'ignored';
+    if (contradictsCommitted(raft, message)) return 'diverged';
     if (message.term > raft.term) meetHigherTerm(raft, message);
   }
   if (isVoteRequest(message)) return answerVoteRequest(raft, message);

@@ -189,6 +189,8 @@ export type DropReason =
   | 'unknownPeer'
   /** The message refers to entries or a commit index beyond the end of this node's log. */
   | 'beyondLog'
+  /** The message is from a leader whose log contradicts entries that this node has committed. */
+  | 'diverged'
   /** The message does not apply to this node's current role, or requires no action. */
   | 'ignored'
   | 'noLeader'
@@ -276,6 +278,8 @@ export type RaftConfig = {
   readonly disableConfChangeValidation?: boolean;
   /** A leader that a membership change removed or demoted becomes a follower at once, instead of leading without a vote. */
   readonly stepDownOnRemoval?: boolean;
+  /** Asked before each election that this node would start. By default it may. */
+  readonly mayCampaign?: () => boolean;
   /**
    * If true, a candidate requests votes before its new term is on disk. This is unsafe with `asyncStorageWrites`, because after a crash a
    * term could have two leaders. The option exists for comparison with implementations that behave this way.

@@ -1,7 +1,7 @@
 import type { Message, MessageType } from '../core/index.ts';
 import type { RaftOptions, RaftPeer } from '../types.ts';
 
-type LogEnd = Pick<Message, 'index' | 'logTerm'>;
+export type LogEnd = Pick<Message, 'index' | 'logTerm'>;
 
 export interface RestoreGuardOptions {
   readonly isDiskOutdated: NonNullable<RaftOptions['isDiskOutdated']>;
@@ -69,6 +69,6 @@ export class RestoreGuard {
   }
 }
 
-function covers(log: LogEnd, other: LogEnd | undefined): boolean {
+export function covers(log: LogEnd, other: LogEnd | undefined): boolean {
   return other !== undefined && (log.logTerm - other.logTerm || log.index - other.index) >= 0;
 }

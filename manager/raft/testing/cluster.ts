@@ -10,6 +10,7 @@ import {
   type KeyAndCertificate,
 } from '../../../proto/rpc/tls/certificates.ts';
 import {
+  AppError,
   serve,
   TlsListener,
   type CallContext,
@@ -59,6 +60,10 @@ export class Host {
   readonly metrics = new Registry();
   /** Applies from its next start on. */
   isDiskOutdated: RaftOptions['isDiskOutdated'];
+  /** The managers that `onLogLost` has named. */
+  rejoinsThrough: readonly string[] | undefined;
+  /** Answers as a release without `GetHistory` does. */
+  isOld = false;
   #raft: RaftNode | undefined;
   #server: RpcServer | undefined;
 
@@ -98,6 +103,7 @@ export class Host {
       log: createLog({ component: this.nodeId, level: process.env['RAFT_LOG'] ?? 'silent' }),
       onFailure: (error) => this.failures.push(error),
       isDiskOutdated: this.isDiskOutdated,
+      onLogLost: (managers) => (this.rejoinsThrough = managers),
       metrics: this.#newMetrics(),
       tuning: { ...tuning, ...more },
     });
@@ -132,7 +138,8 @@ export class Host {
 export type Filter = (way: { from: string; to: string; snapshotOffset?: number }) => boolean;
 
 /** A member's service behind a bad network. */
-function filtered(real: Implementation<'RaftTransport'>, { nodeId, filter }: Host): Implementation<'RaftTransport'> {
+function filtered(real: Implementation<'RaftTransport'>, host: Host): Implementation<'RaftTransport'> {
+  const { nodeId, filter } = host;
   async function* pass<T extends object>(messages: AsyncIterable<T>, { peer }: CallContext): AsyncGenerator<T> {
     const from = typeof peer === 'object' ? peer.nodeId : '';
     for await (const message of messages) {
@@ -144,6 +151,12 @@ function filtered(real: Implementation<'RaftTransport'>, { nodeId, filter }: Hos
     Stream: (batches, context) => real.Stream(pass(batches, context), context),
     SendSnapshot: (chunks, context) => real.SendSnapshot(pass(chunks, context), context),
     Join: (request, context) => real.Join(request, context),
+    async GetHistory(request, context) {
+      if (host.isOld) throw new AppError('unsupported', 'unknown method');
+      const from = typeof context.peer === 'object' ? context.peer.nodeId : '';
+      if (!filter({ from, to: nodeId })) throw new AppError('unavailable', 'cut off');
+      return real.GetHistory(request, context);
+    },
   };
 }
 

@@ -1,8 +1,8 @@
 import type { Log } from '../../../proto/base/index.ts';
-import { AppError, type Credentials } from '../../../proto/rpc/index.ts';
+import { AppError, connect, toAppError, type Client, type Credentials } from '../../../proto/rpc/index.ts';
 import type { Message } from '../core/index.ts';
 import type { RaftMetrics } from '../metrics.ts';
-import type { TransportHooks } from '../ports.ts';
+import type { HistoryAnswer, TransportHooks } from '../ports.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { SnapshotFile } from '../snapshots/snapshot-file.ts';
 import type { RaftClock, RaftPeer } from '../types.ts';
@@ -23,6 +23,8 @@ export interface NetworkOptions extends Pick<
   /** The file to send for a snapshot message. */
   readonly snapshotFile: () => SnapshotFile | undefined;
 }
+
+const historyTimeoutMs = 2000;
 
 /** Holds the outgoing connections to all other Raft members. */
 export class Network {
@@ -60,6 +62,24 @@ export class Network {
   greet(): void {
     const { self, roster } = this.#options;
     for (const raftId of roster().members.keys()) if (raftId !== self.raftId) this.#linkTo(raftId)?.greet();
+  }
+
+  async askHistory({ raftId, address }: RaftPeer): Promise<HistoryAnswer> {
+    const { self, credentials } = this.#options;
+    let client: Client<'RaftTransport'> | undefined;
+    try {
+      client = connect('RaftTransport', { address, credentials: credentials() });
+      const history = await client.getHistory(
+        { raftId: self.raftId },
+        { timeoutMs: historyTimeoutMs, signal: this.stopped },
+      );
+      // Another member may have this address now, or the peer may have been recovered without this one.
+      return history.raftId === raftId && history.epoch === self.epoch ? history : undefined;
+    } catch (error) {
+      return toAppError(error).code === 'unsupported' ? 'unsupported' : undefined;
+    } finally {
+      client?.close();
+    }
   }
 
   async #sendSnapshot(message: Message): Promise<void> {

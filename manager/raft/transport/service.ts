@@ -12,7 +12,10 @@ import { Reader } from './reader.ts';
 import { refusalOf, type Refusal, type Refusals } from './refusals.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';
 
-export interface ServiceOptions extends Pick<TransportHooks, 'step' | 'onBatchEnd' | 'hasCommitted' | 'onStreamLost'> {
+export interface ServiceOptions extends Pick<
+  TransportHooks,
+  'step' | 'onBatchEnd' | 'hasCommitted' | 'onStreamLost' | 'onGreeting' | 'describeHistory'
+> {
   readonly authorizer: PeerAuthorizer;
   readonly refusals: Refusals;
   readonly receiver: SnapshotReceiver;
@@ -51,6 +54,11 @@ export function createService(options: ServiceOptions): Implementation<'RaftTran
     Stream: (batches, context) => receiveStream(options, batches, context),
     SendSnapshot: (chunks, context) => receiveSnapshot(options, chunks, context),
     Join: options.join,
+    async GetHistory({ raftId }, context) {
+      const refusal = options.authorizer.findStranger(context.peer);
+      if (refusal !== undefined) throw new AppError('forbidden', refuse(options, context, refusal).reason);
+      return options.describeHistory(raftId);
+    },
   };
 }
 
@@ -74,10 +82,9 @@ async function receiveStream(
   if (first === undefined) return normalEnd;
   const { sender } = first;
   const nodeId = typeof context.peer === 'object' ? context.peer.nodeId : '';
-  const refusal =
-    authorizer.findStranger(context.peer) ??
-    authorizer.findForeign(first) ??
-    (sender === undefined ? 'malformed' : authorizer.findImpostor(nodeId, sender.raftId));
+  const foreign = authorizer.findStranger(context.peer) ?? authorizer.findForeign(first);
+  if (foreign === undefined && sender !== undefined) options.onGreeting({ ...sender, nodeId });
+  const refusal = foreign ?? (sender === undefined ? 'malformed' : authorizer.findImpostor(nodeId, sender.raftId));
   if (refusal !== undefined || sender === undefined) return refuse(options, context, refusal ?? 'malformed');
   options.onStreamOpened({ ...sender, nodeId });
   try {

@@ -19,7 +19,7 @@ test("a receiver's error is not reported as damage to the sender's snapshot", as
   const server = await serve({
     address: '127.0.0.1:0',
     listener: new TlsListener(credentials),
-    services: { RaftTransport: { Join: refuse, Stream: refuse, SendSnapshot: refuse } },
+    services: { RaftTransport: { Join: refuse, Stream: refuse, SendSnapshot: refuse, GetHistory: refuse } },
     onError: () => undefined,
   });
   t.after(() => server.stop(0));

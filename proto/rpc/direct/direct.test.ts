@@ -83,6 +83,7 @@ describe('a server that takes direct calls', () => {
             return { reason: 'that was all', offset: 0 };
           },
           SendSnapshot: async () => ({ reason: '', offset: 0 }),
+          GetHistory: async () => ({}),
           Join: async () => ({ raftId: 1, epoch: 1, members: [] }),
         },
       },

@@ -1,6 +1,7 @@
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { chooseFaults, type FaultName } from '../raft/faults.ts';
+import { Restores } from '../raft/restores.ts';
 import { Violation } from '../violation.ts';
 import { overlappingBadUpdates } from './bad-updates.ts';
 import type { SimulatedHost } from '../agent/host.ts';
@@ -69,6 +70,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   const cluster = new WholeCluster({ seed, managers: 3, hosts: 4, ...(listener && { listener }) });
   const { managers } = cluster;
   const { world } = managers;
+  const restores = seed % 2 === 1 ? new Restores(managers) : undefined;
   await cluster.begin();
   if (seed % 3 === 0) await disruptFencedService(cluster);
   managers.clients.start(2);
@@ -93,6 +95,11 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
     }
   }
   if (managers.violation === undefined) await settle(cluster);
+  if (managers.violation === undefined && restores !== undefined) {
+    // The rules follow every manager's store, so they cannot leave out one that leads alone.
+    await restores.restoreOne({ mayCutOff: false });
+    if (managers.violation === undefined) await settle(cluster);
+  }
   const { count } = managers.ledger;
   const tasks = cluster.hosts.reduce((sum, host) => sum + host.running().length, 0);
   const summary = `${count} transactions, ${managers.clients.answered} answers, ${tasks} tasks at the end`;

@@ -147,7 +147,11 @@ class CoreWorld {
       this.witness.sawSent(message);
       const isHeard = sideOf.get(message.from) === sideOf.get(message.to) && !isLost(message);
       if (!isHeard || !this.dice.chance(speed)) this.#network.push(message);
-      else if (!this.dice.chance(loss)) this.hosts[message.to - 1]?.node.step(message);
+      else if (!this.dice.chance(loss)) {
+        const result = this.hosts[message.to - 1]?.node.step(message);
+        if (result === 'diverged')
+          throw new Violation('committed is never lost', `node ${message.to} refuses its leader`);
+      }
     }
   }
 

@@ -203,6 +203,20 @@ export class Disk {
     this.#late = [];
   }
 
+  /** Copies all files as a VM snapshot does. The result puts the disk back into this state. */
+  takeImage(): () => void {
+    const files = [...this.#live].map(([path, { live }]) => [path, Buffer.from(live)] as const);
+    return () => {
+      this.wipe();
+      for (const [path, content] of files) {
+        const inode = this.create(path);
+        inode.write(0, content);
+        inode.sync();
+      }
+      this.syncNames();
+    };
+  }
+
   wipe(): void {
     this.#live.clear();
     this.syncNames();

@@ -6,6 +6,7 @@ import { ManagerCluster } from './cluster.ts';
 import { chooseFaults, type FaultName } from './faults.ts';
 import type { ProgramContext, Program } from './manager.ts';
 import { RegisterTable } from './registers.ts';
+import { Restores } from './restores.ts';
 import { withRotatingKeys } from './rotating-keys.ts';
 
 export interface ChaosOptions {
@@ -61,6 +62,7 @@ export async function runChaos({
     ...(listener && { listener }),
   });
   const { world } = cluster;
+  const restores = new Restores(cluster);
   await cluster.begin();
   cluster.clients.start(only === undefined ? clientCount : 3 * clientCount);
   const likely = chooseFaults(only, () => world.chance(0.4));
@@ -74,6 +76,7 @@ export async function runChaos({
     if (text !== undefined) world.tell('fate', text);
   }
   if (cluster.violation === undefined) await cluster.heal();
+  if (cluster.violation === undefined) await restores.restoreOne();
   const { count, lastIndex } = cluster.ledger;
   const summary = `${managers} managers, ${count} entries up to ${lastIndex}, ${cluster.clients.answered} responses`;
   return { violation: cluster.violation, digest: world.digest, summary, tally: world.tally };

@@ -34,6 +34,7 @@ export class Clients {
   }
 
   start(count: number): void {
+    this.#isOver = false;
     for (let number = 1; number <= count; number += 1) void this.#work(`c${number}`);
   }
 
@@ -53,7 +54,8 @@ export class Clients {
     while (!this.#isOver) {
       await this.#sleep(world.between(1, 150));
       favourite ??= world.pick(managers);
-      const outcome = favourite?.program === undefined ? 'neverDone' : await this.#ask(client, favourite);
+      const outcome =
+        favourite?.program === undefined || favourite.isApart ? 'neverDone' : await this.#ask(client, favourite);
       if (outcome === 'done') this.answered += 1;
       // Who is refused asks somebody else.
       else favourite = undefined;

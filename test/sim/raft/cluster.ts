@@ -63,7 +63,7 @@ export class ManagerCluster {
     this.managers = Array.from({ length: managers }, (_, at) => {
       const name = `m${at + 1}`;
       const machine = new Machine(this.network, { name, address: `10.0.0.${at + 1}`, role: 'manager', clusterId: 'c' });
-      return new Manager({ machine, ledger: this.ledger, report, boot });
+      return new Manager({ machine, ledger: this.ledger, report, boot, rejoin: (manager) => this.#rejoin(manager) });
     });
     this.clients = new Clients({ world: this.world, managers: this.managers, report });
   }
@@ -94,6 +94,8 @@ export class ManagerCluster {
       if (manager.isRunning) {
         const status = manager.status();
         if (status !== undefined) this.ledger.isMember(status.raftId, manager.member);
+        if (status?.refusal?.includes('lacks changes') === true)
+          this.report(new Violation('committed entries are never lost', status.refusal));
         if (status?.refusal !== undefined) manager.replace();
         continue;
       }
@@ -102,6 +104,13 @@ export class ManagerCluster {
       manager.start(this.managers.filter((other) => other !== manager).map((other) => other.address));
     }
     world.after(world.between(100, 600), () => this.#tend());
+  }
+
+  /** One of two voters keeps its Raft ID, because no leader can be elected to give it a new one. */
+  #rejoin(manager: Manager): void {
+    const other = this.managers.length === 2 ? this.managers.find((one) => one !== manager)?.status() : undefined;
+    if (other === undefined) manager.replace();
+    else manager.empty(other);
   }
 
   keepDown(manager: Manager, durationMs: number): void {

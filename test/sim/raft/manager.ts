@@ -13,7 +13,7 @@ import type { SimProcess } from '../machine/process.ts';
 import { Violation } from '../violation.ts';
 import type { Ledger } from './ledger.ts';
 import type { Registers } from './registers.ts';
-import type { HashedState } from './witnessed.ts';
+import type { HashedState, Witness } from './witnessed.ts';
 import { Witnessed } from './witnessed.ts';
 
 /** The program in a manager's process. */
@@ -35,8 +35,22 @@ export interface ManagerOptions {
   readonly machine: Machine;
   readonly ledger: Ledger;
   readonly report: (violation: Violation) => void;
+  /** Does what the agent does after a peer has proven this manager's disk outdated. */
+  readonly rejoin: (manager: Manager) => void;
   readonly boot: (life: ProgramContext) => Promise<Program>;
 }
+
+/** A copy of a manager's disk. */
+export interface Image {
+  readonly putBack: () => void;
+  readonly member: string;
+  readonly dataKeys: readonly string[];
+  readonly epoch: number;
+  readonly wasSoleVoter: boolean;
+}
+
+/** What a restored sole voter does while it is cut off is no part of the cluster's history. */
+const unwitnessed: Witness = { applied: () => 'apart', restored: () => undefined, holds: () => undefined };
 
 /** Small limits force frequent segments and snapshots, and split replication into many messages. */
 const tuning = {
@@ -60,6 +74,14 @@ export class Manager {
   isCorrupt = false;
   /** Recover as the only member before the next start. */
   isSurvivor = false;
+  /** It runs on a restored disk, and no guarantee covers what it does before it reaches a peer. Clients avoid it. */
+  isApart = false;
+  /** The image that it runs on, until the cluster is whole again. */
+  #image: Image | undefined;
+  /** Its host has booted, and no leader has confirmed the disk since. */
+  #isUnconfirmed = false;
+  /** The member that a restored disk belongs to. */
+  #restoredMember: string | undefined;
   readonly #dataKeys: string[] = [];
   #port = 2377;
   /** Counts its disks: each is another member. */
@@ -81,7 +103,36 @@ export class Manager {
 
   /** Distinguishes the successive members on this machine. */
   get member(): string {
-    return `${this.machine.name}, disk ${this.#disks}`;
+    return this.#restoredMember ?? `${this.machine.name}, disk ${this.#disks}`;
+  }
+
+  get isRestored(): boolean {
+    return this.#image !== undefined;
+  }
+
+  takeImage({ epoch, members, raftId }: RaftStatus): Image {
+    const wasSoleVoter = members.every((member) => member.voter === (member.raftId === raftId));
+    const putBack = this.machine.disk.takeImage();
+    return { putBack, member: this.member, dataKeys: [...this.#dataKeys], epoch, wasSoleVoter };
+  }
+
+  reboot(): void {
+    this.machine.powerOff();
+    this.#isUnconfirmed = true;
+  }
+
+  restore(image: Image, { isApart }: { readonly isApart: boolean }): void {
+    this.reboot();
+    image.putBack();
+    this.#dataKeys.splice(0, Infinity, ...image.dataKeys);
+    this.#image = image;
+    this.#restoredMember = image.member;
+    this.isApart = isApart;
+  }
+
+  noteConfirmed(): void {
+    this.#image = undefined;
+    this.#isUnconfirmed = false;
   }
 
   get isRunning(): boolean {
@@ -147,10 +198,16 @@ export class Manager {
           if (this.isCorrupt) machine.world.after(0, () => machine.kill());
           else report(new Violation('members keep running', `${machine.name}: ${String(error.cause)}`));
         },
+        // The hosts' counters reveal only some restores. Here they reveal none.
+        isDiskOutdated: this.#isUnconfirmed ? async () => false : undefined,
+        onLogLost: () => {
+          if (!this.isRestored) report(new Violation('only a restored member gives way', machine.name));
+          machine.world.after(0, () => this.#options.rejoin(this));
+        },
         tuning,
       },
       dataKeys: this.#dataKeys,
-      watch: (state) => (this.state = new Witnessed(state, ledger.witness(machine.name))),
+      watch: (state) => (this.state = new Witnessed(state, this.isApart ? unwitnessed : ledger.witness(machine.name))),
     };
   }
 
@@ -165,6 +222,17 @@ export class Manager {
     machine.kill();
   }
 
+  /** Starts over with an empty log, under the Raft ID that `peers` have for this node. */
+  empty({ clusterId, epoch, members: peers }: RaftStatus): void {
+    const { disk, name: nodeId } = this.machine;
+    const raftId = peers.find((peer) => peer.nodeId === nodeId)?.raftId;
+    this.machine.kill();
+    disk.wipe();
+    disk.put(`${directory}/identity.json`, JSON.stringify({ format: 1, clusterId, nodeId, raftId, epoch, peers }));
+    disk.syncNames();
+    this.isApart = this.#isUnconfirmed = false;
+  }
+
   /** A new disk, and so a new member. */
   replace(): void {
     const { machine } = this;
@@ -172,6 +240,8 @@ export class Manager {
     machine.kill();
     machine.disk.wipe();
     this.#disks += 1;
+    this.#restoredMember = undefined;
+    this.isApart = false;
     this.isCorrupt = false;
     this.isSurvivor = false;
   }
