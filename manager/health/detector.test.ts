@@ -199,7 +199,7 @@ test('a lost volume names the command, and each failover is reported once with w
   await notified.expect(0, ['started failover data']);
   assert.match(
     notified.last.cause,
-    /^manual failover; the writes after \S+Z are missing; the failure of a was noticed 21s after .* until it was stopped; .* data-a$/,
+    /^manual failover; the writes after \S+Z are missing; a may have accepted writes for 21s after .*, or until it was stopped if it was only cut off; .* data-a$/,
   );
   await notified.elect();
   await notified.expect(30_000, ['ended volume-unavailable data']);

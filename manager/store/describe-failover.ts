@@ -1,20 +1,11 @@
 import type { Failover } from '../../proto/gen/tallship/v1/Failover.ts';
 
-/** The longest span of writes that an automatic failover can have lost. A silent owner may write until its fence, which precedes the switch. */
-export function lostMsMaxOf({ lostMs, isOwnerConnected, atMs, snapshotAtMs }: Failover): number {
-  return isOwnerConnected === true ? lostMs : Math.max(lostMs, atMs - snapshotAtMs);
-}
-
-/**
- * Says how far the loss of a failover may reach. For a silent owner, `lostMs` is no upper limit, because it ends when the failure is
- * noticed. Only an automatic failover is sure to have a fence.
- */
-export function describeLossEnd({ from, lostMs, isAutomatic, isOwnerConnected }: Failover): string {
-  if (isOwnerConnected === true)
-    return `${from} may have accepted writes for ${Math.ceil(lostMs / 1000)}s after that time`;
-  const noticed = `the failure of ${from} was noticed ${Math.ceil(lostMs / 1000)}s after that time`;
-  const end = isAutomatic ? 'its fence stopped it' : 'it was stopped';
-  return `${noticed}, but if it was only cut off, it may have accepted writes until ${end}`;
+/** Says how far the loss of a failover may reach. */
+export function describeLossEnd(failover: Failover): string {
+  const span = `${failover.from} may have accepted writes for ${Math.ceil(failover.lostMs / 1000)}s after that time`;
+  if (failover.isOwnerFenced === true) return `${span}, until its fence stopped it`;
+  if (failover.isOwnerConnected === true) return span;
+  return `${span}, or until ${failover.isAutomatic ? 'its fence stopped it' : 'it was stopped'} if it was only cut off`;
 }
 
 /** Describes a volume failover for `tsctl events` and the timeline. */

@@ -59,11 +59,9 @@ function promote(context: Context, request: PromoteVolumeRequestInput): Promise<
   return call(context, (api, options) => api.promote(request, options));
 }
 
-/**
- * Describes the writes that a promotion loses. For a silent host, the duration is no upper limit, because it may still be writing.
- */
-function describeLoss({ from, snapshotAtMs, lostMs, isOwnerConnected }: PromotionStatus): string {
-  const doubt = isOwnerConnected === true ? '' : `, or more if ${from} was only cut off`;
+/** Describes the writes that a promotion loses. The duration is no upper limit for a silent host that no fence has stopped. */
+function describeLoss({ from, snapshotAtMs, lostMs, isOwnerConnected, isOwnerFenced }: PromotionStatus): string {
+  const doubt = isOwnerConnected === true || isOwnerFenced === true ? '' : `, or more if ${from} was only cut off`;
   return `the writes after ${timestamp(snapshotAtMs)} (${Math.ceil(lostMs / 1000)}s of them${doubt})`;
 }
 

@@ -7,7 +7,7 @@ import {
   type ReplicationOptions,
 } from '../../../proto/model/data/replication-options.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
-import { describeLossEnd, lostMsMaxOf } from '../../store/describe-failover.ts';
+import { describeLossEnd } from '../../store/describe-failover.ts';
 import type { View } from '../../store/index.ts';
 import { lossOf, placeOf, unavailabilityOf } from '../../volumes/placement/data-faults.ts';
 import { Volumes } from '../../volumes/volumes.ts';
@@ -149,8 +149,8 @@ export const failover: Check = {
     const lost = `the writes after ${timeText(last.snapshotAtMs)} are missing; ${describeLossEnd(last)}`;
     // A failover begins within `max-age`, but the old tasks may write on until they have been stopped.
     const excess =
-      last.isAutomatic && lostMsMaxOf(last) > maxAgeMs
-        ? `; up to ${Math.ceil(lostMsMaxOf(last) / 1000)}s of writes may be lost, although ${maxAgeLabel} is ${maxAgeMs / 1000}s`
+      last.isAutomatic && last.lostMs > maxAgeMs
+        ? `; up to ${Math.ceil(last.lostMs / 1000)}s of writes may be lost, although ${maxAgeLabel} is ${maxAgeMs / 1000}s`
         : '';
     const kept = last.divergedVolume && `; if ${last.from} returns, its data is kept as volume ${last.divergedVolume}`;
     const end = copies === 1 ? notReplicated : restored;

@@ -1,6 +1,7 @@
 /** The rules and transactions for promoting a standby copy, whether a user asked for it or the cluster fails over automatically. */
 import { pastTime } from '../../../proto/base/index.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
+import type { Failover } from '../../../proto/gen/tallship/v1/Failover.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { hasBadDisk, isBarred } from '../../../proto/model/health/conditions.ts';
 import { isFinal, type Replication } from '../../../proto/model/index.ts';
@@ -19,6 +20,7 @@ import {
   hasEnoughManagers,
   hasNoWriter,
   isBehindFence,
+  lastLeaseMs,
   managersMin,
   wantsFailover,
 } from './fence.ts';
@@ -121,18 +123,23 @@ export function explainNoPromotion(group: Group): string | undefined {
 }
 
 /**
- * The period of writes that promoting a snapshot would lose: from the snapshot to the last moment at which any of the volumes could be
- * written. If the owner node is up with outdated data, that moment is now, because its tasks keep running.
+ * How old a snapshot was at the time of the failure, which is what `max-age` limits. It leaves out a silent owner's wait for its fence, or a
+ * short `max-age` would forbid every failover. If the owner node is up with outdated data, the failure lasts, because its tasks keep running.
  */
-function lostMsOf(group: Group, takenAtMs: number, nowMs: number): number {
+function ageMsOf(group: Group, takenAtMs: number, nowMs: number): number {
   const ends = group.records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
   return Math.max(0, Math.max(...ends, lastWriteMs(group, nowMs)) - takenAtMs);
 }
 
-/** What a promotion of a snapshot loses, and whether the leader can know that, because the owner still reports. */
-export function lossOf(group: Group, takenAtMs: number, nowMs: number): { lostMs: number; isOwnerConnected?: true } {
-  const isConnected = group.view.get('NODE', group.ownerId)?.status.state === 'READY';
-  return { lostMs: lostMsOf(group, takenAtMs, nowMs), ...(isConnected && { isOwnerConnected: true }) };
+type Loss = Pick<Failover, 'lostMs' | 'isOwnerConnected' | 'isOwnerFenced'>;
+
+/** The span of writes that a promotion of a snapshot loses. It is an upper limit if the owner still reports, or its fence has stopped it. */
+export function lossOf(group: Group, takenAtMs: number, nowMs: number): Loss {
+  const ageMs = ageMsOf(group, takenAtMs, nowMs);
+  if (group.view.get('NODE', group.ownerId)?.status.state === 'READY') return { lostMs: ageMs, isOwnerConnected: true };
+  if (!isBehindFence(group)) return { lostMs: ageMs };
+  const lostMs = Math.max(ageMs, lastLeaseMs(group, nowMs) - takenAtMs);
+  return { lostMs, ...(hasNoWriter(group, false) && { isOwnerFenced: true }) };
 }
 
 /**
@@ -190,9 +197,9 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (!isBehindFence(group)) return refuse('a task without a fence may still be writing to it');
   const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
-  const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
-  if (lostMs > maxAgeMs) {
-    const age = `${Math.ceil(lostMs / 1000)}s old at the time of the failure`;
+  const ageMs = ageMsOf(group, target.takenAtMs, nowMs);
+  if (ageMs > maxAgeMs) {
+    const age = `${Math.ceil(ageMs / 1000)}s old at the time of the failure`;
     return refuse(
       `the copy on ${hostnameOf(view, target.nodeId)} was ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`,
     );

@@ -1,11 +1,12 @@
 /** Fencing: decides when no task can be writing to the owner's copy, even though the owner is unreachable. */
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { isJob, joinedServicesOf, mountsOf, type Task } from '../../../proto/model/index.ts';
+import { isFinal, isJob, joinedServicesOf, mountsOf, type Task } from '../../../proto/model/index.ts';
 import { holdsLease, leaseMsOf, needsLease } from '../../../proto/model/cluster/outage.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { settingsOf } from '../settings/labels.ts';
 import { isLive } from '../tasks.ts';
 import { mountsOfTask } from '../inventory/users.ts';
+import { hasMember } from '../move/state.ts';
 import { tasksOf, type Group } from './group.ts';
 import { edit } from './state.ts';
 
@@ -158,6 +159,17 @@ export function hasNoWriter(group: Group, isConfirmed: boolean): boolean {
   if (group.problem === 'sick') return tasks.every((task) => needsLease(task) && !holdsLease(task));
   if (group.problem !== 'down' && group.problem !== 'removed') return tasks.length === 0;
   return !tasks.some(holdsLease) && (isConfirmed || isBehindFence(group));
+}
+
+/** Until when a task on the owner has held a lease, and so could write behind the fence. */
+export function lastLeaseMs({ view, ownerId, members }: Group, nowMs: number): number {
+  const leased = view.tasksOfNode(ownerId).filter((task) => leaseMsOf(task) > 0);
+  const ends = members.flatMap((member) => {
+    const own = leased.filter((task) => hasMember({ members: [member] }, task));
+    // Ended tasks may have been removed from the history, and then nothing says when they ended.
+    return own.length === 0 ? nowMs : own.map(({ status }) => (isFinal(status.state) ? status.atMs : nowMs));
+  });
+  return ends.length === 0 ? nowMs : Math.max(...ends);
 }
 
 /**

@@ -88,7 +88,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   });
   if (move !== undefined) return { ...status, ...ends(move), phase: 'PROMOTION_MOVE' };
   if (lastFailover?.id === id) {
-    const { from, to, snapshotAtMs, lostMs, sources, isOwnerConnected } = lastFailover;
+    const { from, to, snapshotAtMs, lostMs, sources, isOwnerConnected, isOwnerFenced } = lastFailover;
     const names = sources.map((one) => [one, view.get('REPLICATION', one)?.lastFailover?.divergedVolume ?? '']);
     return {
       ...status,
@@ -98,6 +98,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
       snapshotAtMs,
       lostMs,
       ...(isOwnerConnected === true && { isOwnerConnected }),
+      ...(isOwnerFenced === true && { isOwnerFenced }),
       divergedVolumes: Object.fromEntries(names),
       setAside: keptSince(sources, to, snapshotAtMs, view),
       phase: 'PROMOTION_DONE',

@@ -47,7 +47,8 @@ test('a power failure that also takes the leader is over within a minute, and th
   await untilOn(cluster, 2, 40);
   const { lostMs = 0, divergedVolume, generation, snapshotAtMs } = cluster.record().lastFailover ?? {};
   assert.deepEqual([cluster.rows(2), generation, snapshotAtMs], [['a'], 2, before.standbys[0]?.snapshot?.takenAtMs]);
-  assert.ok(lostMs > 10_000 && lostMs < 25_000, String(lostMs));
+  // The new leader cannot tell a dead host from one that writes until its fence.
+  assert.ok(lostMs > 40_000 && lostMs < 55_000, String(lostMs));
   cluster.write(2, 'b');
   await cluster.power(1, 'on');
   assert.deepEqual([cluster.rows(1, divergedVolume), cluster.record().kept[0]?.name], [['a', 'late'], divergedVolume]);

@@ -222,7 +222,10 @@ test('the alert of a failover says that an owner which was cut off may have writ
   await cluster.setAvailability(3, 'PAUSE');
   cluster.agent(1).cut(true);
   await cluster.wait(60);
-  assert.match(entry('failover').cause, /after \S+Z are missing; .* accepted writes until its fence stopped it; /);
+  assert.match(
+    entry('failover').cause,
+    /after \S+Z are missing; .* writes for \d+s after that time, until its fence stopped it; /,
+  );
 });
 
 test('an automatic failover without enough managers is a risk, in the words of the notes of stack status', async (t) => {

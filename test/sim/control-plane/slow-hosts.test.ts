@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
-import { lostMsMaxOf } from '../../../manager/store/describe-failover.ts';
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { attachCli } from './cli-cluster.ts';
@@ -85,10 +84,31 @@ test('a failover from an owner that is only cut off says how far its writes unti
   const notified = await watch(t, cluster);
   cluster.agent(1).cut(true);
   const lost = await lostRows(cluster, 90);
-  const seconds = Math.ceil(lostMsMaxOf(cluster.record().lastFailover ?? assert.fail()) / 1000);
+  const seconds = Math.ceil((cluster.record().lastFailover ?? assert.fail()).lostMs / 1000);
   assert.ok(lost > 20 && lost <= seconds, `${lost} rows, ${seconds}s`);
   const { cause } = notified.payloads().find(({ kind }) => kind === 'failover') ?? assert.fail();
   assert.match(cause, new RegExp(`up to ${seconds}s of writes may be lost, although tallship.failover.max-age is 30s`));
+});
+
+test('a late promotion by hand counts the writes of a cut-off owner until its fence, and no longer', async (t) => {
+  const cluster = await create(t, '5m');
+  for (const node of [2, 3]) await cluster.setAvailability(node, 'PAUSE');
+  await cluster.label({ 'tallship.copies': '2', 'tallship.failover': 'auto', 'tallship.failover.max-age': '1s' });
+  const { clock } = cluster.sim;
+  cluster.agent(1).cut(true);
+  await cluster.wait(16);
+  await cluster.setAvailability(2, 'ACTIVE');
+  assert.deepEqual([cluster.nodesOf('db'), (await cluster.promote({ dryRun: true })).isOwnerFenced], [[1], undefined]);
+  while (cluster.nodesOf('db').length > 0) await cluster.wait(0.1);
+  const fencedAtMs = clock.now();
+  await cluster.wait(120);
+  const cli = await attachCli(cluster.sim);
+  t.after(() => cli.stop());
+  const { err } = await cli.tsctl('volume promote data');
+  const { snapshotAtMs, lostMs } = cluster.record().lastFailover ?? assert.fail(err);
+  const spareMs = snapshotAtMs + lostMs - fencedAtMs;
+  assert.ok(spareMs >= 0 && spareMs < 10_000, String(spareMs));
+  assert.ok(err.includes(`(${Math.ceil(lostMs / 1000)}s of them)`), err);
 });
 
 test('when all pools fail their tests and the standby recovers first, an owner that can still copy keeps its database', async (t) => {

@@ -20,7 +20,8 @@ export interface FailoverInput {
    */
   'snapshotAtMs'?: (number | string | Long);
   /**
-   * The span of writes that may be lost: from the snapshot until the old owner fell silent, or else until its tasks had ended.
+   * The span of writes that may be lost: from the snapshot until the old owner's tasks had ended or were fenced. For a silent
+   * owner without a fence, it ends when the failure was noticed.
    */
   'lostMs'?: (number | string | Long);
   /**
@@ -39,6 +40,10 @@ export interface FailoverInput {
    * True if the old owner still reported to the leader, so it cannot have written unseen after `lost_ms`.
    */
   'isOwnerConnected'?: (boolean);
+  /**
+   * True if the old owner was silent, and its fence had stopped its tasks by the end of `lost_ms`.
+   */
+  'isOwnerFenced'?: (boolean);
 }
 
 export interface Failover {
@@ -58,7 +63,8 @@ export interface Failover {
    */
   'snapshotAtMs': (number);
   /**
-   * The span of writes that may be lost: from the snapshot until the old owner fell silent, or else until its tasks had ended.
+   * The span of writes that may be lost: from the snapshot until the old owner's tasks had ended or were fenced. For a silent
+   * owner without a fence, it ends when the failure was noticed.
    */
   'lostMs': (number);
   /**
@@ -77,4 +83,8 @@ export interface Failover {
    * True if the old owner still reported to the leader, so it cannot have written unseen after `lost_ms`.
    */
   'isOwnerConnected'?: (boolean);
+  /**
+   * True if the old owner was silent, and its fence had stopped its tasks by the end of `lost_ms`.
+   */
+  'isOwnerFenced'?: (boolean);
 }

@@ -43,6 +43,10 @@ export interface PromotionStatusInput {
    * As in Failover.
    */
   'isOwnerConnected'?: (boolean);
+  /**
+   * As in Failover.
+   */
+  'isOwnerFenced'?: (boolean);
 }
 
 export interface PromotionStatus {
@@ -84,4 +88,8 @@ export interface PromotionStatus {
    * As in Failover.
    */
   'isOwnerConnected'?: (boolean);
+  /**
+   * As in Failover.
+   */
+  'isOwnerFenced'?: (boolean);
 }

@@ -60,8 +60,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a failover ignores max-age',
     seed: 12,
     file: 'manager/volumes/replication/failover.ts',
-    find: 'if (lostMs > maxAgeMs) {',
-    replace: 'if (lostMs < 0) {',
+    find: 'if (ageMs > maxAgeMs) {',
+    replace: 'if (ageMs < 0) {',
   },
   {
     name: 'two managers are enough for a failover',

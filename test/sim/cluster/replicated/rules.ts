@@ -1,5 +1,4 @@
 import type { Container } from '../../../../agent/runtime/index.ts';
-import { lostMsMaxOf } from '../../../../manager/store/describe-failover.ts';
 import type { View } from '../../../../manager/store/index.ts';
 import type { Failover } from '../../../../proto/gen/tallship/v1/Failover.ts';
 import type { Task } from '../../../../proto/model/index.ts';
@@ -157,19 +156,16 @@ export class ReplicatedRules implements DatabaseObserver {
     if (last === undefined || !this.#history.last.text.startsWith(text) || texts.some((one) => one !== text))
       return this.#break(rules.start, `${id} activates ${texts.map(describe).join(' and ')} on ${to}`);
     const lost = missingFrom(text, this.#history.last);
-    // For a silent owner, the reported age, like max-age, ends when it was found lost. It may write on until its fence.
+    // For a silent owner, max-age ends when it was found lost. Without a fence, so does the reported loss.
     const early = lost.filter(({ atMs }) => atMs <= (this.#readyAtMs.get(from) ?? Infinity));
     const [firstMs = Infinity, lastMs = -Infinity] = [lost[0]?.atMs, early.at(-1)?.atMs];
     const [fromMs, toMs] = [snapshotAtMs - epochMs, snapshotAtMs - epochMs + lostMs + 1];
     const loss = `${id} loses rows from ${firstMs.toFixed(0)} to ${lastMs.toFixed(0)} ms`;
     if (firstMs < fromMs) this.#break(rules.interval, `${loss}, but reports a start at ${fromMs}`);
-    if (lastMs > toMs) this.#break(rules.interval, `${loss}, but reports an end at ${toMs}`);
-    const lastLostMs = lost.at(-1)?.atMs ?? -Infinity;
-    if ((isAutomatic || isOwnerConnected === true) && lastLostMs > fromMs + lostMsMaxOf(failover) + 1)
-      this.#break(
-        rules.interval,
-        `${id} loses a row from ${lastLostMs.toFixed(0)} ms, after the longest loss that it reports`,
-      );
+    const isFenced = sources.every((source) => before.get('REPLICATION', source)?.isFenced);
+    const endMs = isAutomatic || isFenced || isOwnerConnected === true ? (lost.at(-1)?.atMs ?? -Infinity) : lastMs;
+    if (endMs > toMs)
+      this.#break(rules.interval, `${id} loses a row from ${endMs.toFixed(0)} ms, but reports an end at ${toMs}`);
     // The tasks of an owner that answers write on while the promotion stops them. The check above covers that time.
     const beganAtMs = (before.get('REPLICATION', sources[0] ?? '')?.promotion?.startedAtMs ?? Infinity) - epochMs;
     if (isAutomatic && Math.min(lastMs, beganAtMs) - firstMs > maxAgeMs)
