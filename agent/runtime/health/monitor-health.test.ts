@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../proto/base/index.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
 import type { ContainerConfig } from '../config.ts';
 import { ContainerEntry } from '../container-entry.ts';
+import type { Context } from '../context.ts';
 import { blankContainer } from '../lifecycle/create.ts';
 import { Events } from '../events.ts';
-import type { CollectedOutput } from '../processes/execs.ts';
+import { Execs } from '../processes/execs.ts';
 import { monitorHealth } from './monitor-health.ts';
 
 function runningEntry(config: ContainerConfig): ContainerEntry {
@@ -76,23 +79,35 @@ test('early failures neither count toward the retries nor postpone the regular p
   assert.ok(probesAtMs.length < 40, `${probesAtMs.length} probes`);
 });
 
-test('a probe that the host cannot launch is logged, and counts only against a container that is not healthy', async () => {
-  const statusAfter = async (passes: number): Promise<unknown[]> => {
+for (const [fault, user, before, after, output] of [
+  ['its host has no conmon', '', 'healthy', 'healthy', /conmon/],
+  ['its host has no conmon', '', 'starting', 'unhealthy', /conmon/],
+  ['it has lost its user', 'deleted-user', 'healthy', 'unhealthy', /deleted-user/],
+] as const)
+  test(`a ${before} container whose check cannot start because ${fault} ends up ${after}`, async (t) => {
+    const bundle = await mkdtemp(join(tmpdir(), 'ts-health-'));
+    t.after(() => rm(bundle, { recursive: true }));
     const clock = new VirtualClock(0);
-    const entry = runningEntry({ name: 'web', image: 'web', healthcheck: { test: ['CMD', 'check'] } });
-    let probes = 0;
-    const collect = async (): Promise<CollectedOutput> => {
-      if (probes++ < passes) return { exitCode: 0, output: '' };
-      throw new AppError('internal', 'conmon exited before the command started');
-    };
+    const entry = runningEntry({
+      name: 'web',
+      image: 'web',
+      user,
+      healthcheck: { test: ['CMD', 'check'], retries: 1 },
+    });
+    entry.change({ pid: process.pid, health: { status: before, failingStreak: 0, log: [] } });
+    const tools = { conmon: join(bundle, 'missing-conmon'), runtime: 'crun', runtimeArgs: [] };
+    const context = { clock, tools, events: new Events(clock), paths: { bundle: () => bundle } } as unknown as Context;
+    const execs = new Execs(context);
+    const collect = t.mock.method(execs, 'collect');
     const stop = new AbortController();
-    const monitoring = monitorHealth({ clock, events: new Events(clock) }, { collect }, entry, stop.signal);
-    await clock.advance(600_000);
+    const monitoring = monitorHealth(context, execs, entry, stop.signal);
+    for (let second = 0; second < 100; second += 1) {
+      await clock.advance(1000);
+      await Promise.allSettled(collect.mock.calls.map(async ({ result }) => result));
+    }
     stop.abort();
     await monitoring;
     const { status, log } = entry.container.health ?? assert.fail();
-    return [status, log.at(-1)?.output];
-  };
-  assert.deepEqual(await statusAfter(1), ['healthy', 'conmon exited before the command started']);
-  assert.deepEqual(await statusAfter(0), ['unhealthy', 'conmon exited before the command started']);
-});
+    assert.equal(status, after);
+    assert.match(log.at(-1)?.output ?? '', output);
+  });

@@ -9,6 +9,7 @@ import {
   probePlan,
   startingHealth,
 } from './health-plan.ts';
+import { LaunchError } from '../processes/exec.ts';
 import type { Execs } from '../processes/execs.ts';
 import type { ContainerEntry } from '../container-entry.ts';
 
@@ -33,10 +34,16 @@ export async function monitorHealth(
     if (signal.aborted || entry.container.status !== 'running') return;
     const freezes = entry.freeze.count;
     const start = timestamp(clock);
-    const { hasRun, ...result } = await execs.collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax }).then(
-      (collected) => ({ ...collected, hasRun: true }),
-      (error: unknown) => ({ exitCode: -1, output: toAppError(error).message, hasRun: false }),
-    );
+    const { isOfHost, ...result } = await execs
+      .collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax })
+      .then(
+        (collected) => ({ ...collected, isOfHost: false }),
+        (error: unknown) => ({
+          exitCode: -1,
+          output: toAppError(error).message,
+          isOfHost: error instanceof LaunchError,
+        }),
+      );
     // After a failed probe, check for OOM kills. The container can outlive a child process that the kernel killed, which may be why the
     // check fails.
     const oomKills = result.exitCode === 0 ? 0 : ((await countOomKills?.()) ?? 0);
@@ -44,7 +51,7 @@ export async function monitorHealth(
     if (signal.aborted || (result.exitCode !== 0 && entry.freeze.count !== freezes)) return;
     const before = current();
     // A probe that the host cannot launch says nothing against a healthy container, and that host could not launch a replacement either.
-    const isExcused = isEarly || (!hasRun && before.status === 'healthy');
+    const isExcused = isEarly || (isOfHost && before.status === 'healthy');
     const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs(), isExcused);
     entry.change({ health, ...(oomKills > 0 && { oomKilled: true }) });
     if (health.status === before.status) return;

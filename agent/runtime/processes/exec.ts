@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, mkdirSync, writeFileSync, writeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError } from '../../../proto/rpc/error.ts';
-import { createPipe, prepareCgroupMove, spawnProcess, streamOf } from '../../host/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { createPipe, hasErrorCode, prepareCgroupMove, spawnProcess, streamOf } from '../../host/index.ts';
 import type { ContainerConfig } from '../config.ts';
 import type { Context } from '../context.ts';
 import { specText, withSecretEnv } from '../bundle.ts';
@@ -93,15 +93,25 @@ export function execDirectory(context: Context, session: ExecSession): string {
 
 const runtimeLog = (directory: string): string => join(directory, 'runtime.log');
 
+/** The host could not launch an exec, for a reason that does not depend on the container. */
+export class LaunchError extends AppError {
+  constructor(cause: unknown) {
+    const { code, message } = toAppError(cause);
+    super(code, message, cause);
+  }
+}
+
 /** Starts the process under its own conmon. The streams are connected first, so that no output is lost. */
 export async function runExec(context: Context, session: ExecSession): Promise<ProcessStreams> {
   session.claim();
   prepareCgroupMove();
   const directory = execDirectory(context, session);
+  let spec: string | undefined;
   try {
+    spec = specText(processOf(context, session));
     // Use synchronous calls, because the run directory is in memory and the thread pool would only add latency.
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    writeFileSync(join(directory, 'process.json'), specText(processOf(context, session)));
+    writeFileSync(join(directory, 'process.json'), spec);
     const monitor = spawnExecMonitor(context, session, directory);
     const streams = await connectFirst(monitor, join(directory, 'attach'));
     monitor.start();
@@ -113,7 +123,9 @@ export async function runExec(context: Context, session: ExecSession): Promise<P
   } catch (error) {
     session.end(126);
     await removeMonitorDirectory(directory);
-    throw error;
+    // Only the spec depends on the container's files. Its limits and its executable matter later, and then give an exit code.
+    const isOfHost = spec !== undefined || hasErrorCode(error, 'EMFILE', 'ENFILE');
+    throw isOfHost ? new LaunchError(error) : error;
   }
 }
 
