@@ -116,6 +116,7 @@ function describe(
     ...needsOfNodes(
       view,
       failed.map(({ nodeId }) => nodeId),
+      ['pool'],
     ),
   ];
   const volumes = last?.error === '' ? failed.flatMap(({ sources }) => sources.map(({ source }) => source)) : [];

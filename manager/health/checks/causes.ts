@@ -1,7 +1,7 @@
 /** Connects the problem of a service to what has caused it: its nodes, their links, its data, a service that it uses, or a failed release. */
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
-import { isSick } from '../../../proto/model/health/conditions.ts';
-import { isJob, type Service } from '../../../proto/model/index.ts';
+import { conditionsOf, isBarred, type HostPart } from '../../../proto/model/health/conditions.ts';
+import { isEqual, isJob, type Service } from '../../../proto/model/index.ts';
 import { describeEvidence } from '../../../proto/model/health/request-measures.ts';
 import { slotFaults } from '../../../proto/model/health/slot-fault.ts';
 import { hasFailed, isServing } from '../../../proto/model/services/task-status.ts';
@@ -11,7 +11,7 @@ import { hostsOf } from '../../../proto/model/routes/routes.ts';
 import { isRollback, isUndone } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
-import type { ChangeEvent, View } from '../../store/index.ts';
+import { partsForTask, type ChangeEvent, type View } from '../../store/index.ts';
 import { endWithAdvice, flapMs, need, type Check, type Description, type Need } from '../check.ts';
 import type { DnsServerCheck } from '../network/dns-servers.ts';
 import type { Traffic } from '../network/traffic.ts';
@@ -71,7 +71,9 @@ export function withCauses(
       failing.set(id, failing.get(id) ?? nowMs);
       const own = verdict.description;
       const nodeIds = nodesOfFault(view, service, own, nowMs);
-      const stated = { ...own, needs: [...needsOfNodes(view, nodeIds), ...(own.needs ?? [])] };
+      const parts = view.tasksOfService(id).flatMap((task) => partsForTask(task, view));
+      const ofNodes = needsOfNodes(view, nodeIds, parts);
+      const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
       const isOfApplication = own.logSource !== undefined;
       const dependencies =
         isOfApplication || own.isUnanswered === true ? dependenciesOf(view, service, own, nowMs) : [];
@@ -88,7 +90,7 @@ export function withCauses(
         ...ofLinks,
       ];
       const isExplained =
-        [...needsOfNodes(view, nodeIds), ...ofDns.neededBy(id), ...releases, ...ofLinks].length > 0 ||
+        [...ofNodes, ...ofDns.neededBy(id), ...releases, ...ofLinks].length > 0 ||
         nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
         dependencies.some((one) => explain(view, one, nowMs) !== undefined);
       const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
@@ -97,11 +99,11 @@ export function withCauses(
   };
 }
 
-/** The nodes on which something fails explain that only if all of them are down or sick. Otherwise it fails on a healthy node too. */
-export function needsOfNodes(view: View, nodeIds: readonly string[]): Need[] {
+/** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */
+export function needsOfNodes(view: View, nodeIds: readonly string[], parts: readonly HostPart[]): Need[] {
   const areDownOrSick = nodeIds.every((id) => {
     const node = view.get('NODE', id);
-    return node !== undefined && (node.status.state === 'DOWN' || isSick(node));
+    return node !== undefined && (node.status.state === 'DOWN' || isBarred(node, parts));
   });
   return areDownOrSick ? [...new Set(nodeIds)].map((id) => need('node', id)) : [];
 }
@@ -191,7 +193,8 @@ function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {
   if (kind === 'DEPLOYMENT') return object.status.state !== previous?.status.state;
   if (kind !== 'NODE' || previous === undefined) return kind === 'SERVICE';
   const isSame =
-    object.description.diskPressure === previous.description.diskPressure && isSick(object) === isSick(previous);
+    object.description.diskPressure === previous.description.diskPressure &&
+    isEqual(conditionsOf(object), conditionsOf(previous));
   return !isSame || object.status.state !== previous.status.state;
 }
 

@@ -64,15 +64,15 @@ function whileOwnerIsSick(place: Place, present: Present): Advice[] | undefined 
 
 /** The remedies for data on a node that is up, but takes no tasks. */
 function whileClosed({ source }: Place, node: Node, { view }: Present): Advice[] {
+  const parts = partsForVolume(source, view);
   // Do not undo a drain that is still moving the data away.
   if (holdOn(source, view) !== undefined) return [awaitOperation];
   const users = usersOf(view, source);
   const target = view
     .list('NODE')
-    .filter((one) => acceptsTasks(one))
+    .filter((one) => acceptsTasks(one) && !isBarred(one, parts))
     .find((one) => users.every(({ spec }) => lackingPlacement(one, spec.task) === undefined));
   // A move from a node with a bad disk is refused.
-  const parts = partsForVolume(source, view);
   const away = hasBadDisk(node, parts) ? [] : move(source, target && nameOf(target));
   if (isBarred(node, parts))
     return [{ remedy: suggest('doctor', nameOf(node)), purpose: 'find out what it lacks' }, ...away];

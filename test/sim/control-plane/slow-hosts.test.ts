@@ -161,6 +161,20 @@ for (const fault of ['a read-only pool', 'a pool that hangs', 'a dead socket'])
     assert.deepEqual([code, cluster.nodesOf('db')], [0, [other]], err);
   });
 
+test('a broken part that a service does not need does not hide the alert for its crashes', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('web', []);
+  const notified = await watch(t, cluster);
+  for (const { faults } of cluster.sim.agents) faults.break('pool', readOnly);
+  await cluster.sim.clock.advance(60_000);
+  for (let tick = 0; tick < 300; tick += 1) {
+    cluster.sim.agents.forEach(crashTasksOn);
+    await cluster.sim.clock.advance(500);
+  }
+  const objects = new Set(notified.payloads().map(({ object }) => object));
+  assert.ok(objects.has('web'), [...objects].join());
+});
+
 test('a task that mounts the Docker socket avoids a host whose socket is dead', async (t) => {
   const cluster = await DataCluster.start(t);
   cluster.agent(1).faults.break('socket', 'its file was deleted');
