@@ -3,12 +3,16 @@ import { isDockerSocket } from '../../proto/model/containers/docker-socket.ts';
 import { volumeOptionsOf } from '../../proto/model/data/replication-options.ts';
 import type { HostPart } from '../../proto/model/health/conditions.ts';
 import { dataMountsOf, type Task } from '../../proto/model/index.ts';
+import { entriesBySource } from './node-storage.ts';
 import type { View } from './view.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
 /** Whether a volume is in a pool, or would be created there. `labels` are those of the mount that would create it. */
 function needsPool(source: string, view: View, labels: Labels = {}): boolean {
+  const entries = view.get('NODE_STORAGE', view.get('VOLUME', source)?.ownerNodeId ?? '')?.entries;
+  if (entries !== undefined && entriesBySource(entries).get(source)?.isPooled === true) return true;
+  // A new volume has no entry yet, and an older agent does not say where a volume is.
   const record = view.get('REPLICATION', source);
   if (record === undefined) return volumeOptionsOf(view.get('VOLUME_SETTINGS', source)?.labels ?? labels).copies > 1;
   // A volume that got its label later stays outside the pool until it has been converted.

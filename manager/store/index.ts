@@ -10,7 +10,14 @@ export { type View } from './view.ts';
 export { type Batch, type Watcher } from './watch.ts';
 export { claimedSlots } from './claimed-slots.ts';
 export { memberServices, requireTurns, takeTurn, turnOf } from './member-groups.ts';
-export { nodeForAgent, projectsDirectories, putInventory, putStorageRequest, storageOf } from './node-storage.ts';
+export {
+  entriesBySource,
+  nodeForAgent,
+  projectsDirectories,
+  putInventory,
+  putStorageRequest,
+  storageOf,
+} from './node-storage.ts';
 export type * from './placement-ports.ts';
 export { graphOf, reachedBy, runsOnce, type StackGraph } from './stack-graph.ts';
 export { retainedContainers } from './stack-revisions.ts';

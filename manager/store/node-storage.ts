@@ -1,15 +1,23 @@
+import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import { isEqual, type Node } from '../../proto/model/index.ts';
 import { embeddedStorageOf, noStorage, type StorageContent } from '../legacy/node-storage.ts';
 import { clusterVersion } from './encoding.ts';
 import type { Transaction } from './transaction.ts';
 import type { View } from './view.ts';
 
+const indexes = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, StorageEntry>>();
 const directories = new WeakMap<View, readonly string[]>();
 
 const isSeparate = (view: View): boolean => clusterVersion(view) >= 3;
 
 export function storageOf(from: Pick<View, 'get'>, node: Node): StorageContent {
   return from.get('NODE_STORAGE', node.id) ?? embeddedStorageOf(node);
+}
+
+export function entriesBySource(entries: readonly StorageEntry[]): ReadonlyMap<string, StorageEntry> {
+  const index = indexes.get(entries) ?? new Map(entries.map((entry) => [entry.source, entry]));
+  indexes.set(entries, index);
+  return index;
 }
 
 /** Stores the inventory that an agent reported, and returns the rest of the description for the Node. */

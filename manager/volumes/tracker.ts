@@ -13,6 +13,7 @@ import {
 } from '../../proto/model/index.ts';
 import { embeddedStorageOf, type StorageContent } from '../legacy/node-storage.ts';
 import {
+  entriesBySource,
   clusterVersion,
   putStorageRequest,
   storageOf,
@@ -23,7 +24,6 @@ import {
   type Write,
 } from '../store/index.ts';
 import { anonymousBeside, strayTasks } from './inventory/discovery.ts';
-import { entriesBySource } from './inventory/node-inventory.ts';
 import { pendingMarks, stampCopies } from './recovery/marks.ts';
 import type { DataContext } from './placement/pin.ts';
 import { adoptTasks, reconcile, sourcesNear, updateAccessMode } from './reconcile.ts';

@@ -465,13 +465,18 @@ export class NodeStorage {
 
   #entryOf(source: string, displacedFrom?: string): StorageEntry {
     const { mark, database, anonymous, isImported } = this.#copies.get(source);
-    const own = this.#options.volumes.find(source)?.labels ?? {};
+    const { volumes } = this.#options;
+    const volume = volumes.find(source);
+    const own = volume?.labels ?? {};
+    // Ask only for the link into the pool, which can be read while the pool is broken.
+    const isPooled = volume !== undefined && volumes.pool?.holds(volumes.directoryOf(source)) === true;
     const [access, byKey] = [own[accessLabel], pickVolumeLabels(own)];
     const labels = Object.keys(byKey).length > 0 && { labels: { byKey } };
     const keptFrom = own[keptLabel] ?? this.#state.setAside.get(source)?.keptFrom ?? displacedFrom;
     const details = {
       ...(mark && { mark }),
       ...(database && { database }),
+      ...(isPooled && { isPooled }),
       ...((database ?? isImported) && anonymous && { anonymous }),
       ...(stackLabel in own && { stack: own[stackLabel] }),
       ...(keptFrom !== undefined && { keptFrom }),

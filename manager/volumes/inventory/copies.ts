@@ -9,21 +9,13 @@ import {
   type Volume,
 } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { storageOf, type Transaction, type View } from '../../store/index.ts';
+import { entriesBySource, storageOf, type Transaction, type View } from '../../store/index.ts';
 import { operationOf } from '../kept/operations.ts';
 import { anonymousVolumesOf } from './anonymous.ts';
 import { dataOf, dataOfSlot, goesWithService } from './data-inventory.ts';
 import { blocks, involves, isActive, isReady } from '../move/state.ts';
 import { requireNoHold } from '../hold.ts';
-import {
-  describeData,
-  entriesBySource,
-  entryOn,
-  isMissing,
-  isRolledBack,
-  pinsNothing,
-  stateOn,
-} from './node-inventory.ts';
+import { describeData, entryOn, isMissing, isRolledBack, pinsNothing, stateOn } from './node-inventory.ts';
 import { recordOf, rivalsOf } from './discovery.ts';
 import { servicesWith } from './users.ts';
 import {

@@ -8,16 +8,9 @@ import {
   type Node,
   type Task,
 } from '../../../proto/model/index.ts';
-import { storageOf, type View } from '../../store/index.ts';
+import { entriesBySource, storageOf, type View } from '../../store/index.ts';
 
-const indexes = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, StorageEntry>>();
 const slots = new WeakMap<readonly string[], ReadonlySet<string>>();
-
-export function entriesBySource(entries: readonly StorageEntry[]): ReadonlyMap<string, StorageEntry> {
-  const index = indexes.get(entries) ?? new Map(entries.map((entry) => [entry.source, entry]));
-  indexes.set(entries, index);
-  return index;
-}
 
 /** The slots that have anonymous volumes on the node. The set holds both `<service id>.<slot>` and `<service id>` keys. */
 function anonymousOn(view: View, node: Node): ReadonlySet<string> {

@@ -16,8 +16,8 @@ import {
   type Task,
   type VolumeUser,
 } from '../../../proto/model/index.ts';
-import { storageOf } from '../../store/index.ts';
-import { entriesBySource, stateOn } from './node-inventory.ts';
+import { entriesBySource, storageOf } from '../../store/index.ts';
+import { stateOn } from './node-inventory.ts';
 import type { DataContext } from '../placement/pin.ts';
 import type { Volumes } from '../volumes.ts';
 

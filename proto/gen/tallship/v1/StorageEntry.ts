@@ -58,6 +58,10 @@ export interface StorageEntryInput {
    * True for a project's data directory or file that has exactly the files which deploys have put there, whatever their owners and times.
    */
   'isUnchanged'?: (boolean);
+  /**
+   * True for a volume in the storage pool, where it stays after its replication is turned off.
+   */
+  'isPooled'?: (boolean);
 }
 
 export interface StorageEntry {
@@ -110,4 +114,8 @@ export interface StorageEntry {
    * True for a project's data directory or file that has exactly the files which deploys have put there, whatever their owners and times.
    */
   'isUnchanged'?: (boolean);
+  /**
+   * True for a volume in the storage pool, where it stays after its replication is turned off.
+   */
+  'isPooled'?: (boolean);
 }
