@@ -12,7 +12,7 @@ import { moveProtocol, type MoveReply, type MoveStep } from '../proto/model/data
 import { resendSubject } from '../proto/model/health/telemetry.ts';
 import { encode } from '../proto/rpc/index.ts';
 import { submitDeployment } from './api/stacks/deployments.ts';
-import { startAllocator, type Allocator } from './allocator/index.ts';
+import { getsAddressesWithout, startAllocator, type Allocator } from './allocator/index.ts';
 import {
   serviceScaler,
   stackWriter,
@@ -187,7 +187,7 @@ export function startLeading({
     floating,
     allocator,
     startOrchestrator({
-      fitsBeside,
+      roomRules: { fitsBeside, getsAddressesWithout },
       ...common('orchestrator'),
       proxies: dispatcher.ingress,
       restoreVolumes,

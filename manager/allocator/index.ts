@@ -1,5 +1,5 @@
 export { startAllocator, type Allocator, type AllocatorOptions } from './loop.ts';
-export { withUnallocated } from './unallocated.ts';
+export { getsAddressesWithout, withUnallocated } from './unallocated.ts';
 export type { AcknowledgedVersion } from './plan.ts';
 export {
   allocationProblems,

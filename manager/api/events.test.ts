@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import { startOrchestrator } from '../orchestrator/index.ts';
+import { getsAddressesWithout } from '../allocator/index.ts';
 import { fitsBeside } from '../scheduler/index.ts';
 import { RequestHistory } from '../routes/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
@@ -37,7 +38,13 @@ it('publishes the first events at once, a long series in batches, and the rest w
 it('deletes the records of a long series of removed services in one transaction', async () => {
   const [store, clock] = [createMemoryStore(), new VirtualClock()];
   await store.updateMany(ids, (tx, id) => tx.create('SERVICE', { id, spec: { name: id, replicas: 0 } }));
-  const orchestrator = startOrchestrator({ store, clock, log, requests: new RequestHistory(clock), fitsBeside });
+  const orchestrator = startOrchestrator({
+    store,
+    clock,
+    log,
+    requests: new RequestHistory(clock),
+    roomRules: { fitsBeside, getsAddressesWithout },
+  });
   for (const id of ids) {
     await store.update((tx) => void tx.patch('SERVICE', id, { removing: true }));
     await clock.advance(0);

@@ -10,7 +10,8 @@ export function copiesAmong(view: View, tasks: readonly Task[]): CopiesOf {
   let declaresVolumes: boolean | undefined;
   const known = new Map<Task, string[]>();
   return (task) => {
-    // Volumes that the image declares are known only from the nodes' reports, and the task's own node may have yet to send one.
+    // Volumes that the image declares are known only from the nodes' reports. This task's node may have yet to send one, but that of a task
+    // which has run the hooks has: an agent reports a new container's volumes ahead of the task's next status.
     declaresVolumes ??= tasks.some((one) => isReportedWithVolumes(view, one));
     const copies = known.get(task) ?? copiesOf(view, task, declaresVolumes);
     known.set(task, copies);

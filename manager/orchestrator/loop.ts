@@ -15,7 +15,6 @@ import {
   memberServices,
   type Batch,
   type ChangeEvent,
-  type FitsBeside,
   type Store,
   type View,
 } from '../store/index.ts';
@@ -25,7 +24,7 @@ import { copiesAmong } from './data-copies.ts';
 import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
-import { Room } from './room.ts';
+import { Room, type RoomRules } from './room.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isAssigned, isGood } from './slot.ts';
@@ -54,7 +53,7 @@ export interface OrchestratorOptions {
   readonly requests: RequestHistory;
   readonly proxies?: Proxies | undefined;
   readonly restoreVolumes?: RestoreVolumes;
-  readonly fitsBeside: FitsBeside;
+  readonly roomRules: RoomRules;
 }
 
 /** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
@@ -65,7 +64,7 @@ export function startOrchestrator({
   requests,
   proxies,
   restoreVolumes,
-  fitsBeside,
+  roomRules,
 }: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
@@ -82,7 +81,7 @@ export function startOrchestrator({
         const due = withGroups(services.takeDue(nowMs), view);
         try {
           await store.updateMany(
-            planAll(due, view, services, { clock, requests, proxies, fitsBeside }),
+            planAll(due, view, services, { clock, requests, proxies, roomRules }),
             (tx, { service, action }) => applyAction(tx, service, action, clock.now(), restoreVolumes),
           );
         } catch (error) {
@@ -120,13 +119,13 @@ function planAll(
   ids: readonly string[],
   view: View,
   services: DirtyServices,
-  { clock, requests, proxies: allProxies, fitsBeside }: Omit<OrchestratorOptions, 'store' | 'log'>,
+  { clock, requests, proxies: allProxies, roomRules }: Omit<OrchestratorOptions, 'store' | 'log'>,
 ): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const nodes = (): Node[] => view.list('NODE');
   const outage = new OutageFacts(view);
-  const room = new Room(view, outage, fitsBeside);
+  const room = new Room(view, outage, roomRules);
   const deploying = new Map(view.lookup('DEPLOYMENT', 'running').map((one) => [one.status.stack, one]));
   const allTurns = new Turns(view);
   let live: ReturnType<typeof liveProxies> | undefined;

@@ -1,4 +1,5 @@
-/** Keeps a global service running on nodes that no longer meet its placement, for as long as it runs on no other node. */
+/** Keeps a global service running on nodes that a changed spec rules out, for as long as it runs on no other node. */
+import { unmetConstraints, type Task } from '../../proto/model/index.ts';
 import { isKeptOffNodes } from '../../proto/model/services/constraint.ts';
 import type { DesiredSlots } from './desired-slots.ts';
 import { isAssigned, type Slot } from './slot.ts';
@@ -10,7 +11,11 @@ import { incumbentOf, isBlockedBy, type SuccessionContext } from './succession.t
  */
 export function keepMisplaced(desired: DesiredSlots, context: SuccessionContext): DesiredSlots {
   const { stopped, spec } = context.service;
-  const incumbentIn = ({ runners }: Slot): ReturnType<typeof incumbentOf> => incumbentOf(runners, context);
+  const incumbentIn = ({ runners }: Slot): Task | undefined =>
+    incumbentOf(
+      runners.filter((task) => !isDismissed(task, context)),
+      context,
+    );
   const old = desired.surplus.flatMap((slot) => incumbentIn(slot) ?? []);
   if (old.length === 0 || stopped || isKeptOffNodes(spec.task)) return desired;
   const tasks = desired.slots.flatMap(({ runners }) => runners);
@@ -19,4 +24,14 @@ export function keepMisplaced(desired: DesiredSlots, context: SuccessionContext)
     incumbentIn(slot) === undefined ? 'surplus' : 'serving',
   );
   return { slots: desired.slots.length === 0 ? serving : desired.slots, surplus };
+}
+
+/**
+ * Whether a task's node has stopped meeting a constraint that placed the task there and still applies. Removing a label is how a user takes
+ * a global service off a node, and no task replaces that one.
+ */
+function isDismissed({ nodeId, spec }: Task, { service, findNode }: SuccessionContext): boolean {
+  const node = findNode(nodeId);
+  const kept = spec.placement.constraints.filter((one) => service.spec.task.placement.constraints.includes(one));
+  return node !== undefined && unmetConstraints(node, kept).length > 0;
 }

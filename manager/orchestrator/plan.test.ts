@@ -6,6 +6,7 @@ import type { ServiceInput } from '../../proto/gen/tallship/v1/Service.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import type { TaskState } from '../../proto/gen/tallship/v1/TaskState.ts';
 import { isGlobal, serviceModes, type Task } from '../../proto/model/index.ts';
+import { getsAddressesWithout } from '../allocator/index.ts';
 import { fitsBeside } from '../scheduler/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import type { Action } from './action.ts';
@@ -41,7 +42,7 @@ function planNow(store: Store, atMs = nowMs): readonly Action[] {
   const findNode = (id: string): ReturnType<typeof view.get<'NODE'>> => view.get('NODE', id);
   const tasks = view.tasksOfService('s');
   const outage = new OutageFacts(view);
-  const room = new Room(view, outage, fitsBeside);
+  const room = new Room(view, outage, { fitsBeside, getsAddressesWithout });
   return planService(
     {
       service,

@@ -40,6 +40,7 @@ import {
   type Slot,
 } from './slot.ts';
 import {
+  drainedWithoutSuccessor,
   incumbentOf,
   isNeedless,
   mustGiveWay,
@@ -344,6 +345,7 @@ function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolea
       others.filter((task) => !isGood(task) || task.leaving || isDrained(task, context.findNode)),
       plan,
     );
+  else stopAll(drainedWithoutSuccessor(others, current, context), plan);
   return false;
 }
 

@@ -1,8 +1,14 @@
-/** Predicts whether stopping a task would give its replacement a node. The scheduler's own filters judge each node. */
+/** Predicts whether stopping a task would give its replacement a node and addresses. */
 import { isWanted, occupiesNode, type Node, type Task } from '../../proto/model/index.ts';
 import type { FitsBeside, View } from '../store/index.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { isAssigned } from './slot.ts';
+
+/** The scheduler's and the allocator's rules. */
+export interface RoomRules {
+  readonly fitsBeside: FitsBeside;
+  readonly getsAddressesWithout: (view: View, task: Task, stopped: readonly Task[]) => boolean;
+}
 
 /** The tasks that a prediction has stopped and placed so far. */
 interface Outcome {
@@ -13,17 +19,21 @@ interface Outcome {
 export class Room {
   readonly #view: View;
   readonly #outage: OutageFacts;
-  readonly #fitsBeside: FitsBeside;
+  readonly #rules: RoomRules;
 
-  constructor(view: View, outage: OutageFacts, fitsBeside: FitsBeside) {
+  constructor(view: View, outage: OutageFacts, rules: RoomRules) {
     this.#view = view;
     this.#outage = outage;
-    this.#fitsBeside = fitsBeside;
+    this.#rules = rules;
+  }
+
+  getsAddressesWithout(task: Task, stopped: readonly Task[]): boolean {
+    return this.#rules.getsAddressesWithout(this.#view, task, stopped);
   }
 
   /** Whether a node would take the task if only these tasks stopped. */
   fitsWithout(task: Task, stopped: readonly Task[]): boolean {
-    const fits = this.#fitsBeside(this.#view, task);
+    const fits = this.#rules.fitsBeside(this.#view, task);
     return this.#nodesFor(task).some((node) => fits(node, () => this.#tasksOn(node, { stopped, placed: [] })));
   }
 
@@ -37,7 +47,7 @@ export class Room {
 
   /** `tried` has the replacements that the search has reached. Each is tried once, which bounds the search. */
   #place(task: Task, before: Outcome, tried: Set<string>): Outcome | undefined {
-    const fits = this.#fitsBeside(this.#view, task);
+    const fits = this.#rules.fitsBeside(this.#view, task);
     const nodes = this.#nodesFor(task).filter((node) => fits(node, () => []));
     const free = nodes.find((node) => fits(node, () => this.#tasksOn(node, before)));
     if (free !== undefined) return { ...before, placed: [...before.placed, { ...task, nodeId: free.id }] };

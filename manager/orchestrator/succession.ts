@@ -8,7 +8,7 @@ import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import type { Room } from './room.ts';
-import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import { isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
 
 /**
  * How long a replacement may stay unschedulable before the old task is stopped to make room. The scheduler may only be waiting for a node's
@@ -72,7 +72,10 @@ export function isBlockedBy(
   plan.wakeAt(nowMs + blockedMsMax);
   if (!room.fitsAfterExchange(task, [...old, ...counted])) return false;
   if (task.storage?.stopFirst === true) return true;
-  if (preparation === 'needsAddress') return old.some(({ endpointIds }) => endpointIds.length > 0);
+  if (preparation === 'needsAddress')
+    return (
+      old.some(({ endpointIds }) => endpointIds.length > 0) && room.getsAddressesWithout(task, [...old, ...counted])
+    );
   const mayHelp = !room.fitsWithout(task, counted) || old.some((one) => blocksData(one, task));
   return mayHelp && plan.isDue(task.createdAtMs + blockedMsMax, nowMs);
 }
@@ -86,6 +89,17 @@ function blocksData(old: Task, { status }: Task): boolean {
   if (fault?.kind !== 'data-missing' && fault?.kind !== 'data-outdated' && fault?.kind !== 'data-stale')
     return fault?.kind === 'database-in-use';
   return dataMountsOf(old).some(({ source }) => source === fault.params.source);
+}
+
+/** The tasks that a drain stops although their start-first replacement does not run, because it has found no address or no node. */
+export function drainedWithoutSuccessor(
+  tasks: readonly Task[],
+  successor: Task,
+  { findNode, plan, nowMs }: SuccessionContext,
+): Task[] {
+  const drained = tasks.filter(({ nodeId }) => findNode(nodeId)?.spec.availability === 'DRAIN');
+  const isStuck = drained.length > 0 && !isAssigned(successor) && successor.status.blocked === true;
+  return isStuck && plan.isDue(successor.createdAtMs + blockedMsMax, nowMs) ? drained : [];
 }
 
 /** Whether a slot's new task has not started, and is no longer needed because an older task may stay, as after a node has got its label back. */

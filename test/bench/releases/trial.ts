@@ -4,6 +4,7 @@ import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
 import type { ServiceSnapshot } from '../../../manager/orchestrator/plan.ts';
 import { Room } from '../../../manager/orchestrator/room.ts';
 import { withFailedRelease } from '../../../manager/orchestrator/verdicts/failed-releases.ts';
+import { getsAddressesWithout } from '../../../manager/allocator/index.ts';
 import { fitsBeside } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore } from '../../../manager/store/index.ts';
 import { createRandom, systemClock } from '../../../proto/base/index.ts';
@@ -34,7 +35,7 @@ const past = { detailMs: 60_000, coarseMs: 30_000 };
 const node = decode('Node', encode('Node', { id: 'n', status: { state: 'READY' } })) as Node;
 const view = createMemoryStore().view();
 const outage = new OutageFacts(view);
-const room = new Room(view, outage, fitsBeside);
+const room = new Room(view, outage, { fitsBeside, getsAddressesWithout });
 const report = decode('NodeReport', encode('NodeReport', { nodeId: node.id }));
 const probes = { serving: true, tasks: { answers: { goodRoutes: [route] } } };
 const proxies = [

@@ -4,7 +4,7 @@ import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
 import type { StepCall } from '../../../proto/model/data/steps.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
-import { startAllocator } from '../../../manager/allocator/index.ts';
+import { getsAddressesWithout, startAllocator } from '../../../manager/allocator/index.ts';
 import { serviceScaler, stackWriter, startSweeper } from '../../../manager/api/index.ts';
 import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
 import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
@@ -218,7 +218,15 @@ export class SimulatedCluster {
       shutdowns,
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
-      startOrchestrator({ store, clock, log, proxies, requests, restoreVolumes, fitsBeside }),
+      startOrchestrator({
+        store,
+        clock,
+        log,
+        proxies,
+        requests,
+        restoreVolumes,
+        roomRules: { fitsBeside, getsAddressesWithout },
+      }),
       startAutoscaler({ store, clock, log, scale: serviceScaler(raft), stats: this.stats }),
       startRebalancer({ store, clock, log }),
       startSweeper({ store, clock, log }),

@@ -213,11 +213,11 @@ test('an update that fits nowhere stops no replica of a paused node', async (t) 
 });
 
 const placement = { constraints: ['node.id==node2'] };
-for (const [what, change, running] of [
-  ['node', { placement }, 3],
-  ['network', { networks: [{ network: 'small' }, { network: 'full' }] }, 2],
-] satisfies [string, ServiceSpecInput['task'], number][])
-  test(`retrying a move to a full ${what} stops no further replica`, async (t) => {
+for (const [what, change] of [
+  ['node', { placement }],
+  ['network', { networks: [{ network: 'small' }, { network: 'full' }] }],
+] satisfies [string, ServiceSpecInput['task']][])
+  test(`retrying a move to a full ${what} stops no replica`, async (t) => {
     const scarce = await start(t, 2);
     await scarce.cluster.store.update((tx) => {
       tx.create('NETWORK', {
@@ -232,7 +232,7 @@ for (const [what, change, running] of [
       const { id } = scarce.service('web');
       await scarce.cluster.update(id, (spec) => ({ ...spec, task: { ...spec.task, ...change, forceUpdate } }));
       await scarce.wait(20);
-      assert.equal(scarce.running('web').length, running);
+      assert.equal(scarce.running('web').length, 3);
     }
   });
 

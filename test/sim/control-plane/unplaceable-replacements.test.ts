@@ -52,15 +52,16 @@ async function start(t: TestContext, version = formatVersion) {
 }
 
 const hostPort = { ports: [{ target: 80, published: 8080, mode: 'host' }] };
-const stopFirst: Record<string, Web> = {
+const replicated: Record<string, Web> = {
   'a replica': {},
   'replicas that are updated at once': { deploy: { replicas: 3, update_config: { parallelism: 0 } } },
   'a replica with a host port': hostPort,
-  'a global service': { deploy: { mode: 'global' } },
+  'a start-first replica': { deploy: { update_config: { order: 'start-first' } } },
 };
-const shapes = { ...stopFirst, 'a start-first replica': { deploy: { update_config: { order: 'start-first' } } } };
+const global = { deploy: { mode: 'global' } };
+const shapes = { ...replicated, 'a global service': global };
 
-for (const [name, web] of Object.entries(shapes)) {
+for (const [name, web] of Object.entries(shapes))
   test(`${name}: a mistyped constraint fails the deploy with a warning, and stops nothing`, async (t) => {
     const { deploy, settled } = await start(t);
     await deploy(web);
@@ -73,6 +74,7 @@ for (const [name, web] of Object.entries(shapes)) {
     assert.deepEqual(await settled(), before);
   });
 
+for (const [name, web] of Object.entries(replicated))
   test(`${name}: stays when its label is removed, and moves when another node gets it`, async (t) => {
     const { run, deploy, settled } = await start(t, 6);
     await deploy(at(zone, web));
@@ -87,15 +89,14 @@ for (const [name, web] of Object.entries(shapes)) {
     );
     await deploy(at(zone, web));
   });
-}
 
-for (const [name, web] of Object.entries(stopFirst)) {
+for (const [name, web] of Object.entries(shapes)) {
   test(`${name}: a drain and a stop still end a task that has no replacement`, async (t) => {
     for (const line of ['node update --availability drain node1', 'stack stop -p shop']) {
       const { run, deploy, settled } = await start(t);
       await deploy(at(zone, web));
-      await run('node update --label-rm zone node1');
-      await settled();
+      await deploy(at('node.labels.zone==b', web), false);
+      assert.notDeepEqual(await settled(), []);
       await run(line);
       assert.deepEqual(await settled(), [], line);
     }
@@ -107,8 +108,9 @@ for (const [name, web] of Object.entries(shapes))
     const { run, deploy, settled } = await start(t);
     await deploy(at(zone, web));
     const before = await settled();
+    const relabel = ['node update --label-add zone=b node1', true, 'node update --label-add zone=a node1'] as const;
     for (const [mistake, succeeds, repair] of [
-      ['node update --label-add zone=b node1', true, 'node update --label-add zone=a node1'],
+      ...(web === global ? [] : [relabel]),
       ['service update --constraint-add node.role==wroker shop_web', false, 'service rollback shop_web'],
       ['service update --constraint-add node.platform.arch==s390x shop_web', false, 'service rollback shop_web'],
     ] as const) {
@@ -141,13 +143,30 @@ test('a rollback to a constraint that no node meets any more stops nothing', asy
   assert.deepEqual(await settled(), before);
 });
 
-test('a global service leaves a node that loses its label while it runs on another', async (t) => {
+test('a global service leaves each node that loses its label, even the last', async (t) => {
   const { run, deploy, settled } = await start(t);
   await run('node update --label-add zone=a node2');
-  await deploy(at(zone, { deploy: { mode: 'global' } }));
+  await deploy(at(zone, global));
   const [, second] = await settled();
   await run('node update --label-rm zone node1');
   assert.deepEqual(await settled(), [second]);
+  await run('node update --label-rm zone node2');
+  assert.deepEqual(await settled(), []);
+});
+
+test('a global service under a new constraint stays until a node meets it, whatever its former constraint', async (t) => {
+  const { run, deploy, settled } = await start(t);
+  await deploy(at(zone, global));
+  await deploy(at('node.hostname==node1', global));
+  const before = await settled();
+  await run('node update --label-rm zone node1');
+  await deploy(at('node.labels.zone==b', global), false);
+  assert.deepEqual(await settled(), before);
+  await run('node update --label-add zone=b node2');
+  assert.deepEqual(
+    (await settled()).map(({ host }) => host),
+    [2],
+  );
 });
 
 test('a task keeps its fixed address while its replacement has no node', async (t) => {

@@ -126,18 +126,17 @@ test('a label that the ingress constraint needs, and that is taken from its node
   await followRemedy(cluster, 'proxy-failed', 'ingress configure', { shows: /node.labels.edge/ });
 });
 
-for (const mode of ['replicated', 'global'])
-  test(`a label that a ${mode} service needs, and that is taken from its only node`, async (t) => {
-    const cluster = await Installation.start(t);
-    await cluster.tsctl('node update --label-add disk=ssd node2');
-    const deploy = { mode, placement: { constraints: ['node.labels.disk==ssd'] } };
-    await cluster.deploy({ services: { web: { image: 'web', deploy } } });
-    await cluster.tsctl('node update --label-rm disk node2');
-    await followRemedy(cluster, 'tasks-failing', 'service ps', { shows: /not match node.labels.disk==ssd/ });
-    const { stdout } = await cluster.type('tsctl status');
-    assert.match(stdout, /shop_web runs on a node that does not match node.labels.disk==ssd/);
-    assert.equal(cluster.host(2).running().length, 1);
-  });
+test('a label that a service needs, and that is taken from its only node', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.tsctl('node update --label-add disk=ssd node2');
+  const deploy = { placement: { constraints: ['node.labels.disk==ssd'] } };
+  await cluster.deploy({ services: { web: { image: 'web', deploy } } });
+  await cluster.tsctl('node update --label-rm disk node2');
+  await followRemedy(cluster, 'tasks-failing', 'service ps', { shows: /not match node.labels.disk==ssd/ });
+  const { stdout } = await cluster.type('tsctl status');
+  assert.match(stdout, /shop_web runs on a node that does not match node.labels.disk==ssd/);
+  assert.equal(cluster.host(2).running().length, 1);
+});
 
 test('scaling to 0 returns once the containers have exited, even during a paused update', async (t) => {
   const cluster = await start(t, web);
