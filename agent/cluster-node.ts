@@ -260,9 +260,8 @@ export class ClusterNode {
     };
     const feeds = { digests: this.#ingress.digests() };
     const { seen } = membership.history;
-    const managers = membership.member?.role === 'manager' ? [...membership.managerAddresses] : [];
     const claim = membership.claim.current;
-    return { description, address: advertiseAddress, vtepAddress, feeds, claim, managers, ...(seen && { seen }) };
+    return { description, address: advertiseAddress, vtepAddress, feeds, claim, ...(seen && { seen }) };
   }
 
   #handleMessage(message: ManagerMessage): void {

@@ -73,7 +73,6 @@ export interface LeadingOptions {
   readonly ownNodeId?: string;
   /** Whether the cluster had no leader for a while before this term; see `TermsOptions.start`. */
   readonly followsOutage?: boolean;
-  readonly noteBehind?: (managers: readonly string[]) => void;
   /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
   readonly moveSteps?: Steps<MoveStep, MoveReply>;
 }
@@ -90,7 +89,6 @@ export function startLeading({
   audit,
   ownNodeId,
   followsOutage,
-  noteBehind,
   moveSteps,
 }: LeadingOptions): {
   dispatcher: Dispatcher;
@@ -110,7 +108,7 @@ export function startLeading({
   const publish = (subject: string, data: Uint8Array): void => bus.publish(subject, data);
   const { term, epoch } = raft.status();
   const confirmTerm = (): Promise<boolean> => raft.confirmTerm(term);
-  const history = new LeaderHistory({ ...common('dispatcher'), epoch, confirmTerm, noteBehind });
+  const history = new LeaderHistory({ ...common('dispatcher'), epoch, confirmTerm });
   const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
   const shutdowns = new Shutdowns({ ...common('shutdowns'), raft, floating, ownNodeId });
   const dispatcher = startDispatcher({

@@ -42,7 +42,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   let credentials = await readCredentials(config);
   const clusterId = identityOf(new X509Certificate(credentials.certificate).raw)?.clusterId ?? '';
   const listener = new TlsListener(credentials, boundPort);
-  const { store, raft, lease, metrics, noteBehind } = await openState({
+  const { store, raft, lease, metrics } = await openState({
     config,
     clusterId,
     credentials: () => credentials,
@@ -72,7 +72,6 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         audit,
         ownNodeId: config.nodeId,
         followsOutage,
-        noteBehind,
       });
       // Release the components' indexes and health series, which a follower has no use for.
       const release = { stop: async () => void (term = undefined) };

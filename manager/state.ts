@@ -21,6 +21,7 @@ export interface StateOptions {
 const outdatedMessage =
   "this manager's disk is outdated, so it votes only while all managers are up; if one is lost for good, run `tsctl cluster recover` on the manager with the newest state";
 
+/** Ends the process so that its agent rejoins the cluster through `managers`. */
 export class LogLostError extends Error {
   readonly managers: readonly string[];
 
@@ -36,11 +37,6 @@ export interface State {
   readonly lease: ReadLease;
   /** This member's Raft metrics. */
   readonly metrics: Registry;
-  /**
-   * Call this when a peer has proven that this manager's history is behind, with the managers' addresses that the peer knows. Raft stops at
-   * once, and the process exits so that its agent rejoins the cluster.
-   */
-  readonly noteBehind: (managers?: readonly string[]) => void;
 }
 
 /** Opens the store and its Raft member. A new cluster is bootstrapped from what the store holds before Raft opens. */
@@ -66,11 +62,7 @@ export async function openState(options: StateOptions): Promise<State> {
   }
   const metrics = new Registry();
   const { unconfirmedClaim: claim } = config;
-  const noteBehind: State['noteBehind'] = (managers = []) => {
-    raft.stop({ handOver: false }).catch((error: unknown) => log.error({ err: error }, 'Raft did not stop cleanly'));
-    onFailure(new LogLostError(managers));
-  };
-  const raft: RaftNode = await openRaft({
+  const raft = await openRaft({
     directory,
     cipher,
     clusterId,
@@ -100,14 +92,14 @@ export async function openState(options: StateOptions): Promise<State> {
         // Before format version 4, treat no answer as "not outdated", because an older manager's answer may look like a failed connection.
         return isOutdated ?? (clusterVersion(store.view()) < 4 ? false : undefined);
       }),
-    onLogLost: noteBehind,
+    onLogLost: (managers) => onFailure(new LogLostError(managers)),
     // A leader before format version 4 cannot take a host back.
     canRejoin: () => clusterVersion(store.view()) >= 4,
     metrics,
   });
   const lease = new ReadLease({ raft, isHonored: () => clusterVersion(store.view()) >= 3 });
   opened.lease = lease;
-  return { store, raft, lease, metrics, noteBehind };
+  return { store, raft, lease, metrics };
 }
 
 /**

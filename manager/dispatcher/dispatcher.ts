@@ -339,7 +339,7 @@ export class Dispatcher implements Running {
     if (hello === undefined) throw new AppError('invalid', 'the first message of a session must be hello');
     await this.#built.promise;
     const { history } = this.#options;
-    if (typeof context.peer === 'object' && (await history?.isBehind(context.peer, hello)) === true) {
+    if ((await history?.isBehind(nodeId, hello)) === true) {
       // The node is alive, so its tasks and volumes must not be given to others on the strength of an older state.
       if (this.#options.store.view().get('NODE', nodeId)?.status.state === 'READY')
         this.#liveness.heard(nodeId, this.#options.clock.now());

@@ -16,7 +16,6 @@ class Leader {
       propose: async (data) => (this.isDiskFull ? assert.fail('the disk is full') : this.store.apply([{ data }])),
     },
   });
-  readonly gaveWayTo: (readonly string[])[] = [];
   isDiskFull = false;
   hasQuorum = true;
   #history: LeaderHistory | undefined;
@@ -26,7 +25,6 @@ class Leader {
     t.after(() => leader.history.stop());
     await leader.store.update((tx) => {
       tx.create('CLUSTER', { id: 'c', epoch: 1, formatVersion: version });
-      tx.create('NODE', { id: 'member', manager: { raftId: 2 } });
     });
     await leader.elect();
     return leader;
@@ -42,7 +40,6 @@ class Leader {
       store: this.store,
       epoch,
       confirmTerm: async () => this.hasQuorum,
-      noteBehind: (managers) => this.gaveWayTo.push(managers),
       clock: this.clock,
       log: createLog({ component: 'test', level: 'silent' }),
     });
@@ -61,9 +58,9 @@ class Leader {
     return () => this.store.restore(chunks);
   }
 
-  isBehind(position: HistoryPosition, { nodeId = 'w', role = 'worker', formerEpochs = [0] } = {}): Promise<boolean> {
-    const hello = decode('Hello', encode('Hello', { seen: { position, formerEpochs }, managers: ['m:1'] }));
-    return this.history.isBehind({ nodeId, role }, hello);
+  isBehind(position: HistoryPosition, { nodeId = 'w', formerEpochs = [0] } = {}): Promise<boolean> {
+    const hello = decode('Hello', encode('Hello', { seen: { position, formerEpochs } }));
+    return this.history.isBehind(nodeId, hello);
   }
 }
 
@@ -148,18 +145,13 @@ test('a recovery is accepted, even with a lower epoch, and the epoch that it has
   const { leader, seen } = await restored(t);
   await leader.elect(7);
   assert.equal(await leader.isBehind({ ...seen, epoch: 9 }), false);
-  assert.equal(await leader.isBehind({ ...seen, epoch: 9 }, { role: 'manager', formerEpochs: [7] }), true);
-  assert.deepEqual(leader.gaveWayTo, []);
+  assert.equal(await leader.isBehind({ ...seen, epoch: 9 }, { formerEpochs: [7] }), true);
 });
 
-test('a restored leader gives way only to a manager that it does not know as a member', async (t) => {
+test('a restored leader names the nodes that are ahead for as long as they try to connect', async (t) => {
   const { leader, seen } = await restored(t);
-  await leader.isBehind(seen);
-  await leader.isBehind(seen, { nodeId: 'member', role: 'manager' });
-  assert.deepEqual(leader.gaveWayTo, []);
-  await leader.isBehind(seen, { nodeId: 'later', role: 'manager' });
-  assert.deepEqual(leader.gaveWayTo, [['m:1']]);
-  assert.deepEqual(leader.history.nodesAhead(), ['later', 'member', 'w']);
+  for (const nodeId of ['b', 'a']) await leader.isBehind(seen, { nodeId });
+  assert.deepEqual(leader.history.nodesAhead(), ['a', 'b']);
   await leader.clock.advance(aheadMsMax);
   assert.deepEqual(leader.history.nodesAhead(), []);
 });
@@ -167,6 +159,6 @@ test('a restored leader gives way only to a manager that it does not know as a m
 test('a leader that has only missed its loss of leadership concludes nothing', async (t) => {
   const { leader, seen } = await restored(t);
   leader.hasQuorum = false;
-  await assert.rejects(leader.isBehind(seen, { role: 'manager' }), /no longer the leader/);
-  assert.deepEqual([leader.gaveWayTo, leader.history.nodesAhead()], [[], []]);
+  await assert.rejects(leader.isBehind(seen), /no longer the leader/);
+  assert.deepEqual(leader.history.nodesAhead(), []);
 });

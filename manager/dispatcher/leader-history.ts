@@ -10,8 +10,6 @@ export interface LeaderHistoryOptions {
   /** Raft's epoch. After a recovery, the store has it only a moment later. */
   readonly epoch: number;
   readonly confirmTerm: () => Promise<boolean>;
-  /** Called when the cluster has gone on with managers that this one does not know. `managers` are their addresses. */
-  readonly noteBehind?: ((managers: readonly string[]) => void) | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -62,10 +60,12 @@ export class LeaderHistory implements Running {
     return [...this.#ahead.values()].map(({ name }) => name).toSorted();
   }
 
-  /** Whether a connecting node has seen a change that this history lacks. Throws if this manager has only missed its loss of leadership. */
-  async isBehind(peer: { readonly nodeId: string; readonly role: string }, hello: Hello): Promise<boolean> {
-    const { store, epoch, confirmTerm, noteBehind, clock, log } = this.#options;
-    const { nodeId } = peer;
+  /**
+   * Whether a connecting node has seen a change that this history lacks. Throws if this manager has only missed its loss of leadership.
+   * The leader goes on leading either way, because the node may be the restored one. Only Raft peers can make a manager give way.
+   */
+  async isBehind(nodeId: string, hello: Hello): Promise<boolean> {
+    const { store, epoch, confirmTerm, clock, log } = this.#options;
     const { seen } = hello;
     const view = store.view();
     const timelines = this.#withOwn(view.cluster()?.timelines ?? []);
@@ -85,10 +85,6 @@ export class LeaderHistory implements Running {
       log.error({ nodeId, seen }, "a node has seen changes that this manager's state lacks, and does not obey it");
       this.changes.notify();
     }
-    // Give way only to a manager that has joined Raft in the lost part of the history. A worker has no state to offer, a known member may
-    // be the restored one itself, and a manager of another epoch was split off on purpose.
-    const isLaterManager = peer.role === 'manager' && store.view().get('NODE', nodeId)?.manager === undefined;
-    if (isLaterManager && seen.position.epoch === epoch) noteBehind?.(hello.managers);
     return true;
   }
 

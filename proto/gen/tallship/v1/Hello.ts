@@ -27,10 +27,6 @@ export interface HelloInput {
    */
   'isExiting'?: (boolean);
   'seen'?: (_tallship_v1_SeenHistoryInput);
-  /**
-   * The `host:port` of each manager that the node knows. Only a manager node sends them.
-   */
-  'managers'?: (string)[];
 }
 
 export interface Hello {
@@ -54,8 +50,4 @@ export interface Hello {
    */
   'isExiting'?: (boolean);
   'seen'?: (_tallship_v1_SeenHistory);
-  /**
-   * The `host:port` of each manager that the node knows. Only a manager node sends them.
-   */
-  'managers': (string)[];
 }
