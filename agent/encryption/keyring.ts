@@ -100,7 +100,7 @@ export class Keyring {
     });
   }
 
-  /** Deletes the keys. Call it only after the manager's state has been deleted. */
+  /** Deletes the keys. Call it only after the manager's state has been deleted or set aside. */
   forget(): Promise<void> {
     return this.#lock.run('', async () => {
       this.#keys = undefined;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -8,6 +8,7 @@ import { createRoot, createSigningRequest, issueCertificate } from '../../proto/
 import { AppError, decode, encode, NotLeaderError, serve, TlsListener } from '../../proto/rpc/index.ts';
 import type { Credentials, Implementation } from '../../proto/rpc/index.ts';
 import { SnapshotDirectory } from '../encryption/index.ts';
+import { pollUntil } from '../host/index.ts';
 import { IdentityStore } from './identity-store.ts';
 import { Membership } from './membership.ts';
 
@@ -23,16 +24,23 @@ async function credentialsOf(role: Role): Promise<Credentials> {
   return { key, certificate: await issue(role, signingRequest), root: root.certificate };
 }
 
+const peerVersion = 10;
+
 /** Another manager. It renews certificates with `role`, unless the node is unknown. */
-async function startPeer(t: TestContext, role: Role | 'unknown', isLeader: boolean): Promise<string> {
+async function startPeer(
+  t: TestContext,
+  role: Role | 'unknown',
+  isLeader: boolean,
+  refusal = isLeader ? new AppError('notFound', 'no such network') : new NotLeaderError('not the leader'),
+): Promise<string> {
   const CertificateAuthority: Implementation<'CertificateAuthority'> = {
     GetRoot: async () => ({ certificate: root.certificate }),
-    async Issue({ signingRequest }) {
+    async Issue({ signingRequest, seen }) {
+      if (seen !== undefined && seen.position.version > peerVersion) throw new AppError('historyBehind', 'restored');
       if (role === 'unknown') throw new AppError('forbidden', 'no such node');
       return { certificate: await issue(role, signingRequest) };
     },
   };
-  const refusal = isLeader ? new AppError('notFound', 'no such network') : new NotLeaderError('not the leader');
   const Dispatcher = new Proxy({} as Implementation<'Dispatcher'>, { get: () => () => Promise.reject(refusal) });
   const server = await serve({
     address: '127.0.0.1:0',
@@ -49,6 +57,7 @@ async function resume(
   t: TestContext,
   role: Role,
   managers: string[],
+  script = 'echo ready; exec sleep 600',
 ): Promise<{ membership: Membership; clusters: () => string[]; directory: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'ts-demotion-'));
   mkdirSync(join(directory, 'agent'));
@@ -64,7 +73,7 @@ async function resume(
   const membership = new Membership({
     stateDirectory: directory,
     runDirectory: directory,
-    managerCommand: ['/bin/sh', '-c', 'echo ready; exec sleep 600'],
+    managerCommand: ['/bin/sh', '-c', `cd ${directory}; ${script}`],
     clock: systemClock,
     log: createLog({ component: 'test', level: 'silent' }),
     onChange: async () => undefined,
@@ -75,6 +84,10 @@ async function resume(
   });
   await membership.resume();
   return { membership, directory, clusters: () => readdirSync(join(directory, 'snapshots')).toSorted() };
+}
+
+async function until(isDone: () => boolean): Promise<void> {
+  assert.ok(await pollUntil(systemClock, { periodMs: 10, timeoutMs: 60_000 }, async () => isDone()));
 }
 
 const kept = ['other', 'own'];
@@ -121,6 +134,39 @@ for (const [name, [peer, expected]] of Object.entries(forcedLeaves)) {
     assert.deepEqual(clusters(), expected);
   });
 }
+
+test('a forced leave keeps the snapshots if a leader with an older state calls the node a worker', async (t) => {
+  const { membership, clusters } = await resume(t, 'manager', [await startPeer(t, 'worker', true)]);
+  await membership.history.observe({ position: { epoch: 1, timelineId: 'a', version: peerVersion + 1 } });
+  await membership.leave(true);
+  assert.deepEqual(clusters(), kept);
+});
+
+test('each demotion sets its state and key aside beside the earlier ones, until the node leaves', async (t) => {
+  const { membership, directory } = await resume(t, 'manager', []);
+  const aside = join(directory, 'former-manager');
+  const files = ['manager/raft/identity.json', 'agent/keyring.json'];
+  for (const text of ['first', 'second']) {
+    mkdirSync(join(directory, 'manager/raft'), { recursive: true });
+    for (const file of files) writeFileSync(join(directory, file), text);
+    membership.observe(decode('Node', encode('Node', { spec: { role: 'WORKER' } })));
+    await until(() => !existsSync(join(directory, 'manager')));
+  }
+  const read = (copy: string): string[] =>
+    ['manager/raft/identity.json', 'keyring.json'].map((file) => readFileSync(join(aside, copy, file), 'utf8'));
+  assert.deepEqual(readdirSync(aside).flatMap(read).toSorted(), ['first', 'first', 'second', 'second']);
+  await membership.leave(true);
+  assert.ok(!existsSync(aside));
+});
+
+test('the other of two voters sets its state aside once, however often its start with an empty log fails', async (t) => {
+  const peer = await startPeer(t, 'manager', false, new AppError('voteNeeded', 'no leader'));
+  const script = 'mkdir -p manager/raft; touch manager/raft/identity.json; echo >>starts; exit 1';
+  const { membership, directory } = await resume(t, 'manager', [peer], script);
+  membership.noteRefused('n', new AppError('nodeTaken', 'outdated'));
+  await until(() => readFileSync(join(directory, 'starts')).length >= 4);
+  assert.equal(readdirSync(join(directory, 'former-manager')).length, 1);
+});
 
 test('a reconnect makes a node forget its position only once it has refused its leader', async (t) => {
   const address = await startPeer(t, 'worker', true);

@@ -1,3 +1,4 @@
+import type { SeenHistory } from '../../proto/gen/tallship/v1/SeenHistory.ts';
 import { connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
 import { isManagerCertificate, renewCertificate } from './certificate.ts';
 
@@ -7,11 +8,15 @@ const probeTimeoutMs = 4000;
  * Asks the leader whether this node was demoted without hearing of it. Returns false when in doubt, because a manager other than the leader
  * may have missed the node's promotion, and a cluster that does not know the node may have been restored from a snapshot that predates it.
  */
-export async function isDemotionConfirmed(managers: readonly string[], credentials: Credentials): Promise<boolean> {
+export async function isDemotionConfirmed(
+  managers: readonly string[],
+  credentials: Credentials,
+  seen: SeenHistory | undefined,
+): Promise<boolean> {
   try {
     const leader = await Promise.any(managers.map((address) => requireLeader(address, credentials)));
     // Request a certificate and check its role, because a demoted node may not read its own node object.
-    return !isManagerCertificate((await renewCertificate(leader, credentials)).certificate);
+    return !isManagerCertificate((await renewCertificate(leader, credentials, seen)).certificate);
   } catch {
     return false;
   }

@@ -1,4 +1,4 @@
-import { chown, mkdir, open, readdir, readFile, rename, stat } from 'node:fs/promises';
+import { chown, mkdir, mkdtemp, open, readdir, readFile, rename, stat } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -73,14 +73,15 @@ export async function removeDirectoryAtomically(directory: string): Promise<void
 }
 
 /**
- * Moves a directory into `aside`, which only root can enter, in place of what that held. `keyFile` is copied there if it exists. It is safe
- * to interrupt and repeat, because the directory moves last.
+ * Moves a directory into a new one that only root can enter, whose path starts with `prefix`, and returns that path. `keyFile` is copied
+ * there if it exists. It is safe to interrupt and repeat, because the directory moves last.
  */
-export async function setDirectoryAside(directory: string, aside: string, keyFile: string): Promise<void> {
-  await removeDirectoryAtomically(aside);
-  await mkdir(aside, { mode: 0o700 });
+export async function setDirectoryAside(directory: string, prefix: string, keyFile: string): Promise<string> {
+  await mkdir(dirname(prefix), { recursive: true, mode: 0o700 });
+  const aside = await mkdtemp(prefix);
   if (existsSync(keyFile))
     await writeFileAtomic(join(aside, basename(keyFile)), await readFile(keyFile, 'utf8'), 0o600);
   await rename(directory, join(aside, basename(directory)));
-  for (const parent of [aside, dirname(directory)]) await fsyncPath(parent);
+  for (const parent of [aside, dirname(aside), dirname(directory)]) await fsyncPath(parent);
+  return aside;
 }

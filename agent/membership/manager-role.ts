@@ -43,6 +43,8 @@ export class ManagerRole {
   readonly #node: LocalNode;
   readonly #options: ManagerRoleOptions;
   readonly #beforeStart: ManagerHooks['beforeStart'];
+  /** Whether the state on disk was begun by `startEmpty`, so that its retries resume that state. */
+  #isEmptied = false;
 
   constructor(node: LocalNode, options: ManagerRoleOptions, { beforeStart, onLogLost }: ManagerHooks) {
     const { stateDirectory, runDirectory, clock, log } = options;
@@ -78,6 +80,7 @@ export class ManagerRole {
   }
 
   async start(request: StartRequest): Promise<void> {
+    this.#isEmptied = false;
     if (this.process.running) return;
     const unconfirmedClaim = request.mode === 'recover' ? undefined : await this.#beforeStart();
     await this.#launch(this.#node.requireMember(), { ...request, unconfirmedClaim });
@@ -88,7 +91,8 @@ export class ManagerRole {
     const { identity } = this.#node;
     if (this.process.running || identity === undefined) return;
     const record = this.#node.requireRecord();
-    await this.setAside();
+    if (!this.#isEmptied) await this.setAside();
+    this.#isEmptied = true;
     await this.#launch({ ...record, nodeId: identity.nodeId }, { mode: 'join', join: otherManagers(record) });
   }
 
@@ -127,14 +131,15 @@ export class ManagerRole {
     await removeDirectoryAtomically(this.#asideDirectory);
   }
 
-  /** Stops tsmanager and sets its state aside, with the key that encrypts it. It replaces the state that was set aside before. */
+  /** Stops tsmanager and sets its state aside, with the key that encrypts it. Earlier copies stay, because any of them may be the newest. */
   setAside(): Promise<void> {
-    const { stateDirectory, log } = this.#options;
+    const { stateDirectory, clock, log } = this.#options;
     return this.process.forget(this.paths, async (directory) => {
-      // A manager that has never joined Raft has nothing that is worth the place of the earlier state.
+      // A manager that has never joined Raft has no state.
       if (!existsSync(join(directory, 'raft/identity.json'))) return removeDirectoryAtomically(directory);
-      await setDirectoryAside(directory, this.#asideDirectory, join(stateDirectory, 'agent/keyring.json'));
-      log.warn(`this host's former manager state is now in ${this.#asideDirectory}; it holds the cluster's secrets`);
+      const prefix = join(this.#asideDirectory, `${new Date(clock.now()).toISOString().slice(0, 10)}-`);
+      const aside = await setDirectoryAside(directory, prefix, join(stateDirectory, 'agent/keyring.json'));
+      log.warn(`this host's former manager state is now in ${aside}; it holds the cluster's secrets`);
     });
   }
 

@@ -345,7 +345,7 @@ export class Membership {
       }
       // Delete the snapshots of a manager that missed its demotion. A worker keeps its snapshots, which were copied there after its
       // demotion, probably to be restored next.
-      if (isManager && (await isDemotionConfirmed(otherManagers(record), this.credentials())))
+      if (isManager && (await isDemotionConfirmed(otherManagers(record), this.credentials(), this.history.seen)))
         await this.#role.removeSnapshots();
       if (this.refusal !== undefined) await this.#options.onCopyLeaves?.();
       await this.#forget();

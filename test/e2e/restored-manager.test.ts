@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -92,8 +92,11 @@ test('the first manager rejoins when it is restored from its time alone, and the
 test('a demotion sets the state aside, and leaving the cluster deletes it', async () => {
   const aside = join(diskOf('h2'), 'former-manager');
   await tsctl(cluster, ['node', 'demote', 'h2']);
-  await eventually('the state is set aside', async () => existsSync(join(aside, 'manager/raft/identity.json')));
-  assert.ok(existsSync(join(aside, 'keyring.json')));
+  await eventually(
+    'the state is set aside',
+    async () => globSync('*/manager/raft/identity.json', { cwd: aside }).length === 1,
+  );
+  assert.equal(globSync('*/keyring.json', { cwd: aside }).length, 1);
   await eventually('h2 leaves', async () => (await tryTsctl(cluster, ['cluster', 'leave'], { on: 'h2' })).code === 0);
   assert.ok(!existsSync(aside));
 });
