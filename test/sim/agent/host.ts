@@ -3,6 +3,7 @@ import type { WorkerNode as Node, WorkerNodeOptions } from '../../../agent/worke
 import { type Log } from '../../../proto/base/index.ts';
 import type { AgentMessageInput } from '../../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.ts';
+import type { SeenHistory } from '../../../proto/gen/tallship/v1/SeenHistory.ts';
 import { formatCapabilities } from '../../../proto/model/cluster/format-version.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Endpoint, Task } from '../../../proto/model/index.ts';
@@ -92,6 +93,8 @@ export class SimulatedHost {
   alwaysHasFeeds = false;
   /** The latest version of every task that an agent of this host has had. */
   readonly #knownTasks = new Map<string, Task>();
+  /** The last position that a leader has sent. It outlasts the agent, like the record on a real host's disk. */
+  #seen: SeenHistory | undefined;
   #process: SimProcess | undefined;
   #agent: RunningAgent | undefined;
   /** Resolves when the agent has loaded its tasks. */
@@ -316,6 +319,7 @@ export class SimulatedHost {
       random: world.random,
       managers: () => this.#options.managers,
       credentials: () => ({ certificate: '', key: '', root: '' }),
+      seen: () => this.#seen,
       publish: () => false,
       hostTests: () => this.faults.tests(),
       hello: () => {
@@ -323,6 +327,7 @@ export class SimulatedHost {
         return {
           address,
           vtepAddress: address,
+          ...(this.#seen && { seen: this.#seen }),
           ...(extension?.claim && { claim: extension.claim }),
           description: {
             ...description,
@@ -335,6 +340,7 @@ export class SimulatedHost {
       acknowledged: () => extension?.acknowledged?.() ?? [],
       // The leader no longer waits for a node that it has told to remove a network.
       onMessage: (message, client) => {
+        if (message.position !== undefined) this.#seen = { position: message.position, formerEpochs: [] };
         extension?.onMessage(message, client);
         const removed = new Set(message.assignments?.removedNetworkIds);
         if (removed.size > 0) this.#kernel.upToDate = this.#kernel.upToDate.difference(removed);
@@ -342,6 +348,7 @@ export class SimulatedHost {
       onConnected: (client) => extension?.onConnected(client),
       onDisconnected: () => void (this.#kernel.upToDate = new Set()),
       onRefused: () => undefined,
+      onLeaderBehind: () => this.#options.report(new Violation('no node refuses a rightful leader', this.nodeId)),
     });
     if (!process.isAlive) return;
     this.#agent = { node, volumes, runtime };

@@ -1,3 +1,4 @@
+import { formatCapabilities } from '../../../proto/model/cluster/format-version.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { chooseFaults, type FaultName } from '../raft/faults.ts';
@@ -7,6 +8,7 @@ import { overlappingBadUpdates } from './bad-updates.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { disruptFencedService } from './outages.ts';
 import { moveVolume } from './moves.ts';
+import { checkOnTrial, trialFormats } from './trial.ts';
 import {
   requestFeasibleState,
   createStatefulService,
@@ -61,13 +63,17 @@ export const powerCycle: HostFault = ({ managers, hosts }) => {
 };
 
 const servicesAtFirst = 3;
+/** Worlds from this seed on have the current format, or every third of them an upgrade on trial. */
+const firstCurrentSeed = 1000;
 
 /** Damage that only costs time here: the worlds of Raft alone have it. */
 export const tooMuch: readonly FaultName[] = ['blackout', 'fullDisk', 'rot', 'move', 'recover', 'expel'];
 
 /** Users who want things, hosts and managers that fail; then everything heals, and must be as asked. */
 export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {
-  const cluster = new WholeCluster({ seed, managers: 3, hosts: 4, ...(listener && { listener }) });
+  const isOnTrial = seed >= firstCurrentSeed && seed % 3 === 1;
+  const format = seed >= firstCurrentSeed && { formats: isOnTrial ? trialFormats : formatCapabilities };
+  const cluster = new WholeCluster({ seed, managers: 3, hosts: 4, ...format, ...(listener && { listener }) });
   const { managers } = cluster;
   const { world } = managers;
   const restores = seed % 2 === 1 ? new Restores(managers) : undefined;
@@ -100,6 +106,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
     await restores.restoreOne({ mayCutOff: false });
     if (managers.violation === undefined) await settle(cluster);
   }
+  if (managers.violation === undefined && isOnTrial) checkOnTrial(cluster);
   const { count } = managers.ledger;
   const tasks = cluster.hosts.reduce((sum, host) => sum + host.running().length, 0);
   const summary = `${count} transactions, ${managers.clients.answered} answers, ${tasks} tasks at the end`;

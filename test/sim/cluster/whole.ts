@@ -20,7 +20,7 @@ export interface WholeOptions {
   readonly managers: number;
   readonly hosts: number;
   readonly listener?: Listener;
-  /** What all nodes report about their format, instead of the current one. */
+  /** What all nodes report about their format. Without this or `databases`, the managers report none, so the cluster keeps the first. */
   readonly formats?: readonly string[];
   /** Turns on replication and backups. It then writes and checks the data, instead of the `DataRule`. */
   readonly databases?: DatabaseObserver;
@@ -46,7 +46,8 @@ export class WholeCluster {
   /** Only a manager's agent writes the manifests of backups. It shares that manager's network lines, but never crashes. */
   readonly #managerAgent: SimulatedHost | undefined;
 
-  constructor({ seed, managers, hosts, listener, databases, formats = formatCapabilities }: WholeOptions) {
+  constructor({ seed, managers, hosts, listener, databases, formats: given }: WholeOptions) {
+    const formats = given ?? formatCapabilities;
     this.#data = databases === undefined ? new DataRule() : undefined;
     this.managers = new ManagerCluster({
       seed,
@@ -54,7 +55,7 @@ export class WholeCluster {
       ...(listener && { listener }),
       boot: async (life): Promise<WholeProgram> =>
         bootManager(life, {
-          seed: (store) => this.#seed(store, databases !== undefined, formats),
+          seed: (store) => this.#seed(store, databases !== undefined || given !== undefined, formats),
           onTerm: (term) => this.#terms.set(life.options.nodeId, term),
           moveSteps: (dispatcher) =>
             observeMoveSteps(

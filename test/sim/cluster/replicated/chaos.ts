@@ -6,7 +6,8 @@ import { WholeCluster } from '../whole.ts';
 import { outage, outageWithOldCopy, storageFaults } from './faults.ts';
 import { ReplicatedRules } from './rules.ts';
 import { awaitCopies, destroyOwner, failsOver, settle, type Run } from './settle.ts';
-import { checkOnTrial, slowDown, trialFormats } from './slow-disks.ts';
+import { checkOnTrial, trialFormats } from '../trial.ts';
+import { slowDown } from './slow-disks.ts';
 import {
   backUp,
   configureBackups,
@@ -58,9 +59,9 @@ export async function runReplicatedChaos({ seed, listener, only, troubleMs = 40_
     () => disrupt(run, troubleMs, only),
     settle,
     ...(failsOver(setup) && seed % 3 === 0 ? [destroyOwner] : []),
-    ...(isOnTrial ? [checkOnTrial] : []),
   ];
   for (const phase of phases) if (managers.violation === undefined) await phase(run);
+  if (managers.violation === undefined && isOnTrial) checkOnTrial(cluster);
   const { digest, tally, nowMs } = managers.world;
   const summary = `${managers.ledger.count} transactions, ${rules.rows.count} rows in ${(nowMs / 1000).toFixed(0)} s`;
   return { violation: managers.violation, digest, summary, tally };

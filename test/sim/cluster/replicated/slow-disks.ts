@@ -1,6 +1,3 @@
-import { Violation } from '../../violation.ts';
-import { clusterVersion } from '../../../../manager/store/index.ts';
-import { formatCapabilities, formatVersion } from '../../../../proto/model/cluster/format-version.ts';
 import type { SimulatedHost } from '../../agent/host.ts';
 import { tell, type HostFault } from '../chaos.ts';
 import { outage } from './faults.ts';
@@ -52,12 +49,4 @@ export async function slowDown(run: Run): Promise<void> {
       if (pool !== undefined) pool.delayMs = 0;
     }
   }
-}
-
-/** What nodes report during an upgrade on trial. */
-export const trialFormats = [...formatCapabilities.slice(0, -1), 'upgrade-trial'];
-
-export async function checkOnTrial({ cluster: { rules, managers } }: Run): Promise<void> {
-  const version = rules.view && clusterVersion(rules.view);
-  if (version !== formatVersion - 1) managers.report(new Violation('a trial keeps the format', `it is ${version}`));
 }
