@@ -29,7 +29,8 @@ const addressesOf = (guards: readonly Guard[], family: Family): string[] =>
   guards.flatMap(({ record }) => withoutPrefixLength(record.endpoint[family]) || []);
 
 function addGuardedSets({ sets }: Table, guards: readonly Guard[]): void {
-  const macs = guards.map(({ record }) => macOf(record.endpoint));
+  // Only containers on a bridge have a MAC address of their own. An outer endpoint has that of every uplink.
+  const macs = guards.filter(({ record }) => record.port !== '').map(({ record }) => macOf(record.endpoint));
   sets.set('guarded', setOf('ether_addr', macs));
   for (const family of families)
     sets.set(`guarded-${family}`, setOf(addressTypeOf[family], addressesOf(guards, family)));
