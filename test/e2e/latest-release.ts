@@ -15,8 +15,6 @@ export const latest = releases.at(-1) ?? assert.fail();
 export const upgrade = '$new machine upgrade --monitor 1s --archive new.tar.gz';
 export const rollBack = '$new machine upgrade --monitor 1s --rollback $machines';
 export const skip = await skipUpgrade(latest, ['restic', 'btrfs', 'sshd']);
-/** Stores a field that the release lacks. */
-export const newSetting = '$new cluster update --copy-interval 2s';
 const volumeLabels = { 'tallship.copies': '2', 'tallship.copies.interval': '3s', 'tallship.failover': 'auto' };
 const web = {
   image,
@@ -98,7 +96,6 @@ export async function expectFinishedUpgrade(): Promise<void> {
   assert.equal(refusal.code, 1);
   assert.match(refusal.stderr, /root@h1 runs .* keeps no previous release/);
   assert.equal(JSON.parse(await client('$new stack deploy -o json -c shop.yaml shop')).outcome, 'unchanged');
-  await client(newSetting);
   assert.ok(!(await listsUnfinishedUpgrade('$new')));
   await freshStandby();
 }

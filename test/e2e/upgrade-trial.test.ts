@@ -15,7 +15,6 @@ import {
   latest,
   listsUnfinishedUpgrade,
   lostRows,
-  newSetting,
   onEach,
   rollBack,
   shop,
@@ -55,7 +54,6 @@ describe(`a trial and an upgrade from ${latest} under traffic`, { skip }, () => 
     assert.deepEqual(await builds(), Array(3).fill(version));
     assert.match(await client(`${upgrade} $machines 2>&1`), /Nothing to upgrade.\nThe upgrade is not finished/);
     await expectFormatVersion(releases.length);
-    assert.match(await client(`! ${newSetting} 2>&1`), /finish the upgrade first/);
     await eventually('the trial is a risk', async () => await listsUnfinishedUpgrade('$new'));
   });
 
@@ -79,6 +77,10 @@ describe(`a trial and an upgrade from ${latest} under traffic`, { skip }, () => 
     await writesAfter(cluster, Date.now() + 1000);
     await lab.powerOn(cluster.lab, host, 'agent');
     lostRows.push(...(await audit(cluster, 0)).missing);
+    // The record of the failover leaves out the field that the release lacks.
+    const volumes = await client('$new volume ls --cluster -o json');
+    assert.match(volumes, /"isAutomatic": true/);
+    assert.doesNotMatch(volumes, /"isOwnerFenced": true/);
     await freshStandby();
     await allReady(cluster);
     await converged(cluster, 'shop_web', 3);
