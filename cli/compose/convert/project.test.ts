@@ -176,18 +176,18 @@ test('a top-level jobs key is refused with the way to write a job', () => {
   assert.match(result.ok ? '' : (result.problems[0]?.message ?? ''), /replicated-job.*tallship\.schedule/);
 });
 
-test('a job that an earlier release deployed is updated when its hook becomes shared', () => {
-  const { specs, first } = load(fileOf('deploy: {mode: replicated-job, replicas: 2}, pre_start: [{command: a}]'));
-  const { 'tallship.pre-start': _, ...labels } = first.labels;
-  assert.equal(
-    planStack(specs, storedOf({ ...specs, services: [{ ...first, labels }] })).services[0]?.action,
-    'update',
-  );
+test('a service or a job that 0.4.0 deployed is updated when its hook becomes shared', () => {
+  for (const keys of ['', 'deploy: {mode: replicated-job, replicas: 2},']) {
+    const { specs, first } = load(fileOf(`${keys} pre_start: [{command: a}]`));
+    const { 'tallship.pre-start': _, ...labels } = first.labels;
+    const stored = storedOf({ ...specs, services: [{ ...first, labels }] });
+    assert.equal(planStack(specs, stored).services[0]?.action, 'update', keys);
+  }
 });
 
-test('a file with hooks that an earlier release deployed is unchanged', () => {
+test('a file with hooks for each replica that 0.4.0 deployed is unchanged', () => {
   for (const keys of [
-    'pre_start: [{command: a}]',
+    'pre_start: [{command: a, per_replica: true}]',
     'scale: 2, pre_start: [{command: a, per_replica: true}]',
     'deploy: {mode: replicated-job}, pre_start: [{command: a, per_replica: true}]',
   ]) {
