@@ -65,7 +65,7 @@ export async function attachMacvlan(netlink: Netlink, config: MacvlanConfig): Pr
   const parent = await readLink(netlink, config.parent);
   const kind = { kind: 'macvlan', mode: config.mode, parentIndex: parent.index } as const;
   // Debian's kernels refuse a name that the parent's namespace has, such as eth0, although the link is created in another namespace.
-  // So the link gets its name afterwards. One that an interrupted attempt has left under the temporary name is used.
+  // So create it under a temporary name, and rename it there. EEXIST means that an interrupted attempt has already created it.
   const name = `tsm${config.mac.replaceAll(':', '')}`;
   const link = { name, kind, mac: config.mac, mtu: config.mtu || parent.mtu };
   await withNamespace(config.namespace, (namespace) =>

@@ -29,7 +29,7 @@ const addressesOf = (guards: readonly Guard[], family: Family): string[] =>
   guards.flatMap(({ record }) => withoutPrefixLength(record.endpoint[family]) || []);
 
 function addGuardedSets({ sets }: Table, guards: readonly Guard[]): void {
-  // Only containers on a bridge have a MAC address of their own. An outer endpoint has that of every uplink.
+  // Leave out the outer endpoints. They have the MAC address that all uplinks share, so routed packets would match as if they were bridged.
   const macs = guards.filter(({ record }) => record.port !== '').map(({ record }) => macOf(record.endpoint));
   sets.set('guarded', setOf('ether_addr', macs));
   for (const family of families)
