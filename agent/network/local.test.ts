@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { NetworkStateInput } from '../../proto/gen/tallship/v1/NetworkState.ts';
@@ -277,6 +277,28 @@ test('macvlan containers are neighbours of the host on its own wire', async () =
   await host.call('removeNetwork', 'wire');
   const lost = { name: 'lost', driver: 'macvlan', options: { parent: 'eth7' } };
   await assert.rejects(host.call('createNetwork', lost), /parent interface eth7 does not exist/);
+});
+
+test('the MAC address of a macvlan container is free after its teardown, although its namespace lingers', async (t) => {
+  const subnets = [{ cidr: '10.68.0.0/24' }];
+  await host.call('createNetwork', { name: 'held', driver: 'macvlan', subnets, options: { parent: 'eth0' } });
+  t.after(async () => {
+    await host.call('tearDown', 'successor-id');
+    await host.call('removeNetwork', 'held');
+  });
+  const attachments = [on('held', { mac: '02:42:0a:44:00:09' })];
+  for (const name of ['hook', 'renamer']) {
+    const { namespacePath } = await host.call('setUp', request(name, attachments, { ownMaster: true }));
+    const ip = (line: string): Promise<unknown> =>
+      runOrThrow('nsenter', [`--net=${namespacePath}`, 'ip', 'link', 'set', ...line.split(' ')]);
+    if (name === 'renamer') for (const line of ['eth0 down', 'eth0 name lan', 'lan up']) await ip(line);
+    // The open file delays the namespace's destruction, as a busy kernel does.
+    const namespace = openSync(namespacePath, 'r');
+    t.after(() => closeSync(namespace));
+    await host.call('tearDown', `${name}-id`);
+  }
+  const { endpoints } = await host.call('setUp', request('successor', attachments));
+  assert.equal(endpoints[0]?.mac, '02:42:0a:44:00:09');
 });
 
 for (const [family, address] of [

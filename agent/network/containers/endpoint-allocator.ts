@@ -58,8 +58,7 @@ export class EndpointAllocator {
     // A gateway bridge always has IPv6, but the kernel refuses the address if the container has turned IPv6 off.
     const skipsIpv6 = isGatewayName(network.name) && turnsOffIpv6(request.sysctls);
     const [ipv4, ipv6] = [address('ipv4'), skipsIpv6 ? '' : address('ipv6')];
-    // On a bridge, keep the previous MAC address with the previous IP address, because peers have cached it. On macvlan, the parent refuses
-    // that MAC address until the old interface is gone.
+    // On a bridge, keep the previous MAC address with the previous IP address, because peers have cached it.
     const keptMac = network.driver === 'bridge' && ipv4 === previous?.ipv4 ? previous.mac : undefined;
     const names = [request.containerName, ...attachment.aliases, request.containerId.slice(0, 12), request.hostname];
     const isProxy = request.containerId === proxySandboxId;

@@ -146,6 +146,20 @@ export async function detachEndpoint(
 }
 
 /**
+ * Removes a container's macvlan interfaces. The kernel destroys a deleted namespace some time later, and until then their parents refuse
+ * the same MAC addresses to the next container. They are found by their kind, because a container may rename them.
+ */
+export async function removeMacvlans({ path, endpoints }: SandboxRecord): Promise<void> {
+  if (endpoints.every(({ port }) => port !== '') || !isNamespace(path)) return;
+  using inside = Netlink.open(path);
+  const macvlans = (await readLinks(inside)).filter(({ kind }) => kind === 'macvlan');
+  await inside.applyAll(
+    macvlans.map(({ name }) => removeLink(name)),
+    ['ENODEV'],
+  );
+}
+
+/**
  * Restores a container's missing interfaces, addresses and routes, and returns descriptions of what was missing. Anything that the
  * container has added is left in place.
  */

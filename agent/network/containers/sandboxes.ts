@@ -12,6 +12,7 @@ import { EndpointAllocator } from './endpoint-allocator.ts';
 import {
   attachEndpoint,
   detachEndpoint,
+  removeMacvlans,
   repairEndpoints,
   requireLimitable,
   shapeEndpoints,
@@ -480,10 +481,10 @@ export class Sandboxes {
     if (mode !== 'networks') return;
     try {
       // Remove the firewall rules first, or a connection could reach the next container that gets the address.
-      if (isExposed) await firewall.applied();
+      await Promise.all([isExposed && firewall.applied(), removeMacvlans(record)]);
     } finally {
-      // Deleting the namespace removes its interfaces in one batch. Removing them one by one would cost an RCU grace period of 20 ms
-      // or more each. If a process keeps the namespace alive, the namespace reconcilers remove its bridge ports.
+      // Deleting the namespace removes its other interfaces in one batch. Removing them one by one would cost an RCU grace period of
+      // 20 ms or more each. If a process keeps the namespace alive, the namespace reconcilers remove its bridge ports.
       deleteNamespace(record.path);
       if (isNamespace(shaperOf(record.path))) deleteNamespace(shaperOf(record.path));
     }
