@@ -10,13 +10,13 @@ import { encodeFeedPage } from '../../proto/rpc/feed-page.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 
-/** Gives the function by which the leader assigns. */
+/** Returns the function by which the leader assigns, which returns the `NetworkSync`. */
 function begin(
   t: TestContext,
   network: Partial<ClusterNetwork>,
   fetch: (networkId: string) => Promise<NetworkState>,
   clock: VirtualClock = new VirtualClock(),
-): (assignments: AssignmentsInput) => void {
+): (assignments: AssignmentsInput) => NetworkSync {
   const sync = new NetworkSync({
     network: {
       clusterNetworks: () => [],
@@ -32,7 +32,10 @@ function begin(
     log: createLog({ component: 'test', level: 'silent' }),
   });
   t.after(() => sync.stop());
-  return (assignments) => sync.apply(decode('Assignments', encode('Assignments', assignments)));
+  return (assignments) => {
+    sync.apply(decode('Assignments', encode('Assignments', assignments)));
+    return sync;
+  };
 }
 
 const firstState = (networkId: string): NetworkState =>
@@ -88,6 +91,38 @@ it('retries a node list that failed, and holds back the published ports until it
     await clock.advance(1000);
   }
   assert.deepEqual(calls, ['nodes', 'nodes', 'nodes', 'published']);
+});
+
+it('tells a waiting task each cause that keeps its networks out of the kernel, until there is none', async (t) => {
+  const clock = new VirtualClock();
+  const errors = new Map([
+    ['front', 'no buffer space'],
+    ['back', 'its subnet overlaps another'],
+  ]);
+  const applyNetwork: ClusterNetwork['applyNetwork'] = async ({ id }) => {
+    if (errors.has(id)) throw new Error(errors.get(id));
+  };
+  const assign = begin(t, { applyNetwork }, async (id) => firstState(id), clock);
+  const sync = assign({ complete: true, networks: [...errors.keys()].map((id) => ({ id, spec: { name: id } })) });
+  await setImmediate();
+  const told: (string | undefined)[] = [];
+  const ready = sync.ready([...errors.keys()], (one) => told.push(one && `${one.network}: ${one.error}`), t.signal);
+  for (const change of [
+    () => errors.set('front', 'no such device'),
+    () => errors.delete('front'),
+    () => errors.clear(),
+  ]) {
+    change();
+    await clock.advance(10_000);
+    await setImmediate();
+  }
+  await ready;
+  assert.deepEqual(told, [
+    'front: no buffer space',
+    'front: no such device',
+    'back: its subnet overlaps another',
+    undefined,
+  ]);
 });
 
 const endpoint = (id: number, ready = true) => ({

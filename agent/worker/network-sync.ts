@@ -1,4 +1,4 @@
-import { Reconciler, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
+import { Notifier, Reconciler, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { FeedUpdate } from '../../proto/gen/tallship/v1/FeedUpdate.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
@@ -30,6 +30,9 @@ export interface NetworkSyncPorts {
   readonly log: Log;
 }
 
+/** Why a network cannot be programmed into the kernel. */
+export type NetworkFailure = Readonly<Record<'network' | 'error', string>>;
+
 const clearTimeoutMs = 15_000;
 /**
  * The pause between two updates that only add backends during a large scale-up, because each update rewrites the rules of every container
@@ -51,6 +54,9 @@ interface AssignedNetwork {
   /** Whether the network or its state has changed since it was last programmed into the kernel. */
   stale: boolean;
   readonly firstApplied: PromiseWithResolvers<void>;
+  /** Why the network has not been programmed yet. It is undefined once `firstApplied` has resolved. */
+  failure: NetworkFailure | undefined;
+  readonly failureChanged: Notifier;
 }
 
 /**
@@ -124,10 +130,29 @@ export class NetworkSync {
     return [...networks, { networkId: meshNetworkId, version: this.#meshVersion }].filter(({ version }) => version > 0);
   }
 
-  /** Resolves when the networks are programmed and containers may join. */
-  async ready(networkIds: readonly string[], signal: AbortSignal): Promise<void> {
-    const applied = networkIds.flatMap((id) => this.#assigned.get(id)?.firstApplied.promise ?? []);
-    await untilAborted(Promise.all(applied), signal);
+  /**
+   * Resolves when the networks are programmed and containers may join. Meanwhile, `onFailure` gets each change of the failure that delays
+   * them, and undefined when there is none any more.
+   */
+  async ready(
+    networkIds: readonly string[],
+    onFailure: (failure: NetworkFailure | undefined) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const networks = networkIds.flatMap((id) => this.#assigned.get(id) ?? []);
+    let reported: NetworkFailure | undefined;
+    const report = (): void => {
+      const failure = networks.find((one) => one.failure !== undefined)?.failure;
+      if (failure !== reported) onFailure(failure);
+      reported = failure;
+    };
+    report();
+    const subscriptions = networks.map(({ failureChanged }) => failureChanged.subscribe(report));
+    try {
+      await untilAborted(Promise.all(networks.map(({ firstApplied }) => firstApplied.promise)), signal);
+    } finally {
+      for (const unsubscribe of subscriptions) unsubscribe();
+    }
   }
 
   /** Stops reconciling, and leaves everything in the kernel as it is. */
@@ -157,9 +182,16 @@ export class NetworkSync {
     await reconciler.stop();
   }
 
-  #reconciler(what: string, reconcile: (signal: AbortSignal) => Promise<number | void>): Reconciler {
+  #reconciler(
+    what: string,
+    reconcile: (signal: AbortSignal) => Promise<number | void>,
+    onFailure?: (error: unknown) => void,
+  ): Reconciler {
     const { clock, log } = this.#ports;
-    const onError = (err: unknown): void => log.warn({ err }, `failed to apply ${what}; retrying`);
+    const onError = (err: unknown): void => {
+      log.warn({ err }, `failed to apply ${what}; retrying`);
+      onFailure?.(err);
+    };
     return new Reconciler({ reconcile, clock, backoff, onError });
   }
 
@@ -220,9 +252,15 @@ export class NetworkSync {
       appliedVersion: 0,
       appliedAtMs: -Infinity,
       wantedVersion: 1,
-      reconciler: this.#reconciler(`network ${network.spec.name}`, (signal) => this.#applyNetwork(assigned, signal)),
+      reconciler: this.#reconciler(
+        `network ${network.spec.name}`,
+        (signal) => this.#applyNetwork(assigned, signal),
+        (error) => noteFailure(assigned, error),
+      ),
       stale: true,
       firstApplied: Promise.withResolvers<void>(),
+      failure: undefined,
+      failureChanged: new Notifier(),
     };
     assigned.appliedAtMs = -Infinity;
     assigned.network = network;
@@ -275,7 +313,17 @@ export class NetworkSync {
     }
     assigned.appliedVersion = version;
     if (stale && assigned.network === network) assigned.appliedAtMs = this.#ports.clock.now();
+    assigned.failure = undefined;
+    assigned.failureChanged.notify();
     assigned.firstApplied.resolve();
     this.#ports.onApplied();
   }
+}
+
+function noteFailure(assigned: AssignedNetwork, error: unknown): void {
+  // No task waits for a network that has been programmed once.
+  if (assigned.appliedVersion > 0) return;
+  const message = error instanceof Error ? error.message : String(error);
+  assigned.failure = { network: assigned.network.spec.name, error: message };
+  assigned.failureChanged.notify();
 }

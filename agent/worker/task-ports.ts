@@ -1,4 +1,5 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
+import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import type { Listener, Task } from '../../proto/model/index.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import type { Fence } from './fence.ts';
@@ -12,13 +13,16 @@ export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
 /** A task's role behind published ports. A `fallback` task gets traffic only while its service has no healthy task. */
 export type BackendRole = 'ready' | 'fallback' | 'none';
 
+/** Gets the fault that delays a task, and undefined when that fault is over. */
+export type FaultListener = (fault: Fault | undefined) => void;
+
 export interface TaskPorts {
   readonly runtime: TaskRuntime;
   /** Every task on this node, for sharing namespaces and volumes. */
   readonly tasks: () => readonly Task[];
   readonly runnerOf: (taskId: string) => SiblingRunner | undefined;
   /** Pulls the image, waits for the networks and returns the container's configuration. */
-  readonly prepare: (task: Task, signal: AbortSignal) => Promise<ContainerConfig>;
+  readonly prepare: (task: Task, signal: AbortSignal, onFault: FaultListener) => Promise<ContainerConfig>;
   /** Resolves when no other container's use of the same data forbids the start. */
   readonly admit: (
     task: Task,

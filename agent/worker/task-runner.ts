@@ -14,7 +14,7 @@ import { judgePort } from './port-wait.ts';
 import { needsReload } from './reload.ts';
 import { errorStatus, exitStatus, faultStatus, isLastAttempt, startedStatus, thrownFault } from './run-status.ts';
 import { areOwnersReady, joinSiblings, namespaceOwners, waitForOwners } from './siblings.ts';
-import type { TaskPorts } from './task-ports.ts';
+import type { FaultListener, TaskPorts } from './task-ports.ts';
 
 /** How often a task that has not been healthy yet reports its check's output. Each change is a write to the Raft log. */
 const checkReports = { firstMs: 2000, maxMs: 600_000 };
@@ -315,8 +315,9 @@ export class TaskRunner {
 
   async #prepare(task: Task, signal: AbortSignal): Promise<ContainerConfig> {
     const onWaiting = (message: string): void => this.#set(this.#task.status.state, { message });
+    const onFault: FaultListener = (fault) => this.#set(this.#task.status.state, fault ? faultStatus(fault) : {});
     const siblings = { ...this.#ports, onWaiting, signal };
-    const joined = await joinSiblings(await this.#ports.prepare(task, signal), task, siblings);
+    const joined = await joinSiblings(await this.#ports.prepare(task, signal, onFault), task, siblings);
     const config = task.options?.compose === true ? { ...joined, probesEarly: true } : joined;
     return this.#ports.fence === undefined ? config : { ...config, leaseFile: this.#ports.fence.leaseFile };
   }

@@ -16,13 +16,13 @@ import { Fence, type FenceOptions } from './fence.ts';
 import { stopMsMaxOf } from './hooks.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import { interruptionRecordOf } from './interruption-record.ts';
-import type { NetworkSync } from './network-sync.ts';
+import type { NetworkFailure, NetworkSync } from './network-sync.ts';
 import { endInput, OneOffClients } from './one-off-clients.ts';
 import type { FoundPaths } from './found-paths.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskDependencies } from './task-dependencies.ts';
-import type { BackendRole, TaskRuntime } from './task-ports.ts';
+import type { BackendRole, FaultListener, TaskRuntime } from './task-ports.ts';
 import { TaskRunner } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 import { WriterGate } from './writer-gate.ts';
@@ -177,13 +177,13 @@ export class Worker {
     this.oneOffs.adopt(task);
     const runner = new TaskRunner(task, containerNameOf(task), {
       runtime: this.#options.runtime,
-      prepare: async (wanted, signal) => {
+      prepare: async (wanted, signal, onFault) => {
         // Check that the task's data exists first, because preparing may recreate a project directory that has gone missing.
         this.#options.storage.verify(wanted);
         // Do not wait for the record of the paths. After `volume forget`, the path must be attached before the leader's mark of the new copy
         // arrives, or it would count as unmounted again.
         const attach = async (): Promise<ContainerConfig> =>
-          this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
+          this.#options.storage.attach(wanted, await this.#prepare(wanted, signal, onFault));
         const [, config] = await Promise.all([this.#options.foundPaths.examine(wanted), attach()]);
         return config;
       },
@@ -229,13 +229,16 @@ export class Worker {
       if (type === 'IMAGE') await this.#images.fetch(source, undefined, signal);
   }
 
-  async #prepare(assigned: Task, signal: AbortSignal): Promise<ContainerConfig> {
+  async #prepare(assigned: Task, signal: AbortSignal, onFault: FaultListener): Promise<ContainerConfig> {
     const task = await this.#options.content.localize(assigned, signal);
     const { image, registryAuth } = task.spec.container;
     const networkIds = task.spec.networks.map(({ network }) => network);
+    const { hostname } = this.#options.node;
+    const onFailure = (failure: NetworkFailure | undefined): void =>
+      onFault(failure && { kind: 'network-failed', params: { ...failure, hostname } });
     await Promise.all([
       this.#images.fetch(image, parseRegistryAuth(registryAuth), signal, task.spec.container),
-      this.#options.networks.ready(networkIds, signal),
+      this.#options.networks.ready(networkIds, onFailure, signal),
     ]);
     await this.#waitForLayer(task, signal);
     const config = containerConfigOf(task, this.#taskContext());

@@ -308,13 +308,13 @@ function nodeOf(view: View, task: Task | undefined): Node | undefined {
 }
 
 /**
- * A warning for a starting task that reports an error, for example because it listens on a different port than its domain expects. Without
- * it, logs would show no detail of the wait.
+ * A warning for a starting task that reports an error, for example because its node cannot set up a network, or because it listens on a
+ * different port than its domain expects. Without it, logs would show no detail of the wait.
  */
 function startWarning(service: Service, tasks: readonly Task[]): string | undefined {
   const stuck = tasks.find(
     (task) =>
-      task.status.state === 'STARTING' &&
+      (task.status.state === 'PREPARING' || task.status.state === 'STARTING') &&
       task.status.error !== '' &&
       isActive(task) &&
       isUpToDate(task, service) &&

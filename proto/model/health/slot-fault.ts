@@ -7,7 +7,10 @@ import { taskFaultOf } from './recorded-faults.ts';
 import { suggestOn, type Remedy } from './remedy.ts';
 
 export interface SlotFault {
-  /** The kind of fault. `unready` means that the task runs, but is paused or held, fails its health check or does not listen on its domain's port. */
+  /**
+   * The kind of fault. `unready` means that the task waits on its node, is paused or held, fails its health check or does not listen on its
+   * domain's port.
+   */
   readonly kind: 'node-down' | 'unplaced' | 'unready' | 'failed';
   readonly cause: string;
   /** `cause` without the advice on restoring or giving up a node or its data, if it has such advice. */
@@ -51,9 +54,9 @@ function faultOf([task, previous]: readonly Task[], context: Context): SlotFault
   const present = presentFault(task, context);
   const failed = isActive(task) ? previous : task;
   if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN')) {
-    // A wait on the node, as for a lease, is part of a normal start. It is a fault only if it prolongs a failure.
+    // A wait on the node, as for a lease, is part of a normal start. It counts only if it has a fault, or prolongs a failure.
     const isPreparing = present?.kind === 'unready' && compareTaskStates(task.status.state, 'STARTING') < 0;
-    return isPreparing ? undefined : present;
+    return isPreparing && taskFaultOf(task.status) === undefined ? undefined : present;
   }
   const cause = [reasonOf(failed), describeCrashLoop(task, context.nowMs)].filter(Boolean).join('; ');
   return present ?? { kind: 'failed', cause, task: failed };

@@ -61,6 +61,8 @@ export function stepForTask(fault: Fault | undefined, service: Service, task: Ta
   if (fault?.kind === 'out-of-memory') return moreMemory(Number(fault.params.limitMib), service, task);
   if (fault?.kind === 'pull-failed' && fault.params.login === 'rejected')
     return byHand(tasksRemedy(name), 'run `tsctl login`, then deploy or update with --with-registry-auth');
+  if (fault?.kind === 'network-failed')
+    return byHand(tasksRemedy(name), `repair that on ${fault.params.hostname}, and the task starts by itself`);
   // A container that was created may have logged why it could not start.
   const hasNoLog = task.status.containerId === '' || task.status.state === 'REJECTED';
   if (fault?.kind === 'pull-failed' || (fault?.kind === 'start-failed' && hasNoLog))

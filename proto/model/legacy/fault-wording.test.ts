@@ -14,6 +14,7 @@ const pull = { image: 'web:2', error: 'cannot pull "web:2": denied' };
 const samples: readonly Fault[] = [
   { kind: 'pull-failed', params: { ...pull, login: '' } },
   { kind: 'pull-failed', params: { ...pull, login: 'rejected' } },
+  { kind: 'network-failed', params: { error: 'no buffer space', network: 'lan', hostname: 'h1' } },
   { kind: 'start-failed', params: { error: 'no such device' } },
   { kind: 'hook-failed', params: { error: 'pre_start hook 1 (git) exited with code 1: cannot pull "main"' } },
   { kind: 'migration-failed', params: { error: 'pre_start hook 1 exited with code 3: a\nb', until: 'run' } },

@@ -36,6 +36,7 @@ const taskWording: Wording = [
   ['fenced', /^fenced: /],
   ['migration-failed', /^(?<error>.*); the hooks are not retried until the next (?<until>deploy|run)$/s],
   ['hook-failed', /^(?<error>(?:pre|post)_start hook(?: \d+)?(?: \(\S*\))? exited with code .*)$/s],
+  ['network-failed', /^(?<error>.*); waiting for network (?<network>\S+) on (?<hostname>\S+)$/s],
   [
     'pull-failed',
     /^(?<error>.*?cannot pull "(?<image>[^"]*)".*?)(?<login>; the service's login may have expired.*)?$/s,

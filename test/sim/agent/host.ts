@@ -154,6 +154,11 @@ export class SimulatedHost {
     return this.#kernel.networks;
   }
 
+  /** The interfaces that the host lacks. */
+  get absentInterfaces(): Set<string> {
+    return this.#kernel.absentInterfaces;
+  }
+
   /** Networks that were programmed during the current session. */
   get upToDate(): ReadonlySet<string> {
     return this.#kernel.upToDate;

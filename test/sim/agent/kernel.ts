@@ -1,5 +1,7 @@
 import type { WorkerNodeOptions } from '../../../agent/worker-node.ts';
 import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.ts';
+import type { Network } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { KeyedLock } from '../machine/modules/keyed-lock.ts';
 import { requireProcess } from '../machine/process.ts';
 
@@ -12,6 +14,8 @@ export class FakeKernel implements HostNetwork {
   readonly networks = new Map<string, NetworkState>();
   /** Networks that were programmed during the current session. */
   upToDate = new Set<string>();
+  /** The interfaces that the host lacks. A network with one of them as its parent cannot be programmed. */
+  readonly absentInterfaces = new Set<string>();
   /** As in the real network, the changes of one network are serialized. */
   readonly #lock = new KeyedLock();
 
@@ -19,9 +23,12 @@ export class FakeKernel implements HostNetwork {
     return [...this.networks.keys()];
   }
 
-  async applyNetwork(_network: unknown, state: NetworkState): Promise<void> {
+  async applyNetwork({ spec }: Network, state: NetworkState): Promise<void> {
     const { upToDate } = this;
     await this.#lock.run(state.networkId, () => program('program a network', programMsMax));
+    const { parent = '' } = spec.driverOptions;
+    if (this.absentInterfaces.has(parent))
+      throw new AppError('notFound', `parent interface ${parent} does not exist on this host`);
     const known = state.incremental ? this.networks.get(state.networkId) : undefined;
     const merge = <T extends { id: string }>(old: readonly T[] | undefined, removed: string[], changed: T[]): T[] => {
       const replaced = new Set([...removed, ...changed.map(({ id }) => id)]);

@@ -1,7 +1,7 @@
-/** What the status claims while the network between the hosts is faulty. */
+/** What the status claims while the network between the hosts is faulty, or a host cannot set up a network. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { listEntries } from '../../remedies/follow-remedy.ts';
+import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
 import { on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 import type { Response } from '../truth/applications.ts';
@@ -87,4 +87,39 @@ test('a service that crashes because its database is across a lossy link is list
   cluster.lossyHosts.add(cluster.host(1));
   await cluster.wait(100_000);
   assert.deepEqual(await rootKinds(cluster), ['link-degraded']);
+});
+
+const onLan = {
+  services: { web: { image: 'web', networks: ['lan'], deploy: on('node2') } },
+  networks: {
+    lan: { driver: 'macvlan', driver_opts: { parent: 'usb0' }, ipam: { config: [{ subnet: '192.168.7.0/24' }] } },
+  },
+};
+const noParent = /parent interface usb0 does not exist on this host; waiting for network shop_lan on node2/;
+
+test('a task whose node cannot set up its network after a reboot says why, and starts once it can', async (t) => {
+  const cluster = await Installation.start(t);
+  await cluster.deploy(onLan);
+  cluster.host(2).absentInterfaces.add('usb0');
+  cluster.host(2).powerOff(5000);
+  await cluster.wait(60_000);
+  assert.match(await cluster.tsctl('service ps --no-trunc shop_web'), noParent);
+  assert.match(await cluster.tsctl('status', { code: 1 }), noParent);
+  assert.match((await cluster.type('tsctl stack status shop')).stdout.replaceAll(/\s+/g, ' '), noParent);
+  await followRemedy(cluster, 'tasks-failing', 'service ps', { object: 'shop_web', shows: noParent });
+  cluster.host(2).absentInterfaces.clear();
+  await cluster.wait(60_000);
+  assert.match(await cluster.tsctl('status'), /No problems found/);
+  assert.match(await cluster.tsctl('service ls'), /shop_web .* 1\/1/);
+});
+
+test('a deploy onto a node that cannot set up its network says why it waits', async (t) => {
+  const cluster = await Installation.start(t);
+  cluster.host(2).absentInterfaces.add('usb0');
+  const deploy = 'tsctl stack deploy --no-resolve-image -c - shop';
+  const deployed = cluster.type(deploy, JSON.stringify(onLan));
+  cluster.clock.after(30_000, () => cluster.host(2).absentInterfaces.clear());
+  const { code, stdout, stderr } = await deployed;
+  assert.equal(code, 0, stderr);
+  assert.match(stdout + stderr, noParent);
 });

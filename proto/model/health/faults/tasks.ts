@@ -12,6 +12,9 @@ export const taskFaults = {
   /** `login` is `rejected` if the registry has refused the service's login. */
   'pull-failed': ({ error, login }: Record<'image' | 'error', string> & { readonly login?: string }): string =>
     login === 'rejected' ? `${error}; the service's login may have expired` : error,
+  /** The node cannot set up one of the task's networks. It keeps trying, and the task waits. */
+  'network-failed': ({ error, network, hostname }: Record<'error' | 'network' | 'hostname', string>): string =>
+    `${error}; waiting for network ${network} on ${hostname}`,
   /** The task's program never ran, for a reason without a kind of its own. */
   'start-failed': ({ error }: Record<'error', string>): string => error,
   /** A lifecycle hook has exited with an error. */
