@@ -44,12 +44,22 @@ export function volumeOptionsOf(labels: Labels): ReplicationOptions {
   const isFast = failover === 'fast';
   return {
     copies: readLabel(labels, label.copies),
-    intervalMs: isFast && !(intervalLabel in labels) ? fastIntervalMs : readLabel(labels, label.interval),
+    intervalMs: intervalMsOf(labels),
     failover: isFast ? 'auto' : failover,
     isFast,
     maxAgeMs: readLabel(labels, label.maxAge),
     backup: readLabel(labels, label.backup),
   };
+}
+
+/** The longest time between two copies. Without an interval label, it is short enough for the volume's failover. */
+function intervalMsOf(labels: Labels): number {
+  const [intervalMs, failover] = [readLabel(labels, label.interval), readLabel(labels, label.failover)];
+  if (intervalLabel in labels || failover === 'manual') return intervalMs;
+  if (failover === 'fast') return fastIntervalMs;
+  const maxAgeMs = readLabel(labels, label.maxAge);
+  // Leave half of a short `max-age` for the transfer, and for detecting a failure.
+  return maxAgeMs > intervalMs ? intervalMs : Math.max(fastIntervalMs, Math.floor(maxAgeMs / 2));
 }
 
 /** The time between two copies while they are cheap. The cluster's setting applies to automatic failover without an interval label. */

@@ -305,7 +305,7 @@ export const label = {
     default: '5m',
     wasExact: true,
     effect:
-      'Prevents an automatic failover to a copy that is older than this. The value must be longer than `tallship.copies.interval`.',
+      'Prevents an automatic failover to a copy that is older than this. The value must be longer than `tallship.copies.interval`, if you set that.',
   }),
   backup: volume('tallship.backup', 3, boolean, {
     gate: 'nodes',
