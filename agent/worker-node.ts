@@ -123,7 +123,9 @@ export class WorkerNode {
     const moves = new MoveSteps({ ...options, storage: this.storage });
     this.steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
     this.#replicas = new ReplicaSteps({ ...options, storage: this.storage });
-    this.steps.handle(replicationProtocol, (step, streams) => this.#replicas.run(step, streams));
+    this.steps.handle(replicationProtocol, (step, streams) =>
+      this.monitor.checkOnFailure(this.#replicas.run(step, streams)),
+    );
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),

@@ -100,7 +100,17 @@ test('a disk that fails now and then, with varying errors, is reported once', as
   let count = 0;
   const { clock, reports } = start(t, async () => (count++ % 4 < 2 ? `error ${count}` : undefined));
   await clock.advance(600_000);
-  assert.deepEqual(reports, [['error 2']]);
+  assert.deepEqual(reports, [['error 2', 'true']]);
+});
+
+test('an error replaces a missing answer, and only the error counts as a refusal', async (t) => {
+  const { clock, monitor } = start(t, (own) => sleep(own, 40_000).then(() => 'input/output error'));
+  await clock.advance(35_000);
+  assert.deepEqual(monitor.conditions[0]?.params, { error: 'no answer within 30s' });
+  for (const waitMs of [10_000, 30_000, 30_000]) {
+    await clock.advance(waitMs);
+    assert.deepEqual(monitor.conditions[0]?.params, { error: 'input/output error', isRefused: 'true' });
+  }
 });
 
 test('a check has the verdict without waiting for the period', async (t) => {

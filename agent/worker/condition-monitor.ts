@@ -37,7 +37,7 @@ const checkMsMax = 2000;
 interface TestState {
   /** Pending until the test's run has ended, even after its deadline, so that a disk that hangs blocks only one run. */
   running?: Promise<void> | undefined;
-  /** The conditions from the first failure. Later errors do not replace them, because each change is a write to the Raft log. */
+  /** The conditions from a missing answer, or from the first error. Later errors do not replace them, because each change is a write to the Raft log. */
   conditions: readonly Fault[];
   passes: number;
   /** True if the conditions rest only on a missing answer. */
@@ -50,6 +50,12 @@ type Result = { readonly type: 'passed' } | { readonly type: 'failed' | 'slow' |
 
 function hasFailed({ conditions }: TestState): boolean {
   return conditions.some((condition) => !isInconclusive(condition));
+}
+
+/** Marks a condition as the result of an error, and not of a missing answer. Only the failover from a pool depends on that. */
+function asRefused(condition: Fault): Fault {
+  if (condition.kind !== 'pool-unwritable') return condition;
+  return { ...condition, params: { ...condition.params, isRefused: 'true' } };
 }
 
 /** Runs the host's tests, each on its own, and turns their failures into the node's conditions. */
@@ -86,6 +92,12 @@ export class ConditionMonitor {
     await settlesWithin(this.#options.clock, Promise.all(undecided.map(async ({ running }) => running)), checkMsMax);
   }
 
+  /** Runs the tests at once if `work` fails, so that a broken part is found when it breaks, and not up to a period later. */
+  checkOnFailure<T>(work: Promise<T>): Promise<T> {
+    void work.catch(() => this.check());
+    return work;
+  }
+
   /** Keeps the conditions as they are. It does not wait for a test that hangs. */
   stop(): Promise<void> {
     this.#isStopped = true;
@@ -112,7 +124,7 @@ export class ConditionMonitor {
     const isNew =
       (result.type === 'failed' && !hasFailed(state)) || (result.type === 'unknown' && state.conditions.length === 0);
     if (isNew) result = await sleep(this.#options.clock, confirmMs).then(() => this.#attempt(test, state));
-    if (result.type === 'failed') return this.#fail(test, state, result.reason);
+    if (result.type === 'failed') return this.#fail(state, test.conditionsFor(result.reason).map(asRefused));
     if (result.type === 'passed') return this.#pass(test, state);
     // A late success shows that the test did not hang after all. It disproves no error, and neither does a test that could not run.
     const isDisproved = result.type === 'slow' && state.isOverdue === true;
@@ -134,14 +146,15 @@ export class ConditionMonitor {
       (await settlesWithin(clock, answer, deadlineMs)) || (await settlesWithin(clock, answer, confirmMs));
     const extraMs = state.slowMs ?? 0;
     if (!isInTime && (extraMs === 0 || !(await settlesWithin(clock, answer, extraMs)))) {
-      const isFirst = !hasFailed(state);
-      this.#fail(test, state, `no answer within ${Math.round((deadlineMs + extraMs) / 1000)}s`);
-      if (isFirst) state.isOverdue = true;
+      state.passes = 0;
+      if (!hasFailed(state)) {
+        this.#fail(state, test.conditionsFor(`no answer within ${Math.round((deadlineMs + extraMs) / 1000)}s`));
+        state.isOverdue = true;
+      }
     }
     const result = await answer;
     const isSlow = result.type === 'passed' && !isInTime;
     state.slowMs = isSlow ? Math.max(0, clock.now() - startMs) : 0;
-    if (result.type === 'failed') state.isOverdue = false;
     return isSlow ? { type: 'slow', reason: `passed, but took ${Math.round(state.slowMs / 1000)}s` } : result;
   }
 
@@ -152,10 +165,10 @@ export class ConditionMonitor {
     this.#set(state, []);
   }
 
-  #fail(test: HostTest, state: TestState, error: string): void {
+  #fail(state: TestState, conditions: readonly Fault[]): void {
     state.passes = 0;
-    if (hasFailed(state) || this.#isStopped) return;
-    this.#set(state, test.conditionsFor(error));
+    if ((hasFailed(state) && state.isOverdue !== true) || this.#isStopped) return;
+    this.#set(state, conditions);
     // Test everything again, because disks often fail together.
     this.#rounds.markDirty();
   }

@@ -3,7 +3,7 @@ import { pastTime } from '../../../proto/base/index.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Failover } from '../../../proto/gen/tallship/v1/Failover.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
-import { hasBadDisk, isBarred } from '../../../proto/model/health/conditions.ts';
+import { hasBadDisk, isBarred, poolRefusesWrites } from '../../../proto/model/health/conditions.ts';
 import { isFinal, type Replication } from '../../../proto/model/index.ts';
 import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/data/replication-options.ts';
@@ -122,20 +122,35 @@ export function explainNoPromotion(group: Group): string | undefined {
   return `${partial}; to start without that data, first run ${forget.join(' and ')}`;
 }
 
+/** When the owner was found to be lost. If it is up with outdated data, the failure lasts, because its tasks keep running. */
+function foundLostAtMs({ records }: Group, nowMs: number): number {
+  return Math.max(
+    ...records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs)),
+  );
+}
+
 /**
- * How old a snapshot was at the time of the failure, which is what `max-age` limits. It leaves out a silent owner's wait for its fence, or a
- * short `max-age` would forbid every failover. If the owner node is up with outdated data, the failure lasts, because its tasks keep running.
+ * When the owner failed. `max-age` limits the age of the copy at that time. The lease that the cluster then waits does not count, or a short
+ * `max-age` would forbid every failover. A silent owner has been fenced by the end of that lease, but the tasks of a sick one run on, so any
+ * further delay counts. A pool that does not refuse writes may only be slow, and has not failed for as long as its tasks run.
  */
-function ageMsOf(group: Group, takenAtMs: number, nowMs: number): number {
-  const ends = group.records.map(({ ownerLostAtMs = nowMs, isOwnerBehind }) => (isOwnerBehind ? nowMs : ownerLostAtMs));
-  return Math.max(0, Math.max(...ends, lastWriteMs(group, nowMs)) - takenAtMs);
+function failedAtMs(group: Group, nowMs: number): number {
+  const waitMs = refusesWrites(group) ? outageTimingsOf(group.view.cluster()?.spec).fenceLeaseMs : 0;
+  return Math.max(foundLostAtMs(group, nowMs), lastWriteMs(group, nowMs) - waitMs);
+}
+
+/** Whether the owner's pool has answered its test with an error, and has then not disproved that with a snapshot. */
+function refusesWrites({ view, ownerId, records }: Group): boolean {
+  const owner = view.get('NODE', ownerId);
+  return owner !== undefined && poolRefusesWrites(owner) && records.some(({ error }) => error !== '');
 }
 
 type Loss = Pick<Failover, 'lostMs' | 'isOwnerConnected' | 'isOwnerFenced'>;
 
 /** The span of writes that a promotion of a snapshot loses. It is an upper limit if the owner still reports, or its fence has stopped it. */
 export function lossOf(group: Group, takenAtMs: number, nowMs: number): Loss {
-  const ageMs = ageMsOf(group, takenAtMs, nowMs);
+  // Even a pool that refuses writes does not end the loss, because the tasks write through other mounts and to other blocks than its test.
+  const ageMs = Math.max(0, Math.max(foundLostAtMs(group, nowMs), lastWriteMs(group, nowMs)) - takenAtMs);
   if (group.view.get('NODE', group.ownerId)?.status.state === 'READY') return { lostMs: ageMs, isOwnerConnected: true };
   if (!isBehindFence(group)) return { lostMs: ageMs };
   const lostMs = Math.max(ageMs, lastLeaseMs(group, nowMs) - takenAtMs);
@@ -197,12 +212,14 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (!isBehindFence(group)) return refuse('a task without a fence may still be writing to it');
   const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
-  const ageMs = ageMsOf(group, target.takenAtMs, nowMs);
+  const ageMs = failedAtMs(group, nowMs) - target.takenAtMs;
   if (ageMs > maxAgeMs) {
-    const age = `${Math.ceil(ageMs / 1000)}s old at the time of the failure`;
-    return refuse(
-      `the copy on ${hostnameOf(view, target.nodeId)} was ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`,
-    );
+    // Nothing says when the tasks of a sick owner last wrote.
+    const age =
+      problem === 'sick'
+        ? `may lack ${Math.ceil(lossOf(group, target.takenAtMs, nowMs).lostMs / 1000)}s of writes`
+        : `was ${Math.ceil(ageMs / 1000)}s old at the time of the failure`;
+    return refuse(`the copy on ${hostnameOf(view, target.nodeId)} ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`);
   }
   // Do not fail over while the services are stopped, because that would lose their last writes for no benefit.
   if (!isMeantToRun(group)) return { type: 'wait' };

@@ -206,7 +206,7 @@ class Round {
     if (needsFreeze === true) throw new PauseNeeded();
     // Only a new snapshot shows that a pool works although its test fails. A pool that has stopped committing may hide changes.
     if (hasBadPool(context.store.view().get('NODE', this.#ownerId)) && !Object.values(snapshots).includes(id))
-      throw new AppError('unavailable', `the pool of ${hostnameOf(this.#start, this.#ownerId)} fails its test`);
+      throw new AppError('failedPrecondition', `the pool of ${hostnameOf(this.#start, this.#ownerId)} fails its test`);
     this.#transfers.inFlight.add(snapshots);
     return { owner, takenAtMs, snapshots };
   }

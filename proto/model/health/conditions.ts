@@ -49,6 +49,11 @@ export function hasBadPool(node: Described | undefined): boolean {
   return node !== undefined && conditionsOf(node).some(({ kind }) => kind === 'pool-unwritable');
 }
 
+/** Whether a node's pool has answered its test with an error. A pool that has not answered may only be slow. */
+export function poolRefusesWrites(node: Described): boolean {
+  return conditionsOf(node).some(({ kind, params }) => kind === 'pool-unwritable' && params.isRefused !== undefined);
+}
+
 export function isOfDisk({ kind }: Fault): boolean {
   return kind === 'disk-unwritable' || kind === 'pool-unwritable';
 }

@@ -214,7 +214,7 @@ export class FakeReplicas {
     await untilAborted((async () => this.beforeStep?.(step, host))(), signal).catch(refuse);
     await travel();
     const done = new Promise<ReplicationReply>((resolve) =>
-      host.inAgent((agent) => resolve(pool.run(step, agent, sent))),
+      host.inAgent((agent) => resolve(agent.node.monitor.checkOnFailure(pool.run(step, agent, sent)))),
     );
     const reply = await untilAborted(done, signal).catch(refuse);
     void this.afterStep?.(step, host);

@@ -6,7 +6,7 @@ import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { attachCli } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
-import { ReplicatedCluster } from './replicated-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 const readOnly = 'read-only file system';
 
@@ -59,8 +59,9 @@ for (const [name, seconds] of Object.entries(slowTests))
     });
 
 for (const [fault, maxAgeSeconds, failsOver] of [
-  ['is read-only', 15, false],
+  ['is read-only', 15, true],
   ['is read-only', 300, true],
+  ['hangs', 15, false],
   ['hangs', 60, false],
   ['hangs', 85, true],
   ['hangs', 300, true],
@@ -76,8 +77,57 @@ for (const [fault, maxAgeSeconds, failsOver] of [
     if (lastFailover === undefined) return assert.match(failoverError, /max-age/);
     assert.ok(lost > 0 && lost <= Math.ceil(lastFailover.lostMs / 1000), `${lost} rows, ${lastFailover.lostMs} ms`);
     const { cause } = notified.payloads().find(({ kind }) => kind === 'failover') ?? assert.fail();
-    assert.equal(cause.includes('although tallship.failover.max-age'), maxAgeSeconds === 85, cause);
+    assert.equal(cause.includes('although tallship.failover.max-age'), maxAgeSeconds <= 85, cause);
   });
+
+for (const phaseSeconds of [0, 5, 10])
+  test(`a pool that turns read-only after ${phaseSeconds}s fails over, although the grace period is longer than max-age`, async (t) => {
+    const labels = { ...auto, 'tallship.copies.interval': '2s', 'tallship.failover.max-age': '10s' };
+    const cluster = await ReplicatedCluster.create(t, { labels });
+    await lostRows(cluster, 3 + phaseSeconds);
+    cluster.write(1, 'last');
+    cluster.agent(1).faults.break('pool', readOnly);
+    for (let second = 0; second < 50; second += 1) {
+      await cluster.wait(1);
+      assert.equal(cluster.record().failoverError, '', `after ${second}s`);
+    }
+    assert.deepEqual([cluster.nodesOf('db'), cluster.record().lastFailover?.isAutomatic], [[2], true]);
+  });
+
+test('a read-only pool does not fail over to a standby that had fallen behind before', async (t) => {
+  const cluster = await create(t, '15s');
+  cluster.sim.replicas.beforeStep = ({ type }) => assert.notEqual(type, 'receive');
+  await lostRows(cluster, 20);
+  cluster.agent(1).faults.break('pool', readOnly);
+  cluster.sim.replicas.beforeStep = () => undefined;
+  assert.equal(await lostRows(cluster, 90), 0);
+  assert.match(cluster.record().failoverError, /may lack \d+s of writes, and tallship.failover.max-age is 15s/);
+});
+
+test('tasks that write on for long on a pool that reports errors are not failed over to an old copy', async (t) => {
+  const cluster = await create(t, '45s');
+  cluster.agent(1).faults.break('pool', 'input/output error');
+  for (const node of [2, 3]) await cluster.setAvailability(node, 'PAUSE');
+  await lostRows(cluster, 200);
+  await cluster.setAvailability(2, 'ACTIVE');
+  assert.equal(await lostRows(cluster, 90), 0);
+  assert.deepEqual(cluster.nodesOf('db'), [1]);
+  assert.match(cluster.record().failoverError, /max-age/);
+});
+
+test('a short max-age needs no interval label, and shortens the interval of a cluster that copies rarely', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const cli = await attachCli(cluster.sim);
+  t.after(() => cli.stop());
+  assert.equal(cluster.sim.store.view().cluster()?.spec.copyIntervalMs ?? 30_000, 30_000);
+  const { code, err } = await cli.tsctl('volume update --label-add tallship.failover.max-age=18s data');
+  assert.equal(code, 0, err);
+  for (let round = 0; round < 10; round += 1) {
+    await lostRows(cluster, 7);
+    const lacking = (cluster.rows(1)?.length ?? 0) - (cluster.pool(2).snapshotsOf('data').at(-1)?.length ?? 0);
+    assert.ok(lacking <= 10, `the copy lacks ${lacking} rows in round ${round}`);
+  }
+});
 
 test('a failover from an owner that is only cut off says how far its writes until the fence may exceed max-age', async (t) => {
   const cluster = await create(t, '30s');

@@ -2,7 +2,8 @@
 export const hostFaults = {
   'disk-unwritable': ({ path, error }: Record<'path' | 'error', string>): string =>
     `${path} cannot be written: ${error}`,
-  'pool-unwritable': ({ error }: Record<'error', string>): string =>
+  // `isRefused` is set if the test's write returned an error, and absent if it has only not answered.
+  'pool-unwritable': ({ error }: { error: string; isRefused?: 'true' }): string =>
     `the pool of replicated volumes cannot be written: ${error}`,
   'runtime-broken': ({ error }: Record<'error', string>): string => `the container runtime does not work: ${error}`,
   'socket-dead': ({ path, error }: Record<'path' | 'error', string>): string =>
