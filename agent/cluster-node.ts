@@ -186,6 +186,10 @@ export class ClusterNode {
     return [...failures, ...this.#options.membership.manager.conditions];
   }
 
+  get inconclusiveTests(): Fault[] {
+    return this.#workerNode.monitor.inconclusiveTests;
+  }
+
   get imports(): WorkerNode['imports'] {
     return this.#workerNode.imports;
   }

@@ -43,7 +43,7 @@ const defaultSubnetSize = 24;
 export interface MembershipParts {
   readonly membership: Membership;
   readonly encryption: StateEncryption;
-  readonly node?: () => { readonly conditions: readonly Fault[] } | undefined;
+  readonly node?: () => Readonly<Record<'conditions' | 'inconclusiveTests', readonly Fault[]>> | undefined;
   readonly clock: Clock;
 }
 
@@ -52,6 +52,7 @@ export function clusterOptions({ membership, encryption, node, clock }: Membersh
     member: () => membership.member,
     lockReason: () => encryption.lockReason ?? membership.refusal,
     conditions: () => node?.()?.conditions ?? [],
+    inconclusiveTests: () => node?.()?.inconclusiveTests ?? [],
     managerSocket: membership.managerSocket,
     clock,
   };

@@ -96,6 +96,15 @@ test('a test that always passes late is inconclusive from its first answer on, u
   assert.deepEqual(reports.slice(2), [['no answer within 120s']]);
 });
 
+test('a slow result is remembered for an hour after its condition has ended', async (t) => {
+  const durationsMs = [31_000];
+  const { clock, monitor } = start(t, (own) => sleep(own, durationsMs.pop() ?? 0).then(() => undefined));
+  await clock.advance(3_600_000);
+  assert.deepEqual([monitor.conditions.length, monitor.inconclusiveTests.length], [0, 1]);
+  await clock.advance(60_000);
+  assert.deepEqual(monitor.inconclusiveTests, []);
+});
+
 test('a disk that fails now and then, with varying errors, is reported once', async (t) => {
   let count = 0;
   const { clock, reports } = start(t, async () => (count++ % 4 < 2 ? `error ${count}` : undefined));

@@ -33,6 +33,8 @@ const confirmMs = 500;
 const passesMin = 3;
 /** How long `check` waits for slow tests. */
 const checkMsMax = 2000;
+/** How long an inconclusive result is remembered. Its condition may end within seconds, before anyone has run `doctor`. */
+const rememberMs = 3_600_000;
 
 interface TestState {
   /** Pending until the test's run has ended, even after its deadline, so that a disk that hangs blocks only one run. */
@@ -44,6 +46,7 @@ interface TestState {
   isOverdue?: boolean;
   /** How long the last run took if it passed after the deadline. The next run gets that much more time, because slow is not broken. */
   slowMs?: number;
+  lastInconclusive?: { readonly condition: Fault; readonly atMs: number };
 }
 
 type Result = { readonly type: 'passed' } | { readonly type: 'failed' | 'slow' | 'unknown'; readonly reason: string };
@@ -83,6 +86,14 @@ export class ConditionMonitor {
 
   get conditions(): Fault[] {
     return [...this.#states.values()].flatMap(({ conditions }) => conditions);
+  }
+
+  /** The last inconclusive result of each test that has had one in the past hour. */
+  get inconclusiveTests(): Fault[] {
+    const sinceMs = this.#options.clock.now() - rememberMs;
+    return [...this.#states.values()].flatMap(({ lastInconclusive: last }) =>
+      last !== undefined && last.atMs > sinceMs ? last.condition : [],
+    );
   }
 
   /** Runs the tests now, and from then on periodically. Resolves when `conditions` has the verdicts of all but the slow ones. */
@@ -130,8 +141,9 @@ export class ConditionMonitor {
     const isDisproved = result.type === 'slow' && state.isOverdue === true;
     if (hasFailed(state) && !isDisproved) return result.type === 'slow' ? this.#pass(test, state) : undefined;
     state.passes = 0;
-    if (state.conditions.some(isInconclusive)) return;
-    this.#set(state, [{ kind: 'test-inconclusive', params: { test: test.key, reason: result.reason } }]);
+    const condition: Fault = { kind: 'test-inconclusive', params: { test: test.key, reason: result.reason } };
+    state.lastInconclusive = { condition, atMs: this.#options.clock.now() };
+    if (!state.conditions.some(isInconclusive)) this.#set(state, [condition]);
   }
 
   async #attempt(test: HostTest, state: TestState): Promise<Result> {

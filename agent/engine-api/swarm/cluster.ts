@@ -25,6 +25,7 @@ export interface ClusterOptions {
   /** Returns the message that explains why the node is locked, or undefined if it is not locked. */
   readonly lockReason?: () => string | undefined;
   readonly conditions?: () => readonly Fault[];
+  readonly inconclusiveTests?: () => readonly Fault[];
   readonly clock: Clock;
   /** The socket of this host's manager. */
   readonly managerSocket: string;
@@ -76,6 +77,10 @@ export class Cluster {
 
   get conditions(): readonly Fault[] {
     return this.#options.conditions?.() ?? [];
+  }
+
+  get inconclusiveTests(): readonly Fault[] {
+    return this.#options.inconclusiveTests?.() ?? [];
   }
 
   get control(): Client<'Control'> {

@@ -32,7 +32,7 @@ const waitLimitMs = 3000;
 
 /** The `Swarm` section of `docker info`, or undefined if this host is not in a cluster. */
 async function describe(cluster: Cluster): Promise<object | undefined> {
-  const { member, lockReason, conditions } = cluster;
+  const { member, lockReason, conditions, inconclusiveTests } = cluster;
   if (lockReason !== undefined) {
     const unknown = { NodeID: '', NodeAddr: '', ControlAvailable: false, RemoteManagers: null };
     return { ...unknown, LocalNodeState: 'locked', Error: lockReason };
@@ -45,8 +45,9 @@ async function describe(cluster: Cluster): Promise<object | undefined> {
     ControlAvailable: member.role === 'manager',
     Error: '',
     RemoteManagers: member.managers.map((Addr) => ({ NodeID: '', Addr })),
-    // Docker has no such key. `doctor` reads it, because a sick host may have no manager to ask.
+    // Docker has no such keys. `doctor` reads them, because a sick host may have no manager to ask.
     ...(conditions.length > 0 && { Conditions: conditions }),
+    ...(inconclusiveTests.length > 0 && { InconclusiveTests: inconclusiveTests }),
   };
   if (member.role !== 'manager') return base;
   const options = { timeoutMs: waitLimitMs };

@@ -251,9 +251,11 @@ function checkNode(facts: Facts, { nodes }: Layout): Verdict {
   const node = nodes.find(({ id }) => id === nodeIdOf(facts));
   if (node === undefined) return unchecked("its managers did not answer, or the context is not its cluster's");
   const problem = nodeProblem(node);
-  return problem === undefined
-    ? { status: 'ok', detail: `ready, version ${node.description.version}` }
-    : { status: 'error', detail: problem };
+  if (problem !== undefined) return { status: 'error', detail: problem };
+  const inconclusive = facts.agent?.inconclusiveTests ?? [];
+  return inconclusive.length > 0
+    ? { status: 'warning', detail: `in the past hour, ${describeConditions(inconclusive)}` }
+    : { status: 'ok', detail: `ready, version ${node.description.version}` };
 }
 
 function unexamined(node: Node, logins: LoginStore): Row {

@@ -14,6 +14,8 @@ export interface AgentFacts {
   readonly lockReason?: string;
   /** Set if any of the agent's tests of its host fails. */
   readonly conditions?: readonly Fault[];
+  /** Set if any of those tests was slow, or could not run, in the past hour. */
+  readonly inconclusiveTests?: readonly Fault[];
 }
 
 /** What the checks need to know about a host. Collecting it changes nothing there. */
@@ -142,13 +144,23 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
 
 function parseAgent(json: string): AgentFacts {
   const info = JSON.parse(json) as {
-    Swarm: { NodeID: string; ControlAvailable: boolean; LocalNodeState: string; Error: string; Conditions?: Fault[] };
+    Swarm: {
+      NodeID: string;
+      ControlAvailable: boolean;
+      LocalNodeState: string;
+      Error: string;
+      Conditions?: Fault[];
+      InconclusiveTests?: Fault[];
+    };
   };
+  const { Conditions, InconclusiveTests } = info.Swarm;
+  const known = (faults: Fault[]): Fault[] => faults.flatMap((one) => knownFault(one) ?? []);
   return {
     nodeId: info.Swarm.NodeID,
     isManager: info.Swarm.ControlAvailable,
     ...(info.Swarm.LocalNodeState === 'locked' && { lockReason: info.Swarm.Error }),
-    ...(info.Swarm.Conditions && { conditions: info.Swarm.Conditions.flatMap((one) => knownFault(one) ?? []) }),
+    ...(Conditions && { conditions: known(Conditions) }),
+    ...(InconclusiveTests && { inconclusiveTests: known(InconclusiveTests) }),
   };
 }
 

@@ -292,6 +292,30 @@ test('a proxy that fails suggests the checks of its host, which fail although th
   assert.equal((await type('doctor node1')).code, 0);
 });
 
+test('doctor, which a slow test suggests, names that test even if the entry has ended meanwhile', async (t) => {
+  const { cluster, typeWithSsh, find, entry } = await start(t);
+  const [agent = assert.fail()] = cluster.agents;
+  agent.faults.slow('pool', () => 31_000);
+  await cluster.clock.advance(120_000);
+  const { title, command } = entry('host-sick');
+  assert.match(title, /may be sick/);
+  const doctor = async (): Promise<Outcome> => {
+    const InconclusiveTests = await new Promise((resolve) =>
+      agent.inAgent(({ node }) => resolve(node.monitor.inconclusiveTests)),
+    );
+    return typeWithSsh(
+      command,
+      sshOfSoundHost('node1', agent.nodeId, cluster.clock.now(), undefined, { InconclusiveTests }),
+    );
+  };
+  assert.match((await doctor()).out, /^node1 +node .*the test of pool passed, but took 31s$/m);
+  agent.faults.repair();
+  await cluster.clock.advance(60_000);
+  const { code, out } = await doctor();
+  assert.deepEqual([find('host-sick'), code], [undefined, 0]);
+  assert.match(out, /^node1 +node +warning +in the past hour, the test of pool passed, but took 31s$/m);
+});
+
 test('doctor fails for a check that could not run, but not for a warning of the same check', async (t) => {
   const { cluster, typeWithSsh } = await startSite(t);
   const doctor = async (disk: string): Promise<[code: number, findings: string]> => {

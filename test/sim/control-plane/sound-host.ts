@@ -1,14 +1,15 @@
 /**
  * The source of a fake `ssh`, which connects to nothing and answers the scripts of `doctor` as a node without faults would.
- * `disk` is the line that `df` prints.
+ * `disk` is the line that `df` prints, and `swarm` has more keys for that section of `tsctl info`.
  */
 export function sshOfSoundHost(
   hostname: string,
   nodeId: string,
   nowMs: number,
   disk = '/dev/vda 8000000 1 7000000',
+  swarm: object = {},
 ): string {
-  const info = JSON.stringify({ Swarm: { NodeID: nodeId, ControlAvailable: false } });
+  const info = JSON.stringify({ Swarm: { NodeID: nodeId, ControlAvailable: false, ...swarm } });
   return `#!/bin/bash
 [[ " $* " = *' -G '* || " $* " = *' -O '* ]] && exit
 IFS= read -rd '' script
