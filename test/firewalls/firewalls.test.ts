@@ -54,7 +54,7 @@ before(async () => {
   // Starting a firewall interrupts sessions briefly, and the tasks must stay the same.
   await shell('tsctl cluster update --dispatcher-heartbeat 20s');
   const command = ['busybox', 'httpd', '-f', '-p', '0.0.0.0:80', '-h', '/www'];
-  await pushImage(cluster.lab, { name: 'box:1', programs: [], overlay: www, command, exposedPorts: [] });
+  await pushImage(cluster.lab, { name: 'test/box:1', programs: [], overlay: www, command, exposedPorts: [] });
   const service = (number: number): object => ({
     image: cluster.image,
     ports: [`808${number}:80`],
