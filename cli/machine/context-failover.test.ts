@@ -102,6 +102,23 @@ test('a promoted machine is reached with its own login, and a removed one is tri
   assert.deepEqual([out, err, logins], ['n2\n', '', ['second-key root second']]);
 });
 
+test('a login outlasts a cluster that does not list its node, and counts again once the node is listed', async () => {
+  putNode(2, 'WORKER');
+  saveLogin(2, 'admin@h2', ['-i', 'second-key']);
+  const logins = new LoginStore(quietIo(env));
+  const saved = logins.get('n2');
+  await tsctl('node ls');
+  // The manager boots from a disk that is older than the node.
+  assert.ok(ours.manager.objects.delete('n2'));
+  await tsctl('node ls');
+  assert.deepEqual((await tsctl('machine ssh h2 version')).logins, ['second-key admin h2']);
+  // Commands that act on all saved logins must not reach a host that may have been removed.
+  assert.deepEqual(logins.inContext('prod'), []);
+  putNode(2, 'WORKER');
+  await tsctl('node ls');
+  assert.deepEqual(logins.inContext('prod'), [saved]);
+});
+
 test('no command reaches a host that has moved to another cluster, until the context is updated', async () => {
   putNode(2, 'WORKER');
   saveLogin(2, 'h2');

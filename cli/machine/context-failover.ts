@@ -77,7 +77,7 @@ export class Failover implements Routing {
     );
   }
 
-  /** Records the managers among all nodes of a cluster, and forgets the logins of removed nodes. */
+  /** Records the managers among all nodes of a cluster, and which logins belong to nodes that it no longer lists. */
   learn(id: string, nodes: readonly Node[]): void {
     const before = this.#known?.id === id ? this.#known : undefined;
     const nodeIds = nodes.map((node) => node.id).toSorted();
@@ -103,9 +103,10 @@ export class Failover implements Routing {
     this.#known = known;
     this.#write(() => {
       this.#store.saveKnownCluster(this.#name, known);
-      // Remove only the logins of nodes that were listed before, because another command may be adding a machine right now.
-      const removed = before?.nodeIds.filter((nodeId) => !nodeIds.includes(nodeId)) ?? [];
-      for (const nodeId of removed) new LoginStore(this.#io).remove(nodeId);
+      // Only a node that was listed before can be absent, because another command may be adding a machine right now.
+      const [logins, listed] = [new LoginStore(this.#io), new Set(nodeIds)];
+      for (const nodeId of listed.symmetricDifference(new Set(before?.nodeIds)))
+        logins.setAbsent(nodeId, !listed.has(nodeId));
     });
   }
 

@@ -53,9 +53,10 @@ export function parseLogin(io: Io, destination: string, identity?: string): Logi
 /** A machine's hostname in the context, or else an SSH destination. */
 export function resolveLogin(io: Io, context: string | undefined, reference: string, identity?: string): Login {
   const given = formatEndpoint(parseSshEndpoint(reference));
-  const saved = new LoginStore(io)
-    .inContext(context)
-    .find(({ hostname, endpoint }) => hostname === reference || formatEndpoint(endpoint) === given);
+  const matches = new LoginStore(io)
+    .inContext(context, { withAbsent: true })
+    .filter(({ hostname, endpoint }) => hostname === reference || formatEndpoint(endpoint) === given);
+  const saved = matches.find(({ isAbsent }) => isAbsent !== true) ?? matches[0];
   if (saved !== undefined && identity === undefined) return saved;
   return parseLogin(io, saved === undefined ? given : formatEndpoint(saved.endpoint), identity);
 }

@@ -13,6 +13,16 @@ export interface SavedLogin extends Login {
   readonly hostname: string;
   /** The context in which the machine was added. */
   readonly context: string | undefined;
+  /**
+   * Set while the cluster no longer lists the node. The login is kept, because only the user knows it, and the cluster's state may be an
+   * old one, or the host may join again.
+   */
+  readonly isAbsent?: true | undefined;
+}
+
+/** Commands that find their hosts by the saved logins leave out absent nodes, whose hosts may be in another cluster by now. */
+export interface LoginFilter {
+  readonly withAbsent?: boolean;
 }
 
 export function noLoginFor({ description }: Node): string {
@@ -43,25 +53,37 @@ export class LoginStore {
   }
 
   /** The logins that were saved in a context. This does not contact the cluster, which may be what needs repair. */
-  inContext(context: string | undefined): SavedLogin[] {
-    return this.all().filter((one) => one.context === context);
+  inContext(context: string | undefined, filter?: LoginFilter): SavedLogin[] {
+    return this.all(filter).filter((one) => one.context === context);
   }
 
-  all(): SavedLogin[] {
+  all({ withAbsent = false }: LoginFilter = {}): SavedLogin[] {
     const files = listClientDirectory(this.#io, 'machines').filter((file) => file.endsWith('.json'));
-    return files.flatMap((file) => this.get(file.slice(0, -'.json'.length)) ?? []);
+    const logins = files.flatMap((file) => this.get(file.slice(0, -'.json'.length)) ?? []);
+    return logins.filter(({ isAbsent }) => withAbsent || isAbsent !== true);
   }
 
   /** Saves a login, and removes the login of any earlier node with the same hostname in the context. */
   save(login: SavedLogin): void {
-    replaceFile(this.#path(login.nodeId), JSON.stringify({ ...login, endpoint: formatEndpoint(login.endpoint) }));
-    for (const { nodeId, hostname } of this.inContext(login.context)) {
+    // A login that is saved for a new node may be the one that an absent node had.
+    this.#write({ ...login, isAbsent: undefined });
+    for (const { nodeId, hostname } of this.inContext(login.context, { withAbsent: true })) {
       if (hostname === login.hostname && nodeId !== login.nodeId) this.remove(nodeId);
     }
   }
 
+  setAbsent(nodeId: string, isAbsent: boolean): void {
+    const login = this.get(nodeId);
+    if (login !== undefined && (login.isAbsent === true) !== isAbsent)
+      this.#write({ ...login, isAbsent: isAbsent || undefined });
+  }
+
   remove(nodeId: string): void {
     rmSync(this.#path(nodeId), { force: true });
+  }
+
+  #write(login: SavedLogin): void {
+    replaceFile(this.#path(login.nodeId), JSON.stringify({ ...login, endpoint: formatEndpoint(login.endpoint) }));
   }
 
   #path(nodeId: string): string {

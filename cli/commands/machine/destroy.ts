@@ -86,5 +86,6 @@ function forgetNodes(io: Io, group: VmGroup, names: readonly string[], endedCont
     contexts.remove(name);
     note(io, `Context "${name}" is removed.`);
   }
-  for (const { nodeId } of names.flatMap((name) => savedLoginsOf(io, group, name))) new LoginStore(io).remove(nodeId);
+  for (const { nodeId } of names.flatMap((name) => savedLoginsOf(io, group, name, { withAbsent: true })))
+    new LoginStore(io).remove(nodeId);
 }

@@ -8,7 +8,7 @@ import { isVm, type Resource } from '../../machine/drivers/driver.ts';
 import { cloudDriverNames, openCloudDriver } from '../../machine/drivers/index.ts';
 import { local } from '../../machine/drivers/local.ts';
 import { GroupFiles, knownGroups } from '../../machine/vms/group-files.ts';
-import { LoginStore, type SavedLogin } from '../../machine/logins.ts';
+import { LoginStore, type LoginFilter, type SavedLogin } from '../../machine/logins.ts';
 import { VmGroup } from '../../machine/vms/vm-group.ts';
 import { Vm } from '../../machine/vms/vm.ts';
 
@@ -113,9 +113,9 @@ export function currentGroup({ io, target }: Context, groups: readonly GroupFile
 }
 
 /** The saved node logins that point to a VM. Some may belong to an earlier VM with that name, or to a context that was removed. */
-export function savedLoginsOf(io: Io, group: VmGroup, name: string): SavedLogin[] {
+export function savedLoginsOf(io: Io, group: VmGroup, name: string, filter?: LoginFilter): SavedLogin[] {
   const own = group.loginOf(name);
-  const logins = new LoginStore(io).all().filter(({ endpoint }) => endpoint.host === own.endpoint.host);
+  const logins = new LoginStore(io).all(filter).filter(({ endpoint }) => endpoint.host === own.endpoint.host);
   // For a local VM, keep only the logins that use the local VMs' ssh_config, because a real host can have the same name as the VM.
   const [, sshConfig = ''] = own.sshOptions;
   const isLocalVm = ({ sshOptions }: SavedLogin): boolean => sshOptions.includes(sshConfig);

@@ -1,9 +1,10 @@
 import { Command } from 'commander';
 import { fieldOfKind, type Node } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
+import { LoginStore } from '../../machine/logins.ts';
 import { backupsOf, lossesWithout, reportedDataOf } from './departure.ts';
 import { forEachArgument } from './for-each.ts';
 import { describeRemovedData } from './removed-data.ts';
@@ -35,11 +36,22 @@ export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' |
           if (!mayWait || queue.filter((one) => one === reference).length >= references.length) throw error;
           return void queue.push(reference);
         }
+        if (kind === 'NODE') forgetLogin(context, object.id);
         for (const line of data) note(context.io, line);
         if (older.length > 0) note(context.io, `Older versions remain: ${older.join(', ')}`);
         print(context.io, name);
       });
     });
+}
+
+/** A failure is only a warning, because the node is removed by now. */
+function forgetLogin({ io }: Context, nodeId: string): void {
+  try {
+    const logins = new LoginStore(io);
+    if (logins.get(nodeId) !== undefined) logins.remove(nodeId);
+  } catch (error) {
+    note(io, `warning: cannot remove the node's SSH login: ${toAppError(error).message}`);
+  }
 }
 
 async function describeLeftData(context: Context, node: Node): Promise<string[]> {
