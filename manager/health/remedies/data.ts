@@ -5,7 +5,7 @@ import { backupTimesOf, hasReplicaCopies, promotableStandbys } from '../../../pr
 import { hasSuitableNode, releaseOf } from '../../../proto/model/data/restore-steps.ts';
 import { hasBadDisk, isBarred } from '../../../proto/model/health/conditions.ts';
 import type { Place } from '../../../proto/model/health/faults/data.ts';
-import { suggest, suggestOn } from '../../../proto/model/health/remedy.ts';
+import { commandOf, suggest, suggestOn } from '../../../proto/model/health/remedy.ts';
 import { lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { entryOn, isFoundPath, localSource } from '../../volumes/inventory/node-inventory.ts';
@@ -99,7 +99,13 @@ function whileMissing(place: Place, present: Present): Advice[] {
 
 function whileOlder(place: Place, present: Present, purpose: string): readonly Advice[] {
   const giveUp = adopt(place.source, place.hostname, purpose);
-  return unlessRecovering(place, present, () => waysOf(place, present, { giveUp }));
+  // Unlike lost data, this copy still exists, so an entry that suggests the backup must name it too.
+  const hint = `the copy on ${place.hostname} may be newer than the backup; to keep it, run \`${commandOf(giveUp.remedy)}\``;
+  return unlessRecovering(place, present, () =>
+    waysOf(place, present, { giveUp }).map((way) =>
+      way.remedy.kind === 'backup restore --dry-run' ? { ...way, hint } : way,
+    ),
+  );
 }
 
 /** Removes the constraints that allow a service only nodes that are down, while its data is on `nodeId`, as after `restore --to`. */

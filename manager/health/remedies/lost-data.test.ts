@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { setNode, startWithNodes } from '../../notifications/testing/nodes.ts';
+import { suggest } from '../check.ts';
 import { remediesOf, type Probes } from './index.ts';
-import { describeWays } from './ways.ts';
+import { describeWays, withStep } from './ways.ts';
 
 const params = { source: 'db', data: 'volume db', nodeId: 'a', hostname: 'a', state: 'down' };
 const fault: Fault = { kind: 'data-unavailable', params };
@@ -68,4 +69,17 @@ test("a node that is silent after a cluster's restore is not given up while its 
     );
     assert.deepEqual(kindsFor('nothing'), ['node ls', 'node rm', holder === '' ? 'volume forget' : 'volume adopt']);
   }
+});
+
+test('the entry for a copy from an older disk offers that copy beside the backup', async (t) => {
+  const { store } = await startWithNodes(t);
+  await store.update((tx) => {
+    const items = [{ snapshotId: 's', capturedAtMs: 1, sources: [{ source: 'db' }] }];
+    tx.put('BACKUP_RUN', { id: 'r', manifestId: 'm', items });
+  });
+  const probes: Probes = { livenessOf: () => 'nothing', repository: () => 'open' };
+  const entry = { object: 'db', title: 'it waits', cause: 'its copy is older', remedy: suggest('status') };
+  const { cause, remedy } = withStep(entry, { kind: 'data-outdated', params }, { view: store.view(), probes });
+  assert.deepEqual(remedy, suggest('backup restore --dry-run', 'db'));
+  assert.match(cause, /may be newer than the backup.*`tsctl volume adopt db a`$/);
 });
