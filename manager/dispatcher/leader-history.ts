@@ -55,9 +55,16 @@ export class LeaderHistory implements Running {
 
   /** The names of the nodes that are ahead of this leader, and keep trying to connect. */
   nodesAhead(): string[] {
+    return this.idsAhead()
+      .flatMap((id) => this.#ahead.get(id)?.name ?? [])
+      .toSorted();
+  }
+
+  /** The IDs of `nodesAhead`. */
+  idsAhead(): string[] {
     const nowMs = this.#options.clock.now();
     for (const [id, { atMs }] of this.#ahead) if (Math.abs(nowMs - atMs) >= aheadMsMax) this.#ahead.delete(id);
-    return [...this.#ahead.values()].map(({ name }) => name).toSorted();
+    return [...this.#ahead.keys()].toSorted();
   }
 
   /**

@@ -6,13 +6,13 @@ import type { ProblemKind } from './kinds.ts';
 
 /** The parts of a node or a service are objects of their own, because an entry may need one part and not another. */
 type ObjectType =
-  | ('node' | 'manager' | 'network' | 'disk' | 'pool')
+  | ('node' | 'manager' | 'network' | 'disk' | 'pool' | 'sessions')
   | ('tasks' | 'runs' | 'connections' | 'domains' | 'responses' | 'update' | 'version')
   | ('link' | 'dns' | 'volume' | 'release' | 'repository' | 'backups' | 'certificate');
 
 export type Need = `${ObjectType}/${string}`;
 
-/** Names an object by its ID. A link has the IDs of both of its nodes, in any order. */
+/** Names an object by its ID. A link has the IDs of both of its nodes, and `sessions` those of any nodes, in any order. */
 export function need(type: ObjectType, ...ids: readonly string[]): Need {
   return `${type}/${ids.toSorted().join('/')}`;
 }
@@ -78,6 +78,12 @@ export function affectedServiceOf(id: string): string | undefined {
 export function brokenBy(id: string): Need | undefined {
   const { type, subject } = parse(id);
   return type && `${type}/${affectedServiceOf(id) ?? subject.join('/')}`;
+}
+
+/** Whether an object is a node that refuses the leader, or the sessions of only such nodes. One entry stands for all of those nodes. */
+export function isRefusing(object: Need, refusingIds: readonly string[]): boolean {
+  const [type, ...ids] = object.split('/');
+  return (type === 'node' || type === 'sessions') && ids.every((id) => refusingIds.includes(id));
 }
 
 /** Whether a cause began at a time at which it can explain an effect. */

@@ -3,7 +3,7 @@ import type { View } from '../store/index.ts';
 import type { Description } from './check.ts';
 import { writesTo } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
-import { brokenBy, isInTime } from './needs.ts';
+import { brokenBy, isInTime, isRefusing } from './needs.ts';
 
 export interface Failure {
   readonly id: string;
@@ -21,14 +21,17 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
   const causes = failures.filter(({ isListed, description }) => isListed && description.isRisk !== true);
   const byObject = Map.groupBy(causes, ({ id }) => brokenBy(id));
   const fullDisks = causes.filter(({ description }) => description.disk?.isFull === true);
+  const refusals = causes.filter(({ kind }) => kind === 'state-outdated');
   const parents = new Map<string, string>();
   const rootOf = (id: string): string => {
     const parent = parents.get(id);
     return parent === undefined ? id : rootOf(parent);
   };
   for (const effect of failures) {
+    const { needs = [] } = effect.description;
     const parent = [
-      ...(effect.description.needs ?? []).flatMap((object) => byObject.get(object) ?? []),
+      ...refusals.filter(({ description: { nodeIds = [] } }) => needs.some((object) => isRefusing(object, nodeIds))),
+      ...needs.flatMap((object) => byObject.get(object) ?? []),
       ...fullDisks.filter((disk) => isWrittenBy(view, disk.description, effect.description)),
     ].find(
       // Two entries that need each other must not form a cycle.

@@ -22,7 +22,15 @@ const publicSettings = new Set(['acmeDirectory', 'skipDnsCheck', 'constraints', 
  * The kinds of node problems that every scoped credential sees. They affect all stacks, and are listed in place of the service problems
  * that they cause.
  */
-const nodeProblems = new Set(['node-down', 'host-sick', 'manager-unreachable', 'disk-low', 'pool-low', 'link-down']);
+const nodeProblems = new Set([
+  'state-outdated',
+  'node-down',
+  'host-sick',
+  'manager-unreachable',
+  'disk-low',
+  'pool-low',
+  'link-down',
+]);
 
 /**
  * The rules for reads by a credential that is limited to stacks. The methods that describe the whole cluster have no rule on purpose, which

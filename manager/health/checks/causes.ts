@@ -88,6 +88,7 @@ export function withCauses(
         ...releases,
         ...volumesOf(view, id),
         ...ofLinks,
+        ...(nodeIds.length > 0 ? [need('sessions', ...new Set(nodeIds))] : []),
       ];
       const isExplained =
         [...ofNodes, ...ofDns.neededBy(id), ...releases, ...ofLinks].length > 0 ||

@@ -1,7 +1,7 @@
 import { aheadMsMax, type LeaderHistory } from '../../dispatcher/index.ts';
 import { endWithAdvice, suggest, type Check } from '../check.ts';
 
-export type NodesAhead = Pick<LeaderHistory, 'nodesAhead' | 'changes'>;
+export type NodesAhead = Pick<LeaderHistory, 'nodesAhead' | 'idsAhead' | 'changes'>;
 
 export const historySubject = 'cluster';
 
@@ -19,9 +19,10 @@ export function stateOutdated(history: NodesAhead | undefined): Check {
         'start a manager with the newer state if there is one, because the command gives up the later changes',
       );
       const title = "the leader's state lacks changes that its nodes have seen";
+      const nodeIds = history?.idsAhead() ?? [];
       return {
         state: 'failing',
-        description: { object, title, cause, remedy: suggest('cluster recover'), isCritical: true },
+        description: { object, title, cause, remedy: suggest('cluster recover'), nodeIds, isCritical: true },
         expiresAtMs: nowMs + aheadMsMax,
       };
     },

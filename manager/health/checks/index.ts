@@ -64,7 +64,7 @@ export function createChecks({
   const denials = new Denials();
   const traffic = new Traffic();
   const ofDns = dnsServerDown();
-  const links = [new LinkCheck('link-down'), new LinkCheck('link-degraded')];
+  const links = [new LinkCheck('link-down', history), new LinkCheck('link-degraded', history)];
   const ofService = (check: Check): Check => withCauses(check, traffic, ofDns, links);
   const failingServiceIds = new Set<string>();
   const ofDomains = domainFailing(proxyReports, requests, denials, failingServiceIds);

@@ -1,6 +1,7 @@
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { covered, nameOf, need, nodeFlapMs, suggest, unknown, type Check, type Verdict } from '../check.ts';
+import type { NodesAhead } from './history.ts';
 import { memberOf } from './nodes.ts';
 
 /**
@@ -28,12 +29,14 @@ interface Observation {
 export class LinkCheck implements Check {
   readonly kind: keyof typeof faults;
   readonly delayMs = nodeFlapMs;
+  readonly #history: NodesAhead | undefined;
   /** The observations by subject and reporting node. Healthy links are not kept, unless their problem is still open. */
   readonly #links = new Map<string, Map<string, Observation>>();
   /** The subjects of each node's faulty links, oldest first. */
   readonly #faulty = new Map<string, Set<string>>();
 
-  constructor(kind: keyof typeof faults) {
+  constructor(kind: keyof typeof faults, history?: NodesAhead) {
+    this.#history = history;
     this.kind = kind;
   }
 
@@ -68,16 +71,23 @@ export class LinkCheck implements Check {
 
   judge(view: View, subject: string, context: { nowMs: number; isOpen: boolean }): Verdict {
     const verdict = this.#judgeLink(view, subject, context);
+    // A link to a node that refuses the leader says nothing about the network of its other end.
+    const refusingIds = this.#history?.idsAhead() ?? [];
+    const isRefused = (link: string): boolean => refusingIds.some((id) => link.split('/').includes(id));
     const ends = subject.split('/').map((nodeId) => {
       const links = this.#faulty.get(nodeId) ?? new Set<string>();
       if (verdict.state === 'failing') links.add(subject);
       else if (verdict.state !== 'unknown' || verdict.isCovered === true) links.delete(subject);
       if (links.size > 0) this.#faulty.set(nodeId, links);
       else this.#faulty.delete(nodeId);
-      return { node: memberOf(view, nodeId), links };
+      return {
+        node: memberOf(view, nodeId),
+        links: refusingIds.length === 0 ? links : new Set(links.values().filter((one) => !isRefused(one))),
+      };
     });
     const [hub, peer] = ends.toSorted((a, b) => b.links.size - a.links.size);
-    if (verdict.state !== 'failing' || hub?.node === undefined || hub.links.size < 2) return verdict;
+    if (verdict.state !== 'failing' || isRefused(subject) || hub?.node === undefined || hub.links.size < 2)
+      return verdict;
     // Faulty links that share a node are one incident, which the oldest of them stands for.
     const [oldest = subject] = hub.links;
     const { description } = verdict;
@@ -86,7 +96,10 @@ export class LinkCheck implements Check {
     const hasHub = hub.links.size !== peer?.links.size;
     const cause = description.cause + (hasHub ? finding : '');
     if (oldest !== subject)
-      return { ...verdict, description: { ...description, cause, needs: [need('link', oldest)] } };
+      return {
+        ...verdict,
+        description: { ...description, cause, needs: [need('link', oldest)] },
+      };
     // One link does not break another, so the entry above the others is named after what they have in common.
     const state = this.kind === 'link-down' ? 'down' : 'degraded';
     const title = hasHub
@@ -120,6 +133,8 @@ export class LinkCheck implements Check {
       cause,
       remedy: suggest('network trace', ...names),
       nodeIds: [a.id, b.id],
+      // A node without a session does not learn its peers' addresses and keys.
+      needs: [need('sessions', a.id), need('sessions', b.id)],
       isCritical: isDown,
     };
     return { state: 'failing', description, expiresAtMs };

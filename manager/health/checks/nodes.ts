@@ -63,7 +63,7 @@ export const nodeDown: Check = {
     const cause = node.status.message || 'it sends no heartbeats';
     const remedy = suggest('node ps', object);
     const title = `node ${object} is down`;
-    const description = { object, title, cause, remedy, nodeIds: [nodeId] };
+    const description = { object, title, cause, remedy, nodeIds: [nodeId], needs: [need('sessions', nodeId)] };
     // A host that was shut down has handed its work over. Whatever it could not hand over is a problem of its own, and so is a
     // manager's vote: scripts wait for the status before they reboot the next manager.
     if (isExpectedBack(node))

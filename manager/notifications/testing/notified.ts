@@ -6,6 +6,7 @@ import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts'
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { RootCause } from '../../../proto/gen/tallship/v1/RootCause.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
+import type { LeaderHistory } from '../../dispatcher/index.ts';
 import type { HealthList, Probes } from '../../health/index.ts';
 import { RequestHistory } from '../../routes/index.ts';
 import type { Store } from '../../store/index.ts';
@@ -52,6 +53,8 @@ export class Notified {
   isHostAlive: (address: string) => boolean = () => false;
   /** Answers the probes of the backup repository. */
   openRepository = async (): Promise<void> => undefined;
+  /** Takes effect at the next election. */
+  leaderHistory: LeaderHistory | undefined;
   readonly store: Store;
   readonly clock: TestClock;
   readonly #statuses = new Map<string, ProxyStatus>();
@@ -177,6 +180,7 @@ export class Notified {
       reports,
       stats,
       requests: this.#history,
+      history: this.leaderHistory,
       isHostAlive: async (address) => this.isHostAlive(address),
       openRepository: () => this.openRepository(),
       proxies: this.#proxies,

@@ -61,7 +61,7 @@ const service = [...stack, 'service shop_web', 'domain'];
 /** Kinds, the objects that their entries name, and what is marked. Only the dashboard has a host, a service and a domain. */
 const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = [
   ['node-down', ofNode, [...host, 'domain']],
-  ['host-sick manager-unreachable manager-not-voting kernel-table-full network-fault', ofNode, host],
+  ['state-outdated host-sick manager-unreachable manager-not-voting kernel-table-full network-fault', ofNode, host],
   ['link-down link-degraded', { object: 'a and c', nodeIds: ['a', 'c'] }, [...stack, 'node a']],
   ['disk-low', ofDisk(nodeDisk), [...host, 'volume shop_web']],
   ['pool-low', ofDisk(poolDisk), [...host, 'volume copied']],
@@ -93,7 +93,7 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
   ],
   ['floating-ip-down', { object: '192.0.2.9' }, ['floating IPs']],
   // `table-problems.test.ts` and `listed-rows.test.ts` have the views of the backups and of the notification targets.
-  ['backup-paused backup-unreachable rehearsal-failed notify-failing reports-missing state-outdated', {}, []],
+  ['backup-paused backup-unreachable rehearsal-failed notify-failing reports-missing', {}, []],
 ];
 /** The kinds that are never a problem, and so change no colour. */
 const risks =
