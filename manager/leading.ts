@@ -96,6 +96,7 @@ export function startLeading({
   backups: BackupLeader;
   restores: RestoreRequests;
   detector: HealthList;
+  history: Pick<LeaderHistory, 'nodesAhead'>;
   date: Pick<AgreedDate, 'now'>;
   running: Running[];
 } {
@@ -229,5 +230,5 @@ export function startLeading({
     notifier,
     startEvents({ ...common('events'), raft, audit, publish }),
   ];
-  return { dispatcher, floating, backups, restores, detector: notifier, date, running };
+  return { dispatcher, floating, backups, restores, detector: notifier, history, date, running };
 }

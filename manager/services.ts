@@ -54,6 +54,7 @@ export interface ServicesOptions {
   readonly backups: BackupsServiceOptions['backups'];
   readonly restores: RestoresServiceOptions['restores'];
   readonly detector: () => HealthList | undefined;
+  readonly nodesAhead: () => readonly string[];
 }
 
 /** Creates the RPC services that every manager serves, whether it is the leader or a follower. */
@@ -71,6 +72,7 @@ export function createServices({
   backups,
   restores,
   detector,
+  nodesAhead,
 }: ServicesOptions): { readonly forUsers: Implementations; readonly forNodes: Implementations } {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const openTunnel: Dispatcher['openTunnel'] = async (nodeId, address) => {
@@ -145,6 +147,7 @@ export function createServices({
     raft,
     leader,
     audit,
+    nodesAhead,
     listWithoutQuorum: listWithoutQuorum({ ...quorum, store, latestReports }),
   };
   return { forUsers: guardServices(forUsers, guards), forNodes };

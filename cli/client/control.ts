@@ -85,6 +85,8 @@ export class Control {
   #endSilenceWatch: (() => void) | undefined;
   /** The notices already printed for the calls in progress, so that concurrent calls do not repeat them. */
   readonly #noted = new Set<'waiting' | 'lostMajority'>();
+  /** The managers' warnings that were printed. A command may make many changes, and each gets the same one. */
+  readonly #warned = new Set<string>();
 
   /** Connects through `relay` if there is one, and otherwise to the local manager or to TALLSHIP_MANAGER. */
   constructor(
@@ -100,7 +102,7 @@ export class Control {
     this.#relay = relay;
     this.#io = io;
     const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address, isOverSsh };
-    this.#destination = { ...destination, actor: () => actor };
+    this.#destination = { ...destination, actor: () => actor, onWarning: (text) => this.#warnOnce(text) };
     this.api = this.#connect('Control');
   }
 
@@ -300,6 +302,11 @@ export class Control {
       cancel();
       ended.abort();
     };
+  }
+
+  #warnOnce(text: string): void {
+    if (!this.#warned.has(text)) note(this.#io, `warning: ${text}`);
+    this.#warned.add(text);
   }
 
   /** Prints a notice once for all concurrent calls, which would otherwise each report the same failure. */

@@ -81,6 +81,7 @@ export class LeaderClient {
     const caller = context.credential && { [credentialKey]: context.credential.fingerprint };
     return withOptions(known as Client<Name>, {
       signal,
+      onWarning: context.warn,
       metadata: { [forwardedKey]: '1', ...actorHeader(actorOf(context)), ...caller },
     });
   }

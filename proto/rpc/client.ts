@@ -18,7 +18,7 @@ import {
   type RpcType,
   type ServiceName,
 } from './protocol.ts';
-import { fromServiceError } from './status.ts';
+import { fromServiceError, warningKey } from './status.ts';
 import { writeTo } from './write-stream.ts';
 import { trustAnchorsOf } from './tls/trust-anchors.ts';
 
@@ -27,6 +27,8 @@ export interface CallOptions {
   /** The call's time limit. Streaming direct calls (`direct/direct.ts`) ignore it. */
   readonly timeoutMs?: number;
   readonly metadata?: Readonly<Record<string, string>>;
+  /** Receives the warning that the server may send with the response to a unary call. */
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 /** A request stream; `end` half-closes it. */
@@ -77,6 +79,8 @@ export interface ConnectOptions {
   readonly isDirect?: boolean;
   /** True if the socket at `address` leads to the server through SSH. */
   readonly isOverSsh?: boolean;
+  /** The default for the calls' own option. */
+  readonly onWarning?: CallOptions['onWarning'];
 }
 
 function channelCredentials({ credentials, root }: ConnectOptions): grpc.ChannelCredentials {
@@ -167,7 +171,11 @@ function directCallerOf(method: Method, { address, credentials, actor }: Connect
   return async (request: object, options?: CallOptions) => pool.call(request, targetOf(options), options?.timeoutMs);
 }
 
-function callerOf(client: () => grpc.Client, method: Method, { actor }: ConnectOptions): (...args: never[]) => unknown {
+function callerOf(
+  client: () => grpc.Client,
+  method: Method,
+  { actor, onWarning }: ConnectOptions,
+): (...args: never[]) => unknown {
   const prepare = (options?: CallOptions): ReturnType<typeof prepareCall> => prepareCall(actor?.() ?? '', options);
   const { path, requestSerialize: encode, responseDeserialize: decode } = method;
   if (method.requestStream && method.responseStream) {
@@ -197,7 +205,11 @@ function callerOf(client: () => grpc.Client, method: Method, { actor }: ConnectO
   return (request: object, options?: CallOptions) => {
     const { metadata, settings } = prepare(options);
     const { callback, answer } = pendingResponse(options?.signal);
-    cancelWith(client().makeUnaryRequest(path, encode, decode, request, metadata, settings, callback), options?.signal);
+    const call = client().makeUnaryRequest(path, encode, decode, request, metadata, settings, callback);
+    call.on('metadata', (headers) => {
+      for (const text of headers.get(warningKey)) (options?.onWarning ?? onWarning)?.(text.toString());
+    });
+    cancelWith(call, options?.signal);
     return answer;
   };
 }

@@ -24,7 +24,7 @@ import {
   type RpcType,
   type ServiceName,
 } from './protocol.ts';
-import { toStatus } from './status.ts';
+import { toStatus, warningKey } from './status.ts';
 import { writeTo } from './write-stream.ts';
 
 /** What a handler knows about a call: who makes it, its metadata, and its abort signal. */
@@ -41,6 +41,8 @@ export interface CallContext {
   readonly metadata: grpc.Metadata;
   /** Address of the caller as the socket shows it. */
   readonly address: string;
+  /** Sends the caller a warning for its user, at most once and before the response. A direct call cannot carry one. */
+  readonly warn?: (text: string) => void;
 }
 
 /**
@@ -310,7 +312,12 @@ function adapt({ method, handle }: Handler, options: ServerOptions): grpc.Untype
     const { metadata } = call;
     checkProtocol(metadata);
     const peer = options.listener === undefined ? 'local' : peerOf(call);
-    const context: CallContext = { peer, signal, metadata, address: call.getPeer() };
+    const warn = (text: string): void => {
+      const headers = new grpc.Metadata();
+      headers.set(warningKey, Buffer.from(text));
+      call.sendMetadata(headers);
+    };
+    const context: CallContext = { peer, signal, metadata, address: call.getPeer(), warn };
     if (!method.requestStream) return handle(call.request, context);
     const messages = messagesOf(call);
     if (!method.responseStream) return handle(messages, context);

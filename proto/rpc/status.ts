@@ -12,6 +12,8 @@ import {
 const codeKey = 'ts-code';
 /** The gRPC metadata key with which a follower names the leader's address (`host:port`). */
 export const leaderKey = 'ts-leader';
+/** The response header with a warning for the user. It is binary, because other headers can hold only ASCII. */
+export const warningKey = 'ts-warning-bin';
 
 /**
  * Matches RST_STREAM with code 0 or 2. grpc-js reports both as internal errors, but they mean that the connection ended during the call.

@@ -64,13 +64,19 @@ export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>,
   );
 }
 
-function isRecorded({ name, input, context }: Call, view: View): boolean {
+/** Whether a call asks to change something on a user's behalf. */
+export function isChange({ name, input }: Call): boolean {
+  return !routineMethods.test(name) && (input as { readonly dryRun?: boolean }).dryRun !== true;
+}
+
+function isRecorded(call: Call, view: View): boolean {
+  const { name, input, context } = call;
   if (name === 'GetRecoveryKey') return true;
   // Record GetKeySettings only if the call names an actor, which means that a user asked for the unlock key. The agent polls the same
   // method without an actor.
   if (name === 'GetKeySettings') return context.metadata.get(actorKey).length > 0;
-  const request = input as { readonly id?: string; readonly dryRun?: boolean; readonly cancel?: boolean };
-  if (routineMethods.test(name) || request.dryRun === true) return false;
+  const request = input as { readonly id?: string; readonly cancel?: boolean };
+  if (!isChange(call)) return false;
   if (!polledMethods.has(name) || request.cancel === true) return true;
   return !operationRecords(view).some(({ id }) => id === request.id);
 }

@@ -69,6 +69,7 @@ describe('a manager that does not lead', () => {
   const agents: EchoAgent[] = [];
   const addresses: string[] = [];
   let leading = 0;
+  let refusing: string[] = [];
   let root: KeyAndCertificate;
   let store: Store;
   let client: Client<'Control'>;
@@ -112,7 +113,10 @@ describe('a manager that does not lead', () => {
     const server = await serve({
       address: '127.0.0.1:0',
       listener: new TlsListener(credentials),
-      services: guardServices({ Control: own }, { store, raft, leader }),
+      services: guardServices(
+        { Control: own },
+        { store, raft, leader, nodesAhead: () => (leading === at ? refusing : []) },
+      ),
       onError: (_, error) => assert.fail(String(error)),
     });
     servers.push(server);
@@ -151,6 +155,19 @@ describe('a manager that does not lead', () => {
       code: 'notFound',
       message: 'node nobody not found',
     });
+  });
+
+  it("passes on the leader's warning about a change", async (t) => {
+    leading = 0;
+    refusing = ['wörker'];
+    t.after(() => (refusing = []));
+    const warnings: string[] = [];
+    const secret = { spec: { name: 'key', data: Buffer.from('value') } };
+    await client.change(
+      { changes: [{ action: 'CREATE', object: { secret } }] },
+      { onWarning: (text) => warnings.push(text) },
+    );
+    assert.match(warnings.join('\n'), /^this change may be lost.* wörker .*$/);
   });
 
   it('serves its own metrics, not those of the leader', async () => {

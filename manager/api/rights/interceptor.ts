@@ -1,4 +1,5 @@
 /** The single place that decides who may call the user-facing services, and which manager answers a call. */
+import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { ListProblemsRequest } from '../../../proto/gen/tallship/v1/ListProblemsRequest.ts';
@@ -13,7 +14,7 @@ import { AppError, type CallContext, type Implementations, type ServiceName } fr
 import type { RaftNode } from '../../raft/index.ts';
 import type { Store, View } from '../../store/index.ts';
 import { requireOperator } from './require-operator.ts';
-import { auditCall } from '../audit/audit-call.ts';
+import { auditCall, isChange } from '../audit/audit-call.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { requireSupported, requireUpgraded } from '../cluster/feature-gate.ts';
 import { credentialKey, type LeaderClient } from '../leader-client.ts';
@@ -34,6 +35,8 @@ export interface GuardOptions {
   readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
   readonly audit?: Pick<AuditLog, 'record'>;
   readonly listWithoutQuorum?: ListWithoutQuorum;
+  /** The names of the nodes that refuse this manager as their leader. It is empty on a follower. */
+  readonly nodesAhead?: () => readonly string[];
 }
 
 /**
@@ -43,9 +46,25 @@ export interface GuardOptions {
 export function guardServices(services: Implementations, options: GuardOptions): Implementations {
   const { audit, store } = options;
   return intercept(services, (call, own) => {
-    const run = (input: unknown): Promise<unknown> => guard({ ...call, input }, own, options);
+    const run = async (input: unknown): Promise<unknown> => {
+      const response = await guard({ ...call, input }, own, options);
+      warnOfRefusal(call, options.nodesAhead?.() ?? []);
+      return response;
+    };
     return audit === undefined ? run(call.input) : auditCall(call, run, audit, store);
   });
+}
+
+/**
+ * Warns of a change that was made while nodes refuse the leader. The change is not refused, because the leader cannot tell whether it or
+ * those nodes were restored, and a confused node must not be able to block the cluster's writes.
+ */
+function warnOfRefusal(call: Call, names: readonly string[]): void {
+  const { method, context } = call;
+  if (names.length === 0 || method.requestStream || method.responseStream || !isChange(call)) return;
+  context.warn?.(
+    `this change may be lost, because the leader's state is older than what ${listSome(names, 3)} saw, and no command takes effect there; see \`tsctl status\``,
+  );
 }
 
 /** The rule that applies to a method when the credential is limited to stacks. A method without a rule is denied to such a credential. */

@@ -87,6 +87,7 @@ export async function startManager({ init, programs, publish }: ManagerOptions):
     backups: () => term.backups,
     restores: () => term.restores,
     detector: () => term.detector,
+    nodesAhead: () => term.history.nodesAhead(),
   });
   const configure: SimulatedManager['configure'] = (settings) =>
     store.update((tx) => {
