@@ -9,7 +9,8 @@ import { routeFaultKindOf } from '../../proto/model/legacy/error-kinds.ts';
 import { servedCertificate } from '../../proto/model/routes/certificates.ts';
 import { formatRoute, matchRoute, wildcardOf } from '../../proto/model/routes/domain-name.ts';
 import { isOlderThan } from '../../proto/model/cluster/format-version.ts';
-import { isGlobal, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import type { Node, Service, Task } from '../../proto/model/index.ts';
+import { desiredCount } from '../../proto/model/services/task-counts.ts';
 import { ingressNetworkOf, runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import { maintenanceOf } from '../../proto/model/routes/maintenance.ts';
@@ -70,10 +71,7 @@ export function countTasks(
   { id, spec, stopped }: Service,
 ): Pick<RouteStatus, 'readyTasks' | 'desiredTasks'> {
   const tasks = view.tasksOfService(id);
-  const replicas = isGlobal(spec.mode)
-    ? new Set(tasks.filter(isActive).map(({ nodeId }) => nodeId)).size
-    : spec.replicas;
-  return { readyTasks: tasks.filter(isServing).length, desiredTasks: stopped ? 0 : replicas };
+  return { readyTasks: tasks.filter(isServing).length, desiredTasks: stopped ? 0 : desiredCount({ spec }, tasks) };
 }
 
 /** Whether a route needs running tasks. A redirect and a maintenance page do not, because the proxies answer those themselves. */

@@ -61,7 +61,7 @@ export function findCandidates(
     if (load?.node === undefined) continue;
     const reason = permanentRejection(load.node, requirements);
     if (reason !== undefined) {
-      reasons.add(reason);
+      reasons.add(load.node, reason);
       continue;
     }
     loads.push(load);
@@ -78,8 +78,9 @@ export function findCandidates(
 }
 
 function fits(load: NodeLoad, node: Node | undefined, requirements: Requirements, reasons: Reasons): boolean {
-  const reason = node === undefined ? undefined : temporaryRejection(load, node, requirements);
-  if (reason !== undefined) reasons.add(reason);
+  if (node === undefined) return true;
+  const reason = temporaryRejection(load, node, requirements);
+  if (reason !== undefined) reasons.add(node, reason);
   return reason === undefined;
 }
 

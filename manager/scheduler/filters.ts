@@ -91,18 +91,19 @@ export function temporaryRejection(load: NodeLoad, node: Node, requirements: Req
 
 /** Counts the reasons for which nodes were rejected. */
 export class Reasons {
-  readonly #counts = new Map<string, { readonly reason: Reason; count: number }>();
+  readonly #byNode = new Map<string, Reason>();
 
-  add(reason: Reason): void {
-    const known = this.#counts.get(reason.many);
-    if (known === undefined) this.#counts.set(reason.many, { reason, count: 1 });
-    else known.count += 1;
+  /** A node can be rejected several times, and counts once, with its last reason. */
+  add({ id }: Node, reason: Reason): void {
+    this.#byNode.set(id, reason);
   }
 
   /** Summarizes the rejections, most frequent first, as in "no suitable node (2 lack memory: need 512 MiB, 1 is drained)". */
   describe(): string {
-    const sorted = [...this.#counts.values()].toSorted((a, b) => b.count - a.count);
-    const parts = sorted.map(({ reason, count }) => `${count} ${count === 1 ? reason.one : reason.many}`);
+    const groups = [...Map.groupBy(this.#byNode.values(), ({ many }) => many)];
+    const parts = groups
+      .toSorted(([, a], [, b]) => b.length - a.length)
+      .map(([many, same]) => `${same.length} ${same.length === 1 ? same[0]?.one : many}`);
     return `no suitable node (${parts.length === 0 ? 'the cluster has no nodes' : parts.join(', ')})`;
   }
 }

@@ -9,7 +9,7 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { attachmentPrefix } from '../../proto/model/network/attachable.ts';
-import { countersOf, taskCountsOf } from '../../proto/model/services/task-counts.ts';
+import { countersOf, desiredCount, taskCountsOf } from '../../proto/model/services/task-counts.ts';
 import { joinKey, slotKey } from './keys.ts';
 import { emptyTable, type Table } from './table.ts';
 
@@ -116,10 +116,14 @@ export class View {
       return taskCountsOf(service, (counter) => this.tables.TASK.counters.get(joinKey(service.id, counter)) ?? 0);
     // For a global service, count only the tasks on nodes that are not down, because such a task keeps its last state while its node is
     // down.
-    const counters = this.tasksOfService(service.id)
-      .filter(({ nodeId }) => this.get('NODE', nodeId)?.status.state !== 'DOWN')
-      .flatMap(countersOf);
-    return taskCountsOf(service, (counter) => counters.filter((name) => name === counter).length);
+    const tasks = this.tasksOfService(service.id).filter(
+      ({ nodeId }) => this.get('NODE', nodeId)?.status.state !== 'DOWN',
+    );
+    const counters = [...Map.groupBy(tasks, ({ nodeId }) => nodeId).values()].flatMap((own) => [
+      ...new Set(own.flatMap(countersOf)),
+    ]);
+    const counts = taskCountsOf(service, (counter) => counters.filter((name) => name === counter).length);
+    return { ...counts, desired: desiredCount(service, tasks) };
   }
 
   globalServices(): Service[] {

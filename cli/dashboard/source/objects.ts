@@ -152,7 +152,7 @@ function describeService(
   stored: readonly Task[],
 ): api.Service {
   const { spec, update } = service;
-  const wanted = isGlobal(spec.mode) ? tasks.length : spec.replicas;
+  const wanted = isGlobal(spec.mode) ? new Set(tasks.map(({ task }) => task.nodeId)).size : spec.replicas;
   const good = tasks.filter(({ health }) => health === 'ok');
   const goal =
     isJob(spec.mode) || (good.length > 0 && good.every(({ state }) => state === 'complete')) ? 'complete' : 'running';

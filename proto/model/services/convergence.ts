@@ -19,6 +19,7 @@ import { stackLabel } from '../stacks/stack.ts';
 import { awaitsHooks, hasFailedMigration } from './pre-start.ts';
 import { awaitsRequests } from './release-watch.ts';
 import { hasFailed, isActive, isFailingCheck, isFrozen, isUnplaced, slotOf } from './task-status.ts';
+import { desiredCount } from './task-counts.ts';
 
 /** How far a service has converged. */
 export interface Progress {
@@ -97,7 +98,7 @@ export function judge(
   const good = goal === 'completed' ? [] : current.filter((task) => isGood(task, goal) || exited.has(slotOf(task)));
   const ended = completedTasks(service, own);
   const running = good.length + ended.length;
-  const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
+  const wanted = isGlobal(mode) ? Math.max(1, new Set(live.map(slotOf)).size + ended.length) : replicas;
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
   // A slot's failures are history once its present task works, or has a fault of its own.
   const faulty =
@@ -137,8 +138,10 @@ export function judge(
     ...(hasUnhealthy && { hasUnhealthy }),
   };
   const back = isRolledBack(service, before.specVersion) && { isBack: true };
-  if (failure !== undefined)
-    return { state: 'failed', ...counts, ...back, detail: failure, ...(failedTask && { failedTask }) };
+  if (failure !== undefined) {
+    const withFailed = { ...counts, wanted: Math.max(wanted, desiredCount(service, own)) };
+    return { state: 'failed', ...withFailed, ...back, detail: failure, ...(failedTask && { failedTask }) };
+  }
   const canary = service.specVersion === before.specVersion ? service.update.canary : undefined;
   const shown = { ...counts, ...(canary && { canary: describeCanary(canary) }) };
   if (canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0)

@@ -1,7 +1,15 @@
 import type { TaskCounts } from '../../gen/tallship/v1/TaskCounts.ts';
 import { isInCrashLoop } from './crash-loop.ts';
 import type { Service, Task } from '../objects.ts';
-import { compareTaskStates, isFinal } from './task-state.ts';
+import { isGlobal } from './service-mode.ts';
+import { compareTaskStates, isFinal, isWanted } from './task-state.ts';
+import { hasFailed, isActive, slotOf } from './task-status.ts';
+
+/** How many tasks a service should run. Each node of a global service counts once, even during a replacement or after its task has failed. */
+export function desiredCount({ spec }: Pick<Service, 'spec'>, tasks: readonly Task[]): number {
+  if (!isGlobal(spec.mode)) return spec.replicas;
+  return new Set(tasks.filter((task) => isActive(task) || (isWanted(task) && hasFailed(task))).map(slotOf)).size;
+}
 
 /** The names of the service's task counters, such as `running`, that this task adds to. */
 export function countersOf(task: Task): string[] {

@@ -3,10 +3,11 @@ import type { DataStatus } from '../../../../proto/gen/tallship/v1/DataStatus.ts
 import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
-import { isGlobal, isJob, isUpToDate, type Service, type Task } from '../../../../proto/model/index.ts';
+import { isJob, isUpToDate, type Service, type Task } from '../../../../proto/model/index.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
 import { awaitsPredecessor, slotFaults } from '../../../../proto/model/health/slot-fault.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
+import { desiredCount } from '../../../../proto/model/services/task-counts.ts';
 import { isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { expandPorts, formatPorts } from '../../../../proto/model/network/port-range.ts';
 import { phaseOf } from '../../../../proto/model/stacks/deployment.ts';
@@ -44,7 +45,7 @@ export function statusOf(
   const up = active.filter(
     ({ status }) => status.state === 'RUNNING' || (status.state === 'STARTING' && status.pid !== 0),
   );
-  const desired = isGlobal(spec.mode) ? new Set(active.map(slotOf)).size : spec.replicas;
+  const desired = desiredCount(service, tasks);
   const specs = up.length === 0 ? [spec.task] : up.map((task) => task.spec);
   const isOwn = ({ serviceIds }: OpenProblem): boolean => serviceIds.includes(id);
   const fault = slotFaults(tasks, {
@@ -55,13 +56,17 @@ export function statusOf(
   const entry = service.stopped ? undefined : entryOf(service, view.list, { hasFault: fault !== undefined });
   const state = stateOf(service, { tasks, desired, fault }, view);
   const problems = view.list.problems.filter(isOwn);
+  // A failed deploy's entry has the error of only one service. If several have failed, each row has its own, and the entry goes below.
+  const isShared =
+    entry?.kind === 'deploy-failed' &&
+    hasPausedUpdate(service) &&
+    view.services?.some((other) => other.id !== id && hasPausedUpdate(other)) === true;
   const { health, cause, ...advice }: Condition =
     entry === undefined
       ? state
       : {
           health: fault !== undefined || hasPausedUpdate(service) ? state.health : healthWith(entry, state, problems),
-          // While a slot is down, the title of the entry about it would only repeat the row's columns.
-          cause: fault !== undefined && isOfTasks(entry) ? entry.cause : `${entry.title}: ${entry.cause}`,
+          cause: isShared ? state.cause : causeOf(entry, { hasFault: fault !== undefined }),
           next: entry.command,
           ...(entry.wait !== undefined && { wait: entry.wait }),
         };
@@ -83,7 +88,12 @@ export function statusOf(
     problems,
     risks: view.list.risks.filter(isOwn),
   };
-  return { row, entry };
+  return { row, entry: isShared ? undefined : entry };
+}
+
+/** While a slot is down, the title of the entry about it would only repeat the row's columns. */
+function causeOf(entry: OpenProblem, { hasFault }: { hasFault: boolean }): string {
+  return hasFault && isOfTasks(entry) ? entry.cause : `${entry.title}: ${entry.cause}`;
 }
 
 /** The glossary's word for a service whose slots have no fault, but which has an entry. `problems` are all of its listed entries. */
