@@ -31,7 +31,7 @@ export const problemKinds = {
   restarting: 'A replica keeps restarting, although its tasks run for a while or exit with code 0.',
   'job-late': "A run of a scheduled job hangs, or the job's runs take longer than its schedule allows.",
   'tasks-failing':
-    'A task has failed, is unhealthy, paused or frozen, or has no suitable node to run on. A frozen task is only a risk until another service fails.',
+    'A task has failed, is unhealthy, paused or frozen, or has no suitable node to run on. A frozen task, or a global service whose constraints no node meets, is only a risk until another service fails.',
   'domain-failing': "A domain is not served, or one of its tasks fails the proxy's requests.",
   'release-worse': "A service's new release answers its visitors worse than the previous one did.",
   'requests-failing': "Many of a service's requests fail.",

@@ -1,6 +1,9 @@
 /** Admits a request that is a single transaction: a `Change` call, or a step of the autoscaler. */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { checkNetworkOptions } from '../../../proto/model/network/network-options.ts';
+import { strandingConstraint } from '../../../proto/model/services/constraint.ts';
+import { isGlobal } from '../../../proto/model/services/service-mode.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import type { ScaleService } from '../../autoscaler/index.ts';
@@ -47,6 +50,7 @@ export function admitChanges(tx: Transaction, changes: readonly AnyObjectChange[
       ...networks.warnings,
       ...warnings,
       ...changes.flatMap((change) => drainWarning(before, change) ?? []),
+      ...changes.flatMap((change) => strandingWarnings(before, outcome.after, change)),
       ...(origin === 'rollback' ? rollbackWarnings(before, outcome.written) : []),
     ],
   };
@@ -95,6 +99,20 @@ function checkNewNetworks(changes: readonly AnyObjectChange[]): { errors: string
       result[isWarning || stackLabel in labels ? 'warnings' : 'errors'].push(`network ${name}: ${message}`);
   }
   return result;
+}
+
+/** Names the services on a node whose new labels or role leave them without any node. */
+function strandingWarnings(before: View, after: View, change: AnyObjectChange): string[] {
+  if (change.kind !== 'NODE' || change.action !== 'UPDATE') return [];
+  const tasks = before.tasksOfNode(change.object.id).filter(isActive);
+  const [oldNodes, newNodes] = [before.list('NODE'), after.list('NODE')];
+  return [...new Set(tasks.map(({ serviceId }) => serviceId))].flatMap((id) => {
+    const spec = before.get('SERVICE', id)?.spec;
+    if (spec === undefined || strandingConstraint(oldNodes, spec) !== undefined) return [];
+    const unmet = strandingConstraint(newNodes, spec);
+    const effect = isGlobal(spec.mode) ? 'it will run nowhere' : 'no new task can start';
+    return unmet === undefined ? [] : `service ${spec.name}: no node meets ${unmet}, so ${effect}`;
+  });
 }
 
 function drainWarning(view: View, change: AnyObjectChange): string | undefined {

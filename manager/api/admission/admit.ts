@@ -1,7 +1,7 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { securityOptionWarnings } from '../../../proto/model/containers/ignored-security-options.ts';
-import { isEqual, isGlobal, unmetConstraints, type Service } from '../../../proto/model/index.ts';
-import { isKeptOffNodes } from '../../../proto/model/services/constraint.ts';
+import { isEqual, isGlobal, type Service } from '../../../proto/model/index.ts';
+import { strandingConstraint } from '../../../proto/model/services/constraint.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { AppError } from '../../../proto/rpc/index.ts';
@@ -104,18 +104,15 @@ function securityWarnings(specs: readonly ServiceSpec[]): string[] {
 
 /** These are not errors, because a node may join or get its label later. */
 function constraintWarnings(view: View, specs: readonly ServiceSpec[]): string[] {
-  return specs.flatMap(({ name, mode, replicas, task }) => {
-    const { constraints } = task.placement;
-    if (constraints.length === 0 || (isGlobal(mode) ? isKeptOffNodes(task) : replicas === 0)) return [];
-    // A service that is down under these constraints already has a pending task that says so.
-    const stored = view.byName('SERVICE', name);
-    const isKnown = stored !== undefined && isEqual(stored.spec.task.placement.constraints, constraints);
+  const nodes = view.list('NODE');
+  return specs.flatMap((spec) => {
+    const unmet = strandingConstraint(nodes, spec);
+    if (unmet === undefined) return [];
+    // A replicated service that is down under these constraints already has a pending task that says so. A global service has none.
+    const stored = isGlobal(spec.mode) ? undefined : view.byName('SERVICE', spec.name);
+    const isKnown = stored && isEqual(stored.spec.task.placement.constraints, spec.task.placement.constraints);
     if (isKnown && !view.tasksOfService(stored.id).some(isServing)) return [];
-    const isMet = (all: readonly string[]): boolean =>
-      view.list('NODE').some((node) => unmetConstraints(node, all).length === 0);
-    if (isMet(constraints)) return [];
-    const unmet = constraints.find((one) => !isMet([one])) ?? constraints.join(' and ');
-    return `service ${name}: no node meets ${unmet}, so no new task can start`;
+    return `service ${spec.name}: no node meets ${unmet}, so no new task can start`;
   });
 }
 

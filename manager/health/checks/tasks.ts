@@ -1,7 +1,7 @@
 import { isEqual, isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
 import { type SlotFault } from '../../../proto/model/health/slot-fault.ts';
-import { lackingPlacementOf } from '../../../proto/model/services/constraint.ts';
+import { lackingPlacementOf, strandingConstraint } from '../../../proto/model/services/constraint.ts';
 import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { isActive, isServing, isUnplaced } from '../../../proto/model/services/task-status.ts';
@@ -12,6 +12,7 @@ import { waitFaultOf } from '../../volumes/index.ts';
 import { covered, flapMs, need, suggest, type Check, type Description, type Need, type Verdict } from '../check.ts';
 import type { FrozenTasks } from '../network/frozen-tasks.ts';
 import type { Probes } from '../remedies/index.ts';
+import { labelAdvice } from '../remedies/placement-advice.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
 import { risk, riskDelayMs } from '../risks/risk.ts';
 import { replicaOf } from './dependencies.ts';
@@ -32,10 +33,11 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
   kind: 'tasks-failing',
   delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
   subjects: allServices,
-  affected({ kind, object, previous }, view) {
+  affected({ kind, action, object, previous }, view) {
     if (kind === 'TASK') return [object.serviceId];
     if (kind === 'NODE' && (object.status.state !== previous?.status.state || !isEqual(object.spec, previous.spec)))
-      return view.tasksOfNode(object.id).map(({ serviceId }) => serviceId);
+      return [...view.tasksOfNode(object.id).map(({ serviceId }) => serviceId), ...globalIds(view)];
+    if (kind === 'NODE' && action === 'removed') return globalIds(view);
     return kind === 'SERVICE' ? [object.id] : [];
   },
   observeStats: (view, report, nowMs) =>
@@ -49,7 +51,7 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
     if (optionsOf(service).schedule !== undefined && (fault === undefined || fault.kind === 'failed'))
       return judgeFailedRuns(view, id, context);
     if (fault === undefined) {
-      const misplaced = misplacedVerdict(view, service);
+      const misplaced = misplacedVerdict(view, service) ?? nowhereVerdict(view, service, context.isNeeded);
       if (misplaced !== undefined) return misplaced;
       const task = view.tasksOfService(id).find((one) => frozen.has(one) && isServing(one));
       return task ? frozenVerdict(view, task, context.isNeeded) : { state: 'ok', cause: 'its tasks no longer fail' };
@@ -79,6 +81,26 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
     return { ...verdict, ...(fault.kind === 'unready' && { listDelayMs: unreadyListDelayMs }) };
   },
 });
+
+const globalIds = (view: View): string[] => view.globalServices().map(({ id }) => id);
+
+/**
+ * Reports a global service whose constraints no node meets, which has no pending task that could say so. Removing a label is a way to turn
+ * such a service off, so it is only a risk until another service fails for it.
+ */
+function nowhereVerdict(view: View, { id, spec }: Service, isNeeded = false): Verdict | undefined {
+  if (spec.mode !== 'GLOBAL' || view.tasksOfService(id).some(isActive)) return undefined;
+  const unmet = strandingConstraint(view.list('NODE'), spec);
+  if (unmet === undefined) return undefined;
+  const description = {
+    object: spec.name,
+    title: `service ${spec.name} runs on no node`,
+    cause: `no node meets ${unmet}`,
+    remedy: labelAdvice(view, spec)?.remedy ?? suggest('node ls'),
+    serviceIds: [id],
+  };
+  return isNeeded ? { state: 'failing', description } : risk(description, { delayMs: riskDelayMs });
+}
 
 /** Reports a task that keeps serving on a node which no longer meets its placement, because its replacement cannot start. */
 function misplacedVerdict(view: View, { id, spec, update }: Service): Verdict | undefined {

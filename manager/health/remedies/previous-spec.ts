@@ -7,12 +7,15 @@ import { mayHaveChangedData } from '../../deployments/index.ts';
 import { recordOf } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice } from './advice.ts';
+import { insteadOfRollback } from './placement-advice.ts';
 
-/** Returns a service to `working`, its previous spec. `inspect` is suggested instead if that spec was rejected, or may meet changed data. */
+/** Returns a service to `working`, its previous spec. `inspect` is suggested instead if that spec was rejected, has no node, or may meet changed data. */
 export function toPreviousSpec(view: View, service: Service, working: ServiceSpec, inspect: Remedy): Advice {
   const { name } = service.spec;
   const undo = undoRotation(view, working);
   if (undo !== undefined) return { remedy: undo };
+  const unplaceable = insteadOfRollback(view, working, inspect);
+  if (unplaceable !== undefined) return unplaceable;
   if (recordOf({ ...service, spec: working }) !== undefined)
     return {
       remedy: inspect,

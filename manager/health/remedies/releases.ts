@@ -4,7 +4,7 @@ import type { Fault, FaultKind } from '../../../proto/model/health/faults/fault.
 import { updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { commandOf, suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
 import { logsRemedy, tasksRemedy } from '../../../proto/model/health/task-advice.ts';
-import { optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
+import { isEqual, optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { completedTasks } from '../../../proto/model/services/convergence.ts';
 import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
@@ -26,6 +26,7 @@ import type { Advice, Present, Remedies } from './advice.ts';
 import { olderWayBack, toBackup, toCheckpoint } from './earlier-data.ts';
 import { causeOf, culpritOf, evidenceOfDeployment, evidenceOfUpdate } from './evidence.ts';
 import { restoreObstacleOf } from './lost-data.ts';
+import { insteadOfRollback, labelAdvice } from './placement-advice.ts';
 import { toPreviousSpec, undoRotation } from './previous-spec.ts';
 import { ofCompletedUpdate } from './worse-release.ts';
 
@@ -62,8 +63,29 @@ function ofRelease(fault: Fault, present: Present): Advice[] {
     return [{ remedy: suggest('stack wait', stack), wait: 'a later deploy or rollback is running' }];
   if (isVerifiedLate(view, deployment)) return [];
   const evidence = evidenceOfDeployment(fault, view, deployment);
-  const ways = withEvidence(ofDeployment(fault, { ...present, deployment }, evidence.remedy), evidence);
-  return [...ways, ...ofContinuingUpdates(view, deployment)];
+  const back = ofDeployment(fault, { ...present, deployment }, evidence.remedy);
+  const labels = blamedSpecs(view, deployment).flatMap((spec) => labelAdvice(view, spec) ?? []);
+  // Several services may lack the same label.
+  const isNew = (one: Advice): boolean =>
+    [...back, ...labels].find(({ remedy }) => isEqual(remedy, one.remedy)) === one;
+  return [...withEvidence([...back, ...labels.filter(isNew)], evidence), ...ofContinuingUpdates(view, deployment)];
+}
+
+function blamedSpecs(view: View, { blamedServices }: Deployment): Service['spec'][] {
+  return blamedServices.flatMap((name) => view.byName('SERVICE', name)?.spec ?? []);
+}
+
+/** Stands in for a rollback that would leave a blamed service without a node, and so could not repair it. */
+function ofUnplaceable(
+  view: View,
+  deployment: Deployment,
+  number: number | undefined,
+  inspect: Remedy,
+): Advice | undefined {
+  const { services = [] } = { ...view.get('REVISION', `${deployment.status.stack}/${number}`) };
+  return services
+    .filter(({ name }) => deployment.blamedServices.includes(name))
+    .flatMap((spec) => insteadOfRollback(view, spec, inspect) ?? [])[0];
 }
 
 /** Advises waiting, if the updates that a deployment has timed out on are still running. */
@@ -117,6 +139,8 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   if (job !== undefined)
     return [{ remedy: logsRemedy(job), hint: `job ${job} has completed since; deploy again to finish the release` }];
   if (isOutdated || state === 'DEPLOYMENT_SUPERSEDED') return [];
+  const unplaceable = ofUnplaceable(view, deployment, wayBack?.revision, inspect);
+  if (unplaceable !== undefined) return [unplaceable];
   const plain = suggest('stack rollback', stack, String(wayBack?.revision));
   // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
   // If the data is not back yet, a plain rollback would start the old version on the new data.

@@ -2,6 +2,7 @@ import type { Node } from '../../gen/tallship/v1/Node.ts';
 import type { Platform } from '../../gen/tallship/v1/Platform.ts';
 import type { Service } from '../../gen/tallship/v1/Service.ts';
 import type { TaskSpec } from '../../gen/tallship/v1/TaskSpec.ts';
+import { isGlobal } from './service-mode.ts';
 
 /** A parsed entry of `placement.constraints`. */
 export interface Constraint {
@@ -67,6 +68,13 @@ export function unmetConstraints(node: Node, constraints: readonly string[]): st
   });
 }
 
+/** What none of the nodes meets: one of the constraints if that is enough, or else all of them together. */
+function unmetByAll(nodes: readonly Node[], constraints: readonly string[]): string | undefined {
+  const isMet = (all: readonly string[]): boolean => nodes.some((node) => unmetConstraints(node, all).length === 0);
+  if (constraints.length === 0 || isMet(constraints)) return undefined;
+  return constraints.find((one) => !isMet([one])) ?? constraints.join(' and ');
+}
+
 /**
  * Why a node is unsuitable for a task, worded for one node and for several, as in "2 are down". Nodes with the same reason are counted
  * together.
@@ -107,4 +115,13 @@ export const noNodeConstraint = 'node.id==none';
 
 export function isKeptOffNodes({ placement }: Pick<TaskSpec, 'placement'>): boolean {
   return placement.constraints.includes(noNodeConstraint);
+}
+
+/** The constraint that leaves a service without a node, unless its spec asks for no task. */
+export function strandingConstraint(
+  nodes: readonly Node[],
+  { mode, replicas, task }: Service['spec'],
+): string | undefined {
+  const isIdle = isGlobal(mode) ? isKeptOffNodes(task) : replicas === 0;
+  return isIdle ? undefined : unmetByAll(nodes, task.placement.constraints);
 }
