@@ -73,6 +73,7 @@ export async function openState(options: StateOptions): Promise<State> {
       apply: (entries) => store.apply(entries),
       capture: () => store.capture(),
       slowdown: () => slowdownOf(store.view()),
+      timelines: () => store.view().cluster()?.timelines ?? [],
       snapshotSettings: () => store.view().cluster()?.spec,
       // Accept a snapshot without an end marker, because earlier versions of Tallship wrote none, and Raft has already checked these bytes.
       restore: (chunks) => store.restore(chunks, { mayLackEnd: true }),

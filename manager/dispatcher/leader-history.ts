@@ -31,9 +31,9 @@ export class LeaderHistory implements Running {
   #written: { readonly timeline: HistoryTimeline; readonly formatVersion: number | undefined } | undefined;
 
   constructor(options: LeaderHistoryOptions) {
-    const { store, clock, log } = options;
+    const { store, epoch, clock, log } = options;
     this.#options = options;
-    this.#own = { id: newId(), afterVersion: store.view().version };
+    this.#own = { id: newId(), afterVersion: store.view().version, epoch };
     this.#following = follow({
       source: store.watch({ kinds: ['CLUSTER'] }),
       clock,
@@ -71,7 +71,7 @@ export class LeaderHistory implements Running {
    * Whether a connecting node has seen a change that this history lacks. Throws if this manager has only missed its loss of leadership.
    * The leader goes on leading either way, because the node may be the restored one. Only Raft peers can make a manager give way.
    */
-  async isBehind(nodeId: string, hello: Hello): Promise<boolean> {
+  async isBehind(nodeId: string, hello: Pick<Hello, 'seen' | 'description'>): Promise<boolean> {
     const { store, epoch, confirmTerm, clock, log } = this.#options;
     const { seen } = hello;
     const view = store.view();
@@ -82,7 +82,7 @@ export class LeaderHistory implements Running {
     }
     if (seen.position.timelineId === this.#own.id) {
       // This process was restored with its memory. End its timeline, or its next writes would pass for the ones that it has lost.
-      this.#own = { id: newId(), afterVersion: view.version };
+      this.#own = { id: newId(), afterVersion: view.version, epoch };
       this.#following.wake();
     }
     if (!(await confirmTerm())) throw new NotLeaderError('this manager is no longer the leader');

@@ -204,7 +204,7 @@ export class Member implements RaftNode {
       roster: () => this.#replica.roster,
       countedMs: () => this.#ticker.countedMs,
       step: (message) => this.#step(message),
-      onGreeting: (peer) => this.#history.noteGreeting(peer),
+      onGreeting: (peer, epoch) => this.#history.noteGreeting(peer, epoch),
       describeHistory: (askerId) => this.#history.describe(askerId),
       onBatchEnd: () => this.#turn(),
       hasCommitted: (index) => index <= this.#core.committed,
@@ -558,6 +558,7 @@ export class Member implements RaftNode {
       isDiskFull: this.#isDiskFull,
       refusal: this.#history.refusal ?? this.#refusal,
       silentMs: (raftId) => this.#liveness.silentMs(raftId),
+      hasForked: (raftId) => this.#history.hasForked(raftId),
       isSilent: this.#ticksWithoutLeader * tickMs > limitMs ? isSilent : undefined,
       isReachable: (raftId) => this.#isReachable(raftId),
     });

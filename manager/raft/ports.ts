@@ -56,8 +56,8 @@ export interface TransportHooks {
   /** Called for each message that arrives. `onBatchEnd` is then called once for all messages that arrived together. */
   readonly step: (message: Message) => StepResult;
   readonly onBatchEnd: () => void;
-  /** Called when a manager of this cluster and epoch opens a stream, before its Raft ID is checked. */
-  readonly onGreeting: (peer: RaftPeer) => void;
+  /** Called when a manager of this cluster, and of this epoch or a higher one, opens a stream, before its Raft ID is checked. */
+  readonly onGreeting: (peer: RaftPeer, epoch: number) => void;
   readonly describeHistory: (askerId: number) => RaftHistory;
   /** Whether this member has already committed the index, so that a snapshot at that index is not needed. */
   readonly hasCommitted: (index: number) => boolean;

@@ -13,6 +13,7 @@ export interface StatusSources {
   readonly isDiskFull: boolean;
   readonly refusal: string | undefined;
   readonly isReachable: (raftId: number) => boolean;
+  readonly hasForked: (raftId: number) => boolean;
   readonly silentMs: (raftId: number) => number;
   /** Whether a peer has long been silent. The function is provided only while this member has had no leader for a long time. */
   readonly isSilent: ((raftId: number) => boolean) | undefined;
@@ -49,6 +50,7 @@ function describeMember(member: Member, sources: StatusSources): RaftMemberStatu
     ...member,
     voter: voters.includes(member.raftId) || votersOutgoing.includes(member.raftId),
     silentMs: silentMs(member.raftId),
+    ...(sources.hasForked(member.raftId) && { hasForked: true }),
     progress: progress && describeProgress(progress, sources.isReachable(member.raftId)),
   };
 }

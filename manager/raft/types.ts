@@ -1,6 +1,7 @@
 import type { Registry } from 'prom-client';
 import type { Cipher } from '../../proto/base/cipher.ts';
 import type { Log } from '../../proto/base/index.ts';
+import type { HistoryTimeline } from '../../proto/gen/tallship/v1/HistoryTimeline.ts';
 import type { Credentials, Implementation } from '../../proto/rpc/index.ts';
 import type { ProgressState, Role } from './core/index.ts';
 
@@ -29,6 +30,8 @@ export interface StateMachine {
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /** Returns the factor, at least 1, by which timeouts are lengthened because a large state causes pauses in the process. */
   slowdown?(): number;
+  /** Returns the state's most recent timelines, oldest first. They tell two histories apart even if both have used the same terms. */
+  timelines?(): readonly HistoryTimeline[];
   /**
    * Returns the snapshot settings that are part of the replicated state, as in `ClusterSpec`. A value of 0 selects the member's default.
    */
@@ -134,6 +137,8 @@ export interface RaftMemberStatus extends RaftPeer {
   readonly joining: boolean;
   /** How long ago this manager received a Raft message from the member. It is `Infinity` if it has received none. */
   readonly silentMs: number;
+  /** Set if the member's state and this manager's each have changes that the other lacks. */
+  readonly hasForked?: true;
   /** The member's replication progress. It is undefined except in the leader's status. */
   readonly progress:
     | {

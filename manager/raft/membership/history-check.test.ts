@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { TestCluster, until, type Host } from '../testing/cluster.ts';
+import type { HistoryTimeline } from '../../../proto/gen/tallship/v1/HistoryTimeline.ts';
+import { connect } from '../../../proto/rpc/index.ts';
+import { clusterId, TestCluster, until, type Host } from '../testing/cluster.ts';
+import { haveForked } from './forks.ts';
 import { readIdentity, writeIdentity } from './identity.ts';
+import { recoverRaft } from './recover.ts';
 
 async function startCluster(t: TestContext, count: number): Promise<TestCluster> {
   const cluster = await TestCluster.create();
@@ -163,4 +167,124 @@ test('a member keeps what it has committed if a restored member has elected a le
       .status()
       .members.some((m) => m.nodeId === complete.nodeId && m.silentMs < 100 && m.progress?.reachable === false),
   );
+});
+
+/** Records a timeline, as each leader of a real cluster does. */
+async function beginTimeline(cluster: TestCluster, id: string): Promise<void> {
+  await write(cluster, `timeline ${id} ${(await cluster.leader()).raft.status().epoch}`);
+}
+
+test('a member whose state has forked in a term that was used twice neither follows nor leads', async (t) => {
+  const cluster = await startCluster(t, 3);
+  const [forked = assert.fail(), lagging = assert.fail(), restored = assert.fail()] = cluster.hosts;
+  await lead(cluster, lagging);
+  await beginTimeline(cluster, 'shared');
+  await takeSnapshot(restored);
+  await lagging.stop({ handOver: false });
+  await beginTimeline(cluster, 'first');
+  await write(cluster, 'acknowledged');
+  const own = forked.journal.texts;
+  await Promise.all([forked, restored].map((host) => host.stop({ handOver: false })));
+  await boot(lagging);
+  await boot(restored, { isRestored: true });
+  await beginTimeline(cluster, 'second');
+  for (const text of ['a', 'b']) await write(cluster, text);
+  for (const start of [boot, (host: Host) => host.start({ mode: 'restart' })]) {
+    // The member that has forked starts first, and so is the first to ask for votes.
+    await start(forked);
+    for (const host of [lagging, restored]) if (!host.isRunning) await start(host);
+    await until(() => forked.raft.status().refusal !== undefined || forked.journal.texts.includes('b'));
+    const leader = await cluster.leader();
+    await leader.raft.propose(Buffer.from('later'));
+    assert.notEqual(leader, forked);
+    assert.match(forked.raft.status().refusal ?? '', /lacks changes that this manager has committed/);
+    assert.deepEqual([forked.journal.texts, leader.raft.status().refusal], [own, undefined]);
+    for (const host of cluster.hosts) {
+      await host.stop({ handOver: false });
+      host.isDiskOutdated = undefined;
+    }
+  }
+});
+
+test('a state that lags has not forked, even if the other one no longer lists its timeline', () => {
+  const listOf = (ids: string): HistoryTimeline[] =>
+    ids.split('').map((id) => ({ id, afterVersion: id.toLowerCase().charCodeAt(0) }));
+  for (const lagging of ['', 'a', 'abc', 'cd', 'cde']) {
+    assert.ok(!haveForked(listOf(lagging), listOf('cde')), lagging);
+    assert.ok(!haveForked(listOf('cde'), listOf(lagging)), lagging);
+  }
+  assert.ok(haveForked(listOf('abcD'), listOf('cde')));
+});
+
+async function recover(host: Host): Promise<number> {
+  await host.stop({ handOver: false });
+  const { epoch } = await recoverRaft(host.directory);
+  await host.start({ mode: 'restart' });
+  await until(() => host.raft.status().leading);
+  await host.raft.propose(Buffer.from(`timeline ${epoch} ${epoch}`));
+  return epoch;
+}
+
+/** Returns the first member, of which there is a snapshot from before a recovery, and a member that has joined since. */
+async function recoverAndGrow(t: TestContext): Promise<{ cluster: TestCluster; first: Host; second: Host }> {
+  const cluster = await startCluster(t, 1);
+  const [first = assert.fail()] = cluster.hosts;
+  await beginTimeline(cluster, 'alone');
+  await takeSnapshot(first);
+  await recover(first);
+  const second = await addVoter(cluster);
+  await write(cluster, 'newer');
+  return { cluster, first, second };
+}
+
+/** Waits until the peer has been refused for its epoch so often that the host has had time to ask for its history. */
+async function untilGreeted(cluster: TestCluster, host: Host): Promise<void> {
+  let count = 0;
+  cluster.filter = ({ to }) => {
+    if (to === host.nodeId) count += 1;
+    return true;
+  };
+  await until(() => count > 3 || host.rejoinsThrough !== undefined);
+}
+
+test('a member from before a recovery gives way to the recovered cluster that counts on it', async (t) => {
+  const { cluster, first, second } = await recoverAndGrow(t);
+  await boot(first, { isRestored: true });
+  await untilGreeted(cluster, first);
+  assert.deepEqual([first.rejoinsThrough, second.rejoinsThrough], [[second.address], undefined]);
+});
+
+test('a member that was restored and then recovered does not give way to the other recovery', async (t) => {
+  const { cluster, first, second } = await recoverAndGrow(t);
+  await first.stop({ handOver: false });
+  first.directory += '-snapshot';
+  await recoverRaft(first.directory);
+  // Epochs are random. Only the member with the lower one can be misled.
+  const identity = (await readIdentity(first.directory)) ?? assert.fail();
+  const { epoch } = second.raft.status();
+  await writeIdentity(first.directory, { ...identity, epoch: epoch === 2 ? 3 : 2 });
+  await boot(first);
+  await untilGreeted(cluster, first);
+  assert.deepEqual([first.rejoinsThrough, second.rejoinsThrough], [undefined, undefined]);
+});
+
+test('a cluster does not give way to a member that was split off', async (t) => {
+  const cluster = await startCluster(t, 3);
+  const [first = assert.fail(), , split = assert.fail()] = cluster.hosts;
+  await lead(cluster, first);
+  await beginTimeline(cluster, 'shared');
+  const epoch = await recover(split);
+  // A manager without a leader announces itself at the addresses that its agent knows.
+  const client = connect('RaftTransport', { address: first.address, credentials: split.credentials });
+  t.after(() => client.close());
+  await until(() => first.raft.status().members.some((one) => one.progress?.reachable === false));
+  for (let count = 0; count < 10; count += 1) {
+    const stream = client.stream();
+    const { nodeId, address } = split;
+    await stream.write({ clusterId, epoch, sender: { raftId: split.raft.raftId, nodeId, address } });
+    stream.end();
+    assert.match((await stream.answer).reason, /recovered without this manager/);
+    await first.raft.propose(Buffer.from('still serving'));
+  }
+  assert.equal(first.rejoinsThrough, undefined);
 });

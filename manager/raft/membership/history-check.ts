@@ -1,11 +1,16 @@
+import type { HistoryTimeline } from '../../../proto/gen/tallship/v1/HistoryTimeline.ts';
 import type { RaftHistory } from '../../../proto/gen/tallship/v1/RaftHistory.ts';
 import { noNode, type Message, type RawNode, type StepResult } from '../core/index.ts';
 import type { HistoryAnswer } from '../ports.ts';
 import type { Replica } from '../replica.ts';
 import type { RaftOptions, RaftPeer } from '../types.ts';
+import { haveForked } from './forks.ts';
 import { covers, RestoreGuard, type LogEnd } from './restore-guard.ts';
 
-export interface HistoryCheckOptions extends Pick<RaftOptions, 'isDiskOutdated' | 'canRejoin' | 'log'> {
+export interface HistoryCheckOptions extends Pick<
+  RaftOptions,
+  'isDiskOutdated' | 'canRejoin' | 'stateMachine' | 'log'
+> {
   readonly core: RawNode;
   readonly replica: Replica;
   readonly epoch: number;
@@ -46,6 +51,8 @@ export class HistoryCheck {
   #lostTerm = 0;
   /** The latest leader that lacks entries which this member has committed. */
   #diverged: { readonly raftId: number; readonly term: number } | undefined;
+  /** The peers whose state has forked from this member's. They are asked again, because a peer may give up its state. */
+  readonly #forked = new Set<number>();
   /** The other member that this one has last followed. */
   #followed = noNode;
   #ticks = 0;
@@ -63,13 +70,14 @@ export class HistoryCheck {
       });
   }
 
-  /** Why this member follows no leader, if its leader's history has diverged. */
+  /** Why this member follows no leader, if another member's history has diverged from its own. */
   get refusal(): string | undefined {
-    if (this.#diverged === undefined) return undefined;
-    const name = this.#options.find(this.#diverged.raftId)?.nodeId ?? this.#diverged.raftId;
+    const raftId = this.#diverged?.raftId ?? this.#findNeededFork();
+    const peer = raftId === undefined ? undefined : this.#options.find(raftId);
+    if (peer === undefined) return undefined;
     return (
-      `the leader ${name} lacks changes that this manager has committed, as after a restore of a disk: ` +
-      "run `tsctl cluster recover --force` here to keep this manager's state, or leave and join again to drop it"
+      `the manager at ${peer.address} lacks changes that this manager has committed, as after a restore of a disk: ` +
+      `run \`tsctl cluster recover --force\` here to keep this manager's state, or \`tsctl cluster reconnect ${peer.address}\` to give it up`
     );
   }
 
@@ -84,9 +92,9 @@ export class HistoryCheck {
     const { core, replica } = this.#options;
     this.#ticks += 1;
     if (core.role === 'leader' && replica.term === core.term) this.#guard = undefined;
-    if (!this.#hasLoaded() || this.#guard === undefined || this.#ticks % askPeriodTicks !== 1) return;
-    for (const raftId of this.#peers()) this.#ask(raftId);
-    if (core.role !== 'leader') this.#guard.askPeers();
+    if (!this.#hasLoaded() || this.#ticks % askPeriodTicks !== 1) return;
+    for (const raftId of this.#peers()) if (this.#guard !== undefined || this.#mayHaveForked(raftId)) this.#ask(raftId);
+    if (core.role !== 'leader') this.#guard?.askPeers();
   }
 
   /** Passes a peer's message to the core, unless one of the two histories is in doubt. */
@@ -118,9 +126,11 @@ export class HistoryCheck {
     return false;
   }
 
-  /** Called when a manager of this cluster and epoch connects, even if it is then refused. */
-  noteGreeting(peer: RaftPeer): void {
-    if (this.#hasLoaded() && this.#isStranger(peer.raftId)) this.#ask(peer.raftId, peer);
+  /** Called when a manager of this cluster connects, even if it is then refused. Its epoch is this member's, or a higher one. */
+  noteGreeting(peer: RaftPeer, epoch: number): void {
+    if (!this.#hasLoaded()) return;
+    if (epoch !== this.#options.epoch) void this.#options.ask(peer).then((answer) => this.#compareEpochs(peer, answer));
+    else if (this.#isStranger(peer.raftId) || this.#timelines().length > 0) this.#ask(peer.raftId, peer);
   }
 
   /** This member's answer to a peer's question. */
@@ -137,7 +147,28 @@ export class HistoryCheck {
       acknowledged: positionOf(core.role === 'leader' ? match : 0),
       members: [...replica.roster.members.values()],
       voters: [...this.#voters()],
+      timelines: this.#hasLoaded() ? [...this.#timelines()] : [],
+      hasDiverged: this.refusal !== undefined,
     };
+  }
+
+  hasForked(raftId: number): boolean {
+    return this.#forked.has(raftId);
+  }
+
+  #timelines(): readonly HistoryTimeline[] {
+    return this.#options.stateMachine.timelines?.() ?? [];
+  }
+
+  /** A voter that has forked, unless the voters that have not are a quorum. */
+  #findNeededFork(): number | undefined {
+    if (this.#forked.size === 0) return undefined;
+    const forked = this.#voters().filter((id) => this.#forked.has(id));
+    return 2 * forked.length >= this.#voters().length ? forked[0] : undefined;
+  }
+
+  #mayHaveForked(raftId: number): boolean {
+    return this.#forked.has(raftId) || (!this.#answered.has(raftId) && this.#timelines().length > 0);
   }
 
   #hasLoaded(): boolean {
@@ -178,9 +209,9 @@ export class HistoryCheck {
     if (this.#diverged?.raftId === from && this.#diverged.term === term) return false;
     // Do not even reject the entries of a leader that counts on lost ones. It would resend them forever, and count this member as active.
     if (term === this.#lostTerm && (type === 'append' || type === 'snapshot')) return false;
-    if (this.#guard === undefined) return true;
-    if (!this.#answered.has(from)) this.#ask(from);
-    const isGuardOpen = this.#guard.admits(message);
+    if (this.#guard === undefined && !this.#mayHaveForked(from)) return true;
+    if (!this.#answered.has(from) && !this.#forked.has(from)) this.#ask(from);
+    const isGuardOpen = this.#guard?.admits(message) === true && !this.#forked.has(from);
     if (!isGuardOpen || !this.#answered.has(from) || !this.#peers().isSubsetOf(this.#asked)) return false;
     // The heartbeat's commit index may refer to entries that this log had replaced before it was restored.
     if (term === this.#lostTerm && type === 'heartbeat') return false;
@@ -198,8 +229,22 @@ export class HistoryCheck {
       this.#asked.add(raftId);
       this.#logEnds.delete(raftId);
       if (answer === 'unsupported') this.#noteOldPeer(peer);
-      else if (answer !== undefined) this.#compare(peer, answer);
+      else if (answer?.epoch === this.#options.epoch) this.#compare(peer, answer);
     });
+  }
+
+  /**
+   * Gives way to a peer whose history has ended this member's epoch, and in which this host is a member all the same. The host has then
+   * been in the later epoch, so this disk is from before. A cluster that was split off has removed this host, and one from another
+   * recovery has never been in this epoch.
+   */
+  #compareEpochs({ address }: RaftPeer, history: HistoryAnswer): void {
+    const { core, epoch, find, onBehind } = this.#options;
+    if (typeof history !== 'object' || history.epoch === epoch) return;
+    const self = find(core.id);
+    const others = history.members.filter((one) => one.nodeId !== self?.nodeId && one.address !== self?.address);
+    if (others.length < history.members.length && history.timelines.some((one) => one.epoch === epoch))
+      onBehind([...new Set([address, ...others.map((one) => one.address)])]);
   }
 
   /** Judges by this member's own disk, because a peer of an earlier release does not tell its history. */
@@ -211,12 +256,18 @@ export class HistoryCheck {
   }
 
   #compare({ raftId, address }: RaftPeer, history: RaftHistory): void {
-    const { core, replica, onBehind } = this.#options;
+    const { core, replica, onBehind, log } = this.#options;
     const { term, end, acknowledged, members, voters } = history;
     const others = members.filter((member) => member.raftId !== core.id && member.raftId !== raftId);
     if (term >= core.term && !this.#has(acknowledged)) this.#lostTerm = term;
     const mustRejoin = term === this.#lostTerm && acknowledged.index > 0 && this.#isSpare(voters);
     if (mustRejoin || this.#hasMissed(raftId, history)) return onBehind([address, ...others.map((one) => one.address)]);
+    if (haveForked(this.#timelines(), history.timelines)) {
+      if (!this.#forked.has(raftId)) log.error(`the state of the manager at ${address} has forked from this manager's`);
+      this.#forked.add(raftId);
+      return;
+    }
+    this.#forked.delete(raftId);
     if (this.#guard !== undefined) {
       // This member may have voted in the peer's term, or in an earlier one, and forgotten it.
       if (!this.#answered.has(raftId)) core.abstain(term);

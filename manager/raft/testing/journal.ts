@@ -1,3 +1,4 @@
+import type { HistoryTimeline } from '../../../proto/gen/tallship/v1/HistoryTimeline.ts';
 import type { AppliedEntry, StateMachine } from '../types.ts';
 
 /** A state machine that remembers all that was applied, in order. */
@@ -9,6 +10,14 @@ export class Journal implements StateMachine {
   apply(entries: readonly AppliedEntry[]): void {
     this.texts = [...this.texts, ...entries.map(({ data }) => Buffer.from(data).toString())];
     this.onChange();
+  }
+
+  /** A text such as `timeline a 1` begins the timeline `a` in epoch 1. */
+  timelines(): HistoryTimeline[] {
+    return this.texts.flatMap((text, afterVersion) => {
+      const [word, id = '', epoch] = text.split(' ');
+      return word === 'timeline' ? [{ id, afterVersion, epoch: Number(epoch) }] : [];
+    });
   }
 
   async *capture(): AsyncGenerator<Uint8Array> {

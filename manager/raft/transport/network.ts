@@ -73,8 +73,8 @@ export class Network {
         { raftId: self.raftId },
         { timeoutMs: historyTimeoutMs, signal: this.stopped },
       );
-      // Another member may have this address now, or the peer may have been recovered without this one.
-      return history.raftId === raftId && history.epoch === self.epoch ? history : undefined;
+      // Another member may have this address now.
+      return history.raftId === raftId ? history : undefined;
     } catch (error) {
       return toAppError(error).code === 'unsupported' ? 'unsupported' : undefined;
     } finally {

@@ -83,7 +83,8 @@ async function receiveStream(
   const { sender } = first;
   const nodeId = typeof context.peer === 'object' ? context.peer.nodeId : '';
   const foreign = authorizer.findStranger(context.peer) ?? authorizer.findForeign(first);
-  if (foreign === undefined && sender !== undefined) options.onGreeting({ ...sender, nodeId });
+  if ((foreign === undefined || foreign === 'newerEpoch') && sender !== undefined)
+    options.onGreeting({ ...sender, nodeId }, first.epoch);
   const refusal = foreign ?? (sender === undefined ? 'malformed' : authorizer.findImpostor(nodeId, sender.raftId));
   if (refusal !== undefined || sender === undefined) return refuse(options, context, refusal ?? 'malformed');
   options.onStreamOpened({ ...sender, nodeId });

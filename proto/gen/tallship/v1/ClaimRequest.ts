@@ -2,6 +2,7 @@
 // Original file: dispatcher.proto
 
 import type { HostClaimInput as _tallship_v1_HostClaimInput, HostClaim as _tallship_v1_HostClaim } from '../../tallship/v1/HostClaim.ts';
+import type { SeenHistoryInput as _tallship_v1_SeenHistoryInput, SeenHistory as _tallship_v1_SeenHistory } from '../../tallship/v1/SeenHistory.ts';
 
 export interface ClaimRequestInput {
   'claim'?: (_tallship_v1_HostClaimInput);
@@ -21,6 +22,10 @@ export interface ClaimRequestInput {
    * Used with `rejoin`. True if `address` is on one of the host's interfaces.
    */
   'hasAddress'?: (boolean);
+  /**
+   * Used with `rejoin`. A manager whose history lacks it does not take the host back.
+   */
+  'seen'?: (_tallship_v1_SeenHistoryInput);
 }
 
 export interface ClaimRequest {
@@ -41,4 +46,8 @@ export interface ClaimRequest {
    * Used with `rejoin`. True if `address` is on one of the host's interfaces.
    */
   'hasAddress'?: (boolean);
+  /**
+   * Used with `rejoin`. A manager whose history lacks it does not take the host back.
+   */
+  'seen'?: (_tallship_v1_SeenHistory);
 }

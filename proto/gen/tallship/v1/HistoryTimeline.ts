@@ -13,6 +13,10 @@ export interface HistoryTimelineInput {
    * The store version at which the previous timeline ends.
    */
   'afterVersion'?: (number | string | Long);
+  /**
+   * The leader's epoch, as in Cluster.epoch.
+   */
+  'epoch'?: (number);
 }
 
 /**
@@ -25,4 +29,8 @@ export interface HistoryTimeline {
    * The store version at which the previous timeline ends.
    */
   'afterVersion': (number);
+  /**
+   * The leader's epoch, as in Cluster.epoch.
+   */
+  'epoch'?: (number);
 }

@@ -3,6 +3,7 @@
 
 import type { RaftPositionInput as _tallship_v1_RaftPositionInput, RaftPosition as _tallship_v1_RaftPosition } from '../../tallship/v1/RaftPosition.ts';
 import type { RaftMemberInput as _tallship_v1_RaftMemberInput, RaftMember as _tallship_v1_RaftMember } from '../../tallship/v1/RaftMember.ts';
+import type { HistoryTimelineInput as _tallship_v1_HistoryTimelineInput, HistoryTimeline as _tallship_v1_HistoryTimeline } from '../../tallship/v1/HistoryTimeline.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface RaftHistoryInput {
@@ -26,6 +27,14 @@ export interface RaftHistoryInput {
    * The Raft IDs of the members that vote.
    */
   'voters'?: (number | string | Long)[];
+  /**
+   * The timelines of the applied state, as in Cluster.timelines. Empty until the member has applied what it knows to be committed.
+   */
+  'timelines'?: (_tallship_v1_HistoryTimelineInput)[];
+  /**
+   * True if the member can follow no leader, because its history has diverged from that of the others.
+   */
+  'hasDiverged'?: (boolean);
 }
 
 export interface RaftHistory {
@@ -49,4 +58,12 @@ export interface RaftHistory {
    * The Raft IDs of the members that vote.
    */
   'voters': (number)[];
+  /**
+   * The timelines of the applied state, as in Cluster.timelines. Empty until the member has applied what it knows to be committed.
+   */
+  'timelines': (_tallship_v1_HistoryTimeline)[];
+  /**
+   * True if the member can follow no leader, because its history has diverged from that of the others.
+   */
+  'hasDiverged'?: (boolean);
 }
