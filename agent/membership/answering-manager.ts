@@ -54,6 +54,14 @@ async function untilAnswered(
   }
 }
 
+/** Whether the manager can follow no leader, because its history has diverged from that of the others. False if it does not answer. */
+export async function hasDiverged(address: string, credentials: Credentials): Promise<boolean> {
+  const client = connect('RaftTransport', { address, credentials });
+  const history = await client.getHistory({}, { timeoutMs: waitLimitMs }).catch(() => undefined);
+  client.close();
+  return history?.hasDiverged === true;
+}
+
 /** Tries each manager until one responds, even with an error. */
 export async function firstThatAnswers<T>(
   addresses: readonly string[],

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { createLog, systemClock } from '../../proto/base/index.ts';
+import type { ClaimRequest } from '../../proto/gen/tallship/v1/ClaimRequest.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/tls/certificates.ts';
 import { AppError, decode, encode, NotLeaderError, serve, TlsListener } from '../../proto/rpc/index.ts';
 import type { Credentials, Implementation } from '../../proto/rpc/index.ts';
@@ -41,7 +42,12 @@ async function startPeer(
       return { certificate: await issue(role, signingRequest) };
     },
   };
-  const Dispatcher = new Proxy({} as Implementation<'Dispatcher'>, { get: () => () => Promise.reject(refusal) });
+  const refuse = async ({ seen }: Pick<ClaimRequest, 'seen'>): Promise<never> => {
+    throw seen !== undefined && seen.position.version > peerVersion
+      ? new AppError('historyBehind', 'restored')
+      : refusal;
+  };
+  const Dispatcher = new Proxy({} as Implementation<'Dispatcher'>, { get: () => refuse });
   const server = await serve({
     address: '127.0.0.1:0',
     listener: new TlsListener(await credentialsOf('manager')),
@@ -166,6 +172,33 @@ test('the other of two voters sets its state aside once, however often its start
   membership.noteRefused('n', new AppError('nodeTaken', 'outdated'));
   await until(() => readFileSync(join(directory, 'starts')).length >= 4);
   assert.equal(readdirSync(join(directory, 'former-manager')).length, 1);
+});
+
+test('a host keeps its state from a manager that lacks what it has seen, until the user reconnects it', async (t) => {
+  const peer = await startPeer(t, 'manager', false, new AppError('voteNeeded', 'no leader'));
+  const script = 'mkdir -p manager/raft; touch manager/raft/identity.json; exit 1';
+  const { membership, directory } = await resume(t, 'manager', [peer], script);
+  const isAside = (): boolean => existsSync(join(directory, 'former-manager'));
+  await membership.history.observe({ position: { epoch: 1, timelineId: 'a', version: peerVersion + 1 } });
+  membership.noteRefused('n', new AppError('nodeTaken', 'outdated'));
+  await until(() => membership.history.isAhead || isAside());
+  assert.ok(!isAside());
+  assert.match(membership.refusal ?? '', /`tsctl cluster reconnect MANAGER` to give it up/);
+  await membership.reconnect([peer]);
+  await until(isAside);
+});
+
+test('a reconnect sets the state of a manager aside only if it has refused a leader, and another manager leads', async (t) => {
+  const [leader, follower] = [await startPeer(t, 'manager', true), await startPeer(t, 'manager', false)];
+  const script = 'mkdir -p manager/raft; touch manager/raft/identity.json; echo ready; exec sleep 600';
+  const { membership, directory } = await resume(t, 'manager', [], script);
+  const isAside = (): boolean => existsSync(join(directory, 'former-manager'));
+  await membership.reconnect([follower]);
+  membership.history.isAhead = true;
+  await assert.rejects(membership.reconnect([follower]), /none of the other managers leads/);
+  assert.ok(!isAside());
+  await membership.reconnect([leader]);
+  assert.ok(isAside());
 });
 
 test('a reconnect makes a node forget its position only once it has refused its leader', async (t) => {

@@ -1,5 +1,5 @@
 import type { SeenHistory } from '../../proto/gen/tallship/v1/SeenHistory.ts';
-import { connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
+import { AppError, connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
 import { isManagerCertificate, renewCertificate } from './certificate.ts';
 
 const probeTimeoutMs = 4000;
@@ -14,12 +14,20 @@ export async function isDemotionConfirmed(
   seen: SeenHistory | undefined,
 ): Promise<boolean> {
   try {
-    const leader = await Promise.any(managers.map((address) => requireLeader(address, credentials)));
+    const leader = await findLeader(managers, credentials);
     // Request a certificate and check its role, because a demoted node may not read its own node object.
     return !isManagerCertificate((await renewCertificate(leader, credentials, seen)).certificate);
   } catch {
     return false;
   }
+}
+
+/** Resolves with the address of the first of these managers that turns out to lead. */
+export function findLeader(managers: readonly string[], credentials: Credentials): Promise<string> {
+  return Promise.any(managers.map((address) => requireLeader(address, credentials))).catch((error: unknown) => {
+    const advice = 'to keep the state of one, run `tsctl cluster recover --force` on it first';
+    throw new AppError('unavailable', `none of the other managers leads; ${advice}`, error);
+  });
 }
 
 /**

@@ -28,6 +28,7 @@ export class HistoryRecord {
   #nodeId = '';
   #seen: SeenHistory | undefined;
   #saved: SeenHistory | undefined;
+  #loaded: SeenHistory | undefined;
 
   constructor(path: string) {
     this.#path = path;
@@ -41,7 +42,7 @@ export class HistoryRecord {
   load(nodeId: string): void {
     const stored = schema.safeParse(readJsonIfValid(this.#path)).data;
     this.#nodeId = nodeId;
-    this.#seen = this.#saved = stored?.nodeId === nodeId ? stored.seen : undefined;
+    this.#seen = this.#saved = this.#loaded = stored?.nodeId === nodeId ? stored.seen : undefined;
   }
 
   /** Takes note of a message from the leader, and resolves when its position is on disk. */
@@ -60,8 +61,14 @@ export class HistoryRecord {
   }
 
   forget(): Promise<void> {
+    this.#loaded = undefined;
+    return this.rewind();
+  }
+
+  /** Forgets what the node has seen since the record was loaded. */
+  rewind(): Promise<void> {
     this.isAhead = false;
-    this.#seen = undefined;
+    this.#seen = this.#loaded;
     return this.#save();
   }
 

@@ -165,7 +165,8 @@ export class HostClaim {
       if (answer.reason === 'voteNeeded' && otherManagers(record).length === 1) throw answer;
       errors.push(answer);
     }
-    throw new AppError('unavailable', [...new Set(errors.map(({ message }) => message))].join('; '));
+    const behind = errors.find(({ reason }) => reason === 'historyBehind');
+    throw behind ?? new AppError('unavailable', [...new Set(errors.map(({ message }) => message))].join('; '));
   }
 
   /**
@@ -176,7 +177,12 @@ export class HostClaim {
     const client = connect('Dispatcher', { address: manager, credentials: this.#node.credentials() });
     try {
       const address = this.#node.requireRecord().advertiseAddress;
-      const rejoining = rejoin && { rejoin, hasAddress: findAssigned(readHostAddresses(), address) !== undefined };
+      const { seen } = this.#node.history;
+      const rejoining = rejoin && {
+        rejoin,
+        hasAddress: findAssigned(readHostAddresses(), address) !== undefined,
+        ...(seen && { seen }),
+      };
       const request = { claim: this.current, address, takeOver, ...rejoining };
       return (await client.checkClaim(request, { timeoutMs: callTimeoutMs })).generation;
     } catch (error) {

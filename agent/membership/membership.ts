@@ -8,17 +8,18 @@ import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError, type Credentials } from '../../proto/rpc/index.ts';
 import { updateAddresses } from './address-tracking.ts';
 import { defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
-import { firstThatAnswers, refuseSecondCluster } from './answering-manager.ts';
+import { firstThatAnswers, hasDiverged, refuseSecondCluster } from './answering-manager.ts';
 import { CertificateRenewer } from './certificate-renewer.ts';
 import {
   findManagerOfCluster,
   findNewerRoots,
+  isManagerCertificate,
   isTokenOfCluster,
   renewCertificate,
   requestCertificate,
 } from './certificate.ts';
 import { issueFirstManager } from './cluster-root.ts';
-import { isDemotionConfirmed } from './demotion.ts';
+import { findLeader, isDemotionConfirmed } from './demotion.ts';
 import type { HistoryRecord } from './history-record.ts';
 import { HostClaim } from './host-claim.ts';
 import type { MembershipRecord } from './identity-store.ts';
@@ -73,6 +74,9 @@ const renewalPeriodMs = 10_000;
 const recoveryGenerations = 1_000_000;
 const rejoiningMessage =
   "this host's disk is older than the cluster's record of it; waiting for the leader to let it rejoin";
+const aheadMessage =
+  'this host does not rejoin, because the other managers lack changes that it has seen; run `tsctl cluster recover --force` here to ' +
+  'keep its state, or `tsctl cluster reconnect MANAGER` to give it up';
 const logLostMessage = 'this manager has lost a part of its Raft log; run `tsctl cluster leave` and join again';
 
 /** The commands that change this host's cluster membership, and the loops that maintain it. */
@@ -104,6 +108,10 @@ export class Membership {
           .run(() => this.learnManagers([...new Set([...managers, ...this.managerAddresses])]))
           .catch((error: unknown) => log.warn({ err: error }, "failed to save the managers' addresses"));
         this.noteRefused(this.member?.nodeId ?? '', new AppError('nodeTaken', logLostMessage));
+        // What the host has seen since its boot may come from its own outdated manager.
+        this.#node.queue
+          .run(() => this.history.rewind())
+          .catch((error: unknown) => log.warn({ err: error }, "failed to save the leader's position"));
       },
     });
     this.#rejoins = new Reconciler({
@@ -283,18 +291,38 @@ export class Membership {
     );
   }
 
-  /** Points the node at managers that have moved. It keeps its identity; addresses that are empty stay as they are. */
+  /**
+   * Points the node at managers that have moved, or whose history it is to follow in place of its own. It keeps its identity; addresses
+   * that are empty stay as they are.
+   */
   async reconnect(addresses: readonly string[], own?: Addresses): Promise<void> {
-    this.#node.requireMember();
+    if (!this.claim.mayRejoin) this.#node.requireMember();
     const managers = addresses.map(withPort);
     const answering = await findManagerOfCluster(managers, this.credentials().root);
     await this.#node.queue.run(async () => {
       // On a node that is refusing its leader, the command is the user's word that the node is to follow these managers all the same.
-      if (this.history.isAhead) await this.history.forget();
+      const { isAhead, seen } = this.history;
       // Renew the certificate to verify the membership. A renewal works with an expired certificate and without a quorum, and fails for a
       // removed node.
-      await this.#node.saveRenewal(await renewCertificate(answering, this.credentials(), this.history.seen));
-      await this.learnManagers([...new Set([answering, ...managers, ...this.managerAddresses])]);
+      const renewed = await renewCertificate(answering, this.credentials(), isAhead ? undefined : seen);
+      const known = [...new Set([answering, ...managers, ...this.managerAddresses])];
+      const { member } = this;
+      const givesUpState =
+        member?.role === 'manager' &&
+        (isAhead ||
+          !isManagerCertificate(renewed.certificate) ||
+          (await hasDiverged(ownAddress(member), this.credentials())));
+      if (givesUpState) {
+        await findLeader(otherManagers({ ...member, managers: known }), this.credentials());
+        await this.#role.setAside();
+      }
+      // The rejoin sets the state of a stopped manager aside, once the host is accepted.
+      if (isAhead && this.claim.mayRejoin) await this.#role.process.stop();
+      if (isAhead) await this.history.forget();
+      await this.#node.saveRenewal(renewed);
+      await this.learnManagers(known);
+      // End the session, which may be with a leader of the state that was given up.
+      if (givesUpState) await this.#options.onChange(this.member);
     });
     if (own !== undefined && hasAny(own)) await this.move(own);
   }
@@ -394,10 +422,11 @@ export class Membership {
   async #rejoin(): Promise<void> {
     const { log, onChange } = this.#options;
     if (!this.claim.mayRejoin) return;
-    // What a restored host has seen since its boot may come from its own outdated manager.
-    await this.history.forget();
     const generation = await this.claim.requestRejoin().catch(async (error: unknown) => {
-      if (toAppError(error).reason === 'voteNeeded') await this.#role.startEmpty();
+      const { reason } = toAppError(error);
+      this.history.isAhead = reason === 'historyBehind';
+      this.claim.setRefusal(this.history.isAhead ? aheadMessage : rejoiningMessage, { mayRejoin: true });
+      if (reason === 'voteNeeded') await this.#role.startEmpty();
       throw error;
     });
     if (generation === undefined) {

@@ -86,6 +86,9 @@ export class Dispatcher implements Running {
     CheckClaim: async (request, context) => {
       const node = this.#requireNode(nodeIdOf(context));
       if (request.takeOver) return { generation: this.#claims.takeOver(node) };
+      const { seen } = request;
+      if (seen !== undefined && (await this.#options.history?.isBehind(node.id, { ...node, seen })) === true)
+        throw behindError();
       if (request.rejoin) return { generation: await this.#claims.rejoin(node, request, context.address) };
       await this.#claims.check(node, request);
       return {};

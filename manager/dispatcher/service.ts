@@ -1,5 +1,5 @@
 import { AppError, NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
-import type { View } from '../store/index.ts';
+import { requireSeen, type View } from '../store/index.ts';
 import { Dispatcher, type DispatcherOptions } from './dispatcher.ts';
 import { refuseOutdatedDisk } from './liveness/host-claims.ts';
 
@@ -30,6 +30,8 @@ export function dispatcherService({ dispatcher, leader, view, needsVoteOf }: Lea
     async CheckClaim(request, context) {
       if (dispatcher() === undefined && view !== undefined && typeof context.peer === 'object') {
         refuseOutdatedDisk(view(), context.peer.nodeId, request);
+        // Without a leader, this manager's state is the one for which a rejoining host would give up its own.
+        if (leader() === undefined) requireSeen(view(), request.seen);
         if (request.rejoin === true && needsVoteOf?.(context.peer.nodeId) === true)
           throw new AppError('voteNeeded', 'the other manager cannot be elected without this one');
       }

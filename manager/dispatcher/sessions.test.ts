@@ -8,7 +8,7 @@ import type { AgentMessageInput } from '../../proto/gen/tallship/v1/AgentMessage
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import { decode, encode, type CallContext } from '../../proto/rpc/index.ts';
 import { Store } from '../store/index.ts';
-import { LeaderHistory, startDispatcher, type Dispatcher } from './index.ts';
+import { dispatcherService, LeaderHistory, startDispatcher, type Dispatcher } from './index.ts';
 
 const peer = { nodeId: 'a', role: 'worker', clusterId: 'c' } as const;
 
@@ -109,7 +109,7 @@ describe('a session with an agent', () => {
     assert.deepEqual(Object.keys(sent.at(-1) ?? {}), ['heartbeat']);
   });
 
-  it('is refused, like a lease, to a node that has seen a later state, and the node is not called down', async () => {
+  it('is refused, like a lease and a rejoin, to a node that has seen a later state, and the node is not called down', async () => {
     const seen = { position: { epoch: 0, timelineId: 'lost', version: 1000 }, formerEpochs: [] };
     for (let attempt = 0; attempt < 60; attempt += 1) {
       const { ended } = begin(async () => assert.fail('the node was sent a message'), { seen });
@@ -118,6 +118,16 @@ describe('a session with an agent', () => {
     }
     assert.equal(store.view().get('NODE', 'a')?.status.state, 'READY');
     await assert.rejects(dispatcher.service.RenewLease({ taskId: 't', seen }, context), { reason: 'historyBehind' });
+    const follower = dispatcherService({
+      dispatcher: () => undefined,
+      leader: () => undefined,
+      view: () => store.view(),
+      needsVoteOf: () => true,
+    });
+    for (const service of [dispatcher.service, follower]) {
+      const rejoin = service.CheckClaim({ address: '', takeOver: false, rejoin: true, seen }, context);
+      await assert.rejects(rejoin, { reason: 'historyBehind' });
+    }
   });
 
   it('ends when the node was called down though it was heard at the last moment, so that it begins anew', async () => {

@@ -154,7 +154,7 @@ function moveCommand(context: Context): Command {
 
 function reconnectCommand(context: Context): Command {
   return new Command('reconnect')
-    .description('Point this node at a manager whose address has changed')
+    .description('Point this node at a manager whose address has changed, or whose state it is to follow')
     .argument('<manager...>', 'current manager addresses, such as 10.0.0.1:2377')
     .option('--take-over', 'on a host that was refused as a copy, replace the original, which must be down')
     .action(async (managers: string[], { takeOver }: { takeOver?: boolean }) => {

@@ -70,7 +70,7 @@ export function createChecks({
   const ofDomains = domainFailing(proxyReports, requests, denials, failingServiceIds);
   const probes = probesOf(hostProbes, repositoryProbe);
   const checks: Check[] = [
-    stateOutdated(history),
+    stateOutdated(history, raft),
     withHostState(nodeDown, hostProbes),
     hostSick,
     managerUnreachable(raft),

@@ -18,6 +18,7 @@ export const remedyKinds = {
   'cluster ca': keepsData,
   'cluster notify show': readOnly,
   'cluster notify test': keepsData,
+  'cluster reconnect': losesData,
   'cluster recover': losesData,
   'cluster update': keepsData,
   'config rotate': keepsData,
