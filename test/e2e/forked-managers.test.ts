@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { globSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -125,11 +125,20 @@ test('a manager from before a recovery rejoins, and the newer state stays', asyn
 
 test('a manager that is rejoining keeps the only newer state when the other one is restored from before a recovery', async () => {
   const restoreH2 = await snapshot('h2');
+  // The snapshot is outdated only once the leader has recorded the host's next generation.
+  const claimOn = (disk: string): string => readFileSync(join(disk, 'agent/host-claim.json'), 'utf8');
+  const generationOn = (disk: string): string | undefined => /"generation":\d+/.exec(claimOn(disk))?.[0];
+  await eventually('h2 advances', async () => generationOn(diskOf('h2')) !== generationOn(`${diskOf('h2')}.snapshot`));
+  await write('h2', 'advanced');
   await untilManagers('h2', 2);
   await cut('h2');
   await restoreH2();
+  const log = join(hostDirectory(cluster.lab, 'h2'), 'log/agent.log');
+  const countAttempts = (): number => readFileSync(log, 'utf8').split(/cannot rejoin|and rejoins/).length;
+  const earlier = countAttempts();
   await boot('h2');
-  await untilShown('h2', ['node', 'ls'], /waiting for the leader to let it rejoin/);
+  // Watch the log, because a rejoin can be over between two commands.
+  await eventually('h2 asks to rejoin', async () => countAttempts() > earlier);
   await write('h1', 'fourth');
   await cut('h1');
   await restoreH1();
