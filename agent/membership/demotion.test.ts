@@ -201,6 +201,29 @@ test('a reconnect sets the state of a manager aside only if it has refused a lea
   assert.ok(isAside());
 });
 
+test('a reconnect gives up a state only for the leader of the managers that it names', async (t) => {
+  const [unnamed, moved] = [await startPeer(t, 'manager', true), await startPeer(t, 'manager', true)];
+  const script = 'mkdir -p manager/raft; touch manager/raft/identity.json; echo ready; exec sleep 600';
+  const { membership, directory } = await resume(t, 'manager', [unnamed], script);
+  const isAside = (): boolean => existsSync(join(directory, 'former-manager'));
+  const followerOf = (leader?: string): Promise<string> =>
+    startPeer(t, 'manager', false, new NotLeaderError('not the leader', leader));
+  membership.history.isAhead = true;
+  await assert.rejects(membership.reconnect([await followerOf()]), /none of the other managers leads/);
+  assert.ok(!isAside());
+  await membership.reconnect([await followerOf(moved)]);
+  assert.ok(isAside());
+});
+
+test('a manager that has missed its demotion reconnects while there is no leader, and keeps its state', async (t) => {
+  const follower = await startPeer(t, 'worker', false);
+  const script = 'mkdir -p manager/raft; touch manager/raft/identity.json; echo ready; exec sleep 600';
+  const { membership, directory } = await resume(t, 'manager', [], script);
+  await membership.reconnect([follower]);
+  assert.ok(membership.managerAddresses.includes(follower));
+  assert.ok(!existsSync(join(directory, 'former-manager')));
+});
+
 test('a reconnect makes a node forget its position only once it has refused its leader', async (t) => {
   const address = await startPeer(t, 'worker', true);
   const { membership } = await resume(t, 'worker', []);

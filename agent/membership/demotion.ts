@@ -1,5 +1,5 @@
 import type { SeenHistory } from '../../proto/gen/tallship/v1/SeenHistory.ts';
-import { AppError, connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
+import { AppError, connect, NotLeaderError, toAppError, type Credentials } from '../../proto/rpc/index.ts';
 import { isManagerCertificate, renewCertificate } from './certificate.ts';
 
 const probeTimeoutMs = 4000;
@@ -14,7 +14,7 @@ export async function isDemotionConfirmed(
   seen: SeenHistory | undefined,
 ): Promise<boolean> {
   try {
-    const leader = await findLeader(managers, credentials);
+    const leader = await Promise.any(managers.map((address) => requireLeader(address, credentials)));
     // Request a certificate and check its role, because a demoted node may not read its own node object.
     return !isManagerCertificate((await renewCertificate(leader, credentials, seen)).certificate);
   } catch {
@@ -22,9 +22,19 @@ export async function isDemotionConfirmed(
   }
 }
 
-/** Resolves with the address of the first of these managers that turns out to lead. */
-export function findLeader(managers: readonly string[], credentials: Credentials): Promise<string> {
-  return Promise.any(managers.map((address) => requireLeader(address, credentials))).catch((error: unknown) => {
+/** Throws unless one of these managers leads or follows a leader. The manager at `own` does not count as one. */
+export async function requireOtherLeader(
+  managers: readonly string[],
+  own: string,
+  credentials: Credentials,
+): Promise<void> {
+  const ask = (address: string): Promise<string> =>
+    requireLeader(address, credentials).catch((error: unknown) => {
+      const leader = error instanceof NotLeaderError ? error.leader : undefined;
+      if (leader === undefined || leader === own) throw error;
+      return requireLeader(leader, credentials);
+    });
+  await Promise.any(managers.filter((address) => address !== own).map(ask)).catch((error: unknown) => {
     const advice = 'to keep the state of one, run `tsctl cluster recover --force` on it first';
     throw new AppError('unavailable', `none of the other managers leads; ${advice}`, error);
   });

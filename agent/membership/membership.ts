@@ -19,7 +19,7 @@ import {
   requestCertificate,
 } from './certificate.ts';
 import { issueFirstManager } from './cluster-root.ts';
-import { findLeader, isDemotionConfirmed } from './demotion.ts';
+import { isDemotionConfirmed, requireOtherLeader } from './demotion.ts';
 import type { HistoryRecord } from './history-record.ts';
 import { HostClaim } from './host-claim.ts';
 import type { MembershipRecord } from './identity-store.ts';
@@ -305,26 +305,33 @@ export class Membership {
       // Renew the certificate to verify the membership. A renewal works with an expired certificate and without a quorum, and fails for a
       // removed node.
       const renewed = await renewCertificate(answering, this.credentials(), isAhead ? undefined : seen);
-      const known = [...new Set([answering, ...managers, ...this.managerAddresses])];
-      const { member } = this;
-      const givesUpState =
-        member?.role === 'manager' &&
-        (isAhead ||
-          !isManagerCertificate(renewed.certificate) ||
-          (await hasDiverged(ownAddress(member), this.credentials())));
-      if (givesUpState) {
-        await findLeader(otherManagers({ ...member, managers: known }), this.credentials());
-        await this.#role.setAside();
-      }
+      const givesUpState = await this.#mustGiveUpState(managers, renewed, isAhead);
+      if (givesUpState) await this.#role.setAside();
       // The rejoin sets the state of a stopped manager aside, once the host is accepted.
       if (isAhead && this.claim.mayRejoin) await this.#role.process.stop();
       if (isAhead) await this.history.forget();
       await this.#node.saveRenewal(renewed);
-      await this.learnManagers(known);
+      await this.learnManagers([...new Set([answering, ...managers, ...this.managerAddresses])]);
       // End the session, which may be with a leader of the state that was given up.
       if (givesUpState) await this.#options.onChange(this.member);
     });
     if (own !== undefined && hasAny(own)) await this.move(own);
+  }
+
+  /** Whether a reconnect replaces this manager's state with that of `managers`. Throws if it must, and they have no leader. */
+  async #mustGiveUpState(managers: readonly string[], renewed: Credentials, isAhead: boolean): Promise<boolean> {
+    const { member } = this;
+    if (member?.role !== 'manager') return false;
+    const hasOwnHistory = isAhead || (await hasDiverged(ownAddress(member), this.credentials()));
+    if (!hasOwnHistory && isManagerCertificate(renewed.certificate)) return false;
+    try {
+      await requireOtherLeader(managers, ownAddress(member), this.credentials());
+      return true;
+    } catch (error) {
+      // A manager that has only missed its demotion can wait, because the leader of its next session demotes it.
+      if (!hasOwnHistory && this.#node.observed === undefined) return false;
+      throw error;
+    }
   }
 
   /**
