@@ -285,7 +285,8 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     await assert.rejects(b.volumes.pool?.reserve(200e6) ?? assert.fail(), /not enough space for the pool/);
     a.sh('head -c 100M /dev/zero >big');
     await a.snapshot('s2');
-    await assert.rejects(a.send(b, 's2', 's1'), /not enough space/);
+    // Btrfs reserves more than it writes, so it can refuse a write before the guard sees the free space fall.
+    await assert.rejects(a.send(b, 's2', 's1'), /not enough space|No space left on device/);
     await b.run({ type: 'activate', ...role(2, 's1') });
     assert.equal(b.sh('cat row; echo two >row; sync row; ls'), 'one\nrow\n');
   });
