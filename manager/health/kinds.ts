@@ -51,7 +51,8 @@ export const problemKinds = {
   'certificate-failed': "A domain's certificate cannot be obtained or renewed.",
   'certificate-expiring': "A domain's certificate is about to expire, or has expired.",
   'copy-late': 'A replicated volume lacks a standby, or a standby is out of date.',
-  'volume-unavailable': "A replicated volume's node is down or has lost the data, and no standby has taken over.",
+  'volume-unavailable':
+    "A replicated volume's node is down or has lost the data, and no standby has taken over. Or its node uses a copy that has diverged from a standby.",
   'data-missing': 'A volume or a directory was deleted from its node, and a task still runs without the data.',
   failover: 'A volume has failed over, and does not have all its copies again yet.',
 } as const;

@@ -1,4 +1,5 @@
 import type { Failover } from '../../proto/gen/tallship/v1/Failover.ts';
+import { describeDivergedLoss } from '../../proto/model/data/recovery-advice.ts';
 
 /** Says how far the loss of a failover may reach. */
 export function describeLossEnd(failover: Failover): string {
@@ -10,8 +11,12 @@ export function describeLossEnd(failover: Failover): string {
 
 /** Describes a volume failover for `tsctl events` and the timeline. */
 export function describeFailover(failover: Failover): string {
-  const { from, to, snapshotAtMs, divergedVolume } = failover;
-  const copy = `the copy is from ${new Date(snapshotAtMs).toISOString()}, and later writes are missing`;
+  const { from, to, snapshotAtMs, divergedCopyAtMs, divergedVolume } = failover;
+  const copy = `the copy is from ${new Date(divergedCopyAtMs ?? snapshotAtMs).toISOString()}`;
+  const lost =
+    divergedCopyAtMs === undefined
+      ? `later writes are missing; ${describeLossEnd(failover)}`
+      : `may lack ${describeDivergedLoss(from)}`;
   const kept = `${from} keeps them in volume ${divergedVolume} if it returns`;
-  return `from ${from} to ${to}; ${copy}; ${describeLossEnd(failover)}; ${kept}`;
+  return `from ${from} to ${to}; ${copy}, and ${lost}; ${kept}`;
 }

@@ -18,10 +18,13 @@ function databaseIn({ source, anonymous }: BackupSource): Database | undefined {
 /** A user reads the report of the named volume, so it must hold for the anonymous one too. */
 export function reportFailover(ledgers: Ledgers, database: Named, failover: Failover | undefined): void {
   if (failover === undefined) return;
-  const { atMs, from, to, snapshotAtMs, lostMs, divergedVolume } = failover;
+  const { atMs, from, to, snapshotAtMs, divergedCopyAtMs, divergedVolume } = failover;
+  // The ledgers still know the history that a cluster restore has erased, so they expect a diverged copy to be whole up to its own time.
+  const timeMs = divergedCopyAtMs ?? snapshotAtMs;
+  const lostMs = failover.lostMs - (timeMs - snapshotAtMs);
   const places = { host: hostOf(to), keptOn: hostOf(from) };
   const id = `the failover at ${Math.floor(atMs)}`;
-  const rewind = { id, sinceMs: atMs, atMs, to: { timeMs: snapshotAtMs }, lostMs, ...places };
+  const rewind = { id, sinceMs: atMs, atMs, to: { timeMs }, lostMs, ...places };
   for (const one of writtenWith(database))
     ledgers[one].rewound({ ...rewind, keptAs: one === database ? divergedVolume : '' });
 }

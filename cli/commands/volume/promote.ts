@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { newId } from '../../../proto/base/id.ts';
 import type { PromoteVolumeRequestInput } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatus } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
+import { describeDivergedLoss } from '../../../proto/model/data/recovery-advice.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { requireHostOff } from '../../../proto/rpc/host-off.ts';
 import { isTerminal, note, print, printMessage } from '../../base/io.ts';
@@ -60,7 +61,9 @@ function promote(context: Context, request: PromoteVolumeRequestInput): Promise<
 }
 
 /** Describes the writes that a promotion loses. The duration is no upper limit for a silent host that no fence has stopped. */
-function describeLoss({ from, snapshotAtMs, lostMs, isOwnerConnected, isOwnerFenced }: PromotionStatus): string {
+function describeLoss(status: PromotionStatus): string {
+  const { from, snapshotAtMs, lostMs, isOwnerConnected, isOwnerFenced, divergedCopyAtMs } = status;
+  if (divergedCopyAtMs !== undefined) return `possibly ${describeDivergedLoss(from)}`;
   const doubt = isOwnerConnected === true || isOwnerFenced === true ? '' : `, or more if ${from} was only cut off`;
   return `the writes after ${timestamp(snapshotAtMs)} (${Math.ceil(lostMs / 1000)}s of them${doubt})`;
 }

@@ -6,12 +6,24 @@ import {
   volumeOptionsOf,
   type ReplicationOptions,
 } from '../../../proto/model/data/replication-options.ts';
+import { describeDivergedLoss } from '../../../proto/model/data/recovery-advice.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { describeLossEnd } from '../../store/describe-failover.ts';
 import type { View } from '../../store/index.ts';
 import { lossOf, placeOf, unavailabilityOf } from '../../volumes/placement/data-faults.ts';
+import { activePromotion, ownerProblemOf } from '../../volumes/replication/state.ts';
 import { Volumes } from '../../volumes/volumes.ts';
-import { flapMs, nameOf, need, suggest, timeText, unknown, type Check, type Verdict } from '../check.ts';
+import {
+  flapMs,
+  nameOf,
+  need,
+  suggest,
+  timeText,
+  unknown,
+  type Check,
+  type Description,
+  type Verdict,
+} from '../check.ts';
 import { copyNodesOf } from '../disks.ts';
 import type { Probes } from '../remedies/index.ts';
 import { stepRecheckMs, withStep } from '../remedies/ways.ts';
@@ -96,11 +108,41 @@ export const copyLate: Check = {
     }),
 };
 
-/** Why the owner's copy is unavailable. An owner that is up and has its copy is sick, or behind its standby copies. */
-function faultOfOwner(view: View, name: string, ownerId: string): Fault {
+interface OwnerTrouble extends Pick<Description, 'title' | 'cause'> {
+  readonly fault: Fault;
+}
+
+/** Describes an owner that cannot provide the volume, or whose tasks run on a copy that is behind a standby. */
+function troubleOfOwner(
+  view: View,
+  replication: Replication,
+  ownerId: string,
+  { failover }: ReplicationOptions,
+): OwnerTrouble {
+  const { id: name, failoverError, promoteError, promotion } = replication;
   const volumes = new Volumes(view);
+  if (ownerProblemOf(name, view) === 'behind' && activePromotion(replication) === undefined) {
+    const params = placeOf(name, ownerId, volumes);
+    const reason = promotion?.error || promoteError;
+    return {
+      title: `volume ${name} has diverged from its standby copy`,
+      cause: `the copy on ${params.hostname} stays in use, but lacks writes that a standby copy has, and is not replicated${reason ? `: ${reason}` : ''}`,
+      fault: { kind: 'data-behind', params },
+    };
+  }
+  const reason =
+    promotion?.error || promoteError || failoverError || (failover === 'manual' ? 'failover is manual' : '');
+  const owner = view.get('NODE', ownerId);
+  const cause =
+    owner?.status.state === 'DOWN' && isAgentStopped(owner) && promotion === undefined
+      ? `the agent on ${nameOf(owner)} was stopped, and no copy takes over, because that would lose the last writes`
+      : `its node is ${owner?.status.state === 'READY' && isSick(owner) ? 'sick' : 'down or has lost the data'}, and no copy has taken over${reason && `: ${reason}`}`;
   const fault = lossOf(name, ownerId, volumes) ?? unavailabilityOf(name, ownerId, volumes);
-  return fault ?? { kind: 'data-outdated', params: placeOf(name, ownerId, volumes) };
+  return {
+    title: `volume ${name} is unavailable`,
+    cause,
+    fault: fault ?? { kind: 'data-outdated', params: placeOf(name, ownerId, volumes) },
+  };
 }
 
 export const volumeUnavailable = (probes: Probes): Check => ({
@@ -108,27 +150,19 @@ export const volumeUnavailable = (probes: Probes): Check => ({
   kind: 'volume-unavailable',
   delayMs: (_, state) => (state === 'ok' ? flapMs : recoveryMs),
   judge: (view, name, { nowMs }) =>
-    ifReplicated(view, name, (replication, { failover }) => {
-      const { ownerLostAtMs, failoverError, promoteError, promotion } = replication;
-      if (ownerLostAtMs === undefined) return { state: 'ok', cause: 'the volume is available again' };
-      const reason =
-        promotion?.error || promoteError || failoverError || (failover === 'manual' ? 'failover is manual' : '');
+    ifReplicated(view, name, (replication, options) => {
+      if (replication.ownerLostAtMs === undefined) return { state: 'ok', cause: 'the volume is available again' };
       const ownerId = view.get('VOLUME', name)?.ownerNodeId ?? '';
-      const owner = view.get('NODE', ownerId);
-      const cause =
-        owner?.status.state === 'DOWN' && isAgentStopped(owner) && promotion === undefined
-          ? `the agent on ${nameOf(owner)} was stopped, and no copy takes over, because that would lose the last writes`
-          : `its node is ${owner?.status.state === 'READY' && isSick(owner) ? 'sick' : 'down or has lost the data'}, and no copy has taken over${reason && `: ${reason}`}`;
+      const { fault, ...text } = troubleOfOwner(view, replication, ownerId, options);
       const own = {
         object: name,
-        title: `volume ${name} is unavailable`,
-        cause,
+        ...text,
         remedy: listRemedy,
         needs: [need('node', ownerId)],
         serviceIds: usersOf(view, name),
         isCritical: true,
       };
-      const description = withStep(own, faultOfOwner(view, name, ownerId), { view, probes });
+      const description = withStep(own, fault, { view, probes });
       return { state: 'failing', description, expiresAtMs: nowMs + stepRecheckMs };
     }),
 });
@@ -142,11 +176,13 @@ export const failover: Check = {
     if (last === undefined) return { state: 'removed', cause: notReplicated };
     const { copies, maxAgeMs } = optionsOf(view, name);
     const current = standbys.filter(({ snapshot }) => snapshot !== undefined && snapshot.generation >= last.generation);
+    const writes = `the writes after ${timeText(last.snapshotAtMs)}`;
+    const doubt = last.divergedCopyAtMs === undefined ? undefined : `may lack ${describeDivergedLoss(last.from)}`;
     const restored =
       current.length + 1 >= copies
-        ? `the volume has ${copies} copies again, but still lacks the writes after ${timeText(last.snapshotAtMs)}`
+        ? `the volume has ${copies} copies again, but ${doubt ?? `still lacks ${writes}`}`
         : undefined;
-    const lost = `the writes after ${timeText(last.snapshotAtMs)} are missing; ${describeLossEnd(last)}`;
+    const lost = doubt === undefined ? `${writes} are missing; ${describeLossEnd(last)}` : `the volume ${doubt}`;
     // A failover begins within `max-age`, but the old tasks may write on until they have been stopped.
     const excess =
       last.isAutomatic && last.lostMs > maxAgeMs

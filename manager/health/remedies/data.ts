@@ -99,12 +99,14 @@ function whileMissing(place: Place, present: Present): Advice[] {
 
 function whileOlder(place: Place, present: Present, purpose: string): readonly Advice[] {
   const giveUp = adopt(place.source, place.hostname, purpose);
-  // Unlike lost data, this copy still exists, so an entry that suggests the backup must name it too.
-  const hint = `the copy on ${place.hostname} may be newer than the backup; to keep it, run \`${commandOf(giveUp.remedy)}\``;
+  const keep = `run \`${commandOf(giveUp.remedy)}\``;
+  // Unlike lost data, this copy still exists, so an entry must name it whichever step it suggests.
+  const hintOf = ({ remedy, hint }: Advice): string =>
+    remedy.kind === 'backup restore --dry-run'
+      ? `the copy on ${place.hostname} may be newer than the backup; to keep it, ${keep}`
+      : [hint, `to keep the copy on ${place.hostname}, ${keep}`].filter(Boolean).join('; ');
   return unlessRecovering(place, present, () =>
-    waysOf(place, present, { giveUp }).map((way) =>
-      way.remedy.kind === 'backup restore --dry-run' ? { ...way, hint } : way,
-    ),
+    waysOf(place, present, { giveUp }).map((way, at) => (at === 0 ? { ...way, hint: hintOf(way) } : way)),
   );
 }
 

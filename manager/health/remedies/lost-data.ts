@@ -13,6 +13,7 @@ import { groupKeyOf } from '../../../proto/model/services/service-options.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
 import { entryOn, hasUnrecordedData } from '../../volumes/inventory/node-inventory.ts';
+import { hasDiverged } from '../../volumes/replication/state.ts';
 import { labelsOfVolume } from '../../volumes/settings/labels.ts';
 import { Volumes } from '../../volumes/volumes.ts';
 import { nameOf } from '../check.ts';
@@ -153,9 +154,11 @@ function ageOf({ source, nodeId }: Copy, view: View, atMs: number): string {
 }
 
 function promotionsOf(copy: Copy, view: View): Recovery[] {
-  return promotableStandbys(view.get('REPLICATION', copy.source)).map(({ hostname, snapshot }) => {
+  return promotableStandbys(view.get('REPLICATION', copy.source)).map((standby) => {
+    const { hostname, snapshot } = standby;
     const atMs = snapshot?.takenAtMs ?? 0;
-    const purpose = `start on the copy on ${hostname}${ageOf(copy, view, atMs)}`;
+    const age = hasDiverged(copy.source, standby, view) ? ' (diverged at an unknown time)' : ageOf(copy, view, atMs);
+    const purpose = `start on the copy on ${hostname}${age}`;
     return { atMs, advice: { remedy: suggest('volume promote', copy.source, hostname), purpose } };
   });
 }

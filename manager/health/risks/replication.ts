@@ -22,7 +22,9 @@ function divergencesOf(record: Replication | undefined): Map<string, Divergence>
   const { kept = [], cleanups = [], lastFailover: last } = record ?? {};
   const found = new Map<string, Divergence>(kept.map((one) => [one.name, one]));
   for (const one of cleanups) if (one.snapshotAtMs !== undefined) found.set(one.keepAs, one);
-  if (last?.divergedVolume) found.set(last.divergedVolume, { hostname: last.from, snapshotAtMs: last.snapshotAtMs });
+  if (!last?.divergedVolume) return found;
+  const { from: hostname, snapshotAtMs, divergedCopyAtMs } = last;
+  found.set(last.divergedVolume, { hostname, ...(divergedCopyAtMs === undefined && { snapshotAtMs }) });
   return found;
 }
 

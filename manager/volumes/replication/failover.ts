@@ -3,6 +3,7 @@ import { pastTime } from '../../../proto/base/index.ts';
 import { command } from '../../../proto/base/text/command-line.ts';
 import type { Failover } from '../../../proto/gen/tallship/v1/Failover.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
+import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import { hasBadDisk, isBarred, poolRefusesWrites } from '../../../proto/model/health/conditions.ts';
 import { isFinal, type Replication } from '../../../proto/model/index.ts';
 import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
@@ -43,6 +44,7 @@ import {
   createdAtMsOf,
   edit,
   hasCleanupOn,
+  hasDiverged,
   hostnameOf,
   keptName,
   raiseGeneration,
@@ -57,7 +59,21 @@ const retryMs = 10_000;
 
 export interface Target {
   readonly nodeId: string;
+  /** The time up to which the node's copies are known to have the owner's writes. */
   readonly takenAtMs: number;
+}
+
+/** The time of a node's copies, if one of them has diverged from the owner's. */
+function divergedCopyAtMsOf({ records, view }: Group, nodeId: string): number | undefined {
+  const record = records.find((one) => hasDiverged(one.id, standbyOn(one, nodeId), view));
+  return standbyOn(record, nodeId)?.snapshot?.takenAtMs;
+}
+
+function targetOn(group: Group, nodeId: string, currentAtMs: number): Target {
+  if (divergedCopyAtMsOf(group, nodeId) === undefined) return { nodeId, takenAtMs: currentAtMs };
+  // Even the last recorded snapshot is no limit, because the other history may have begun with an older copy or a backup.
+  const createdAtMs = group.sources.map((source) => group.view.get('VOLUME', source)?.createdAtMs ?? 0);
+  return { nodeId, takenAtMs: Math.min(currentAtMs, ...createdAtMs) };
 }
 
 /** Chooses the standby node to promote. If none is suitable, returns the reason as a string. */
@@ -92,7 +108,7 @@ export function chooseTarget(
     else if (takenAtMs === undefined)
       reasons.push(`${hostname} has no copies of ${describeAll(group.sources, view)} from the same instant`);
     else if (records.some((record) => hasCleanupOn(record, nodeId))) reasons.push(`${hostname} is still cleaning up`);
-    else return { nodeId, takenAtMs: currentAtMs };
+    else return targetOn(group, nodeId, currentAtMs);
   }
   return (
     reasons.join('; ') ||
@@ -145,10 +161,15 @@ function refusesWrites({ view, ownerId, records }: Group): boolean {
   return owner !== undefined && poolRefusesWrites(owner) && records.some(({ error }) => error !== '');
 }
 
-type Loss = Pick<Failover, 'lostMs' | 'isOwnerConnected' | 'isOwnerFenced'>;
+type Loss = Pick<Failover, 'lostMs' | 'isOwnerConnected' | 'isOwnerFenced' | 'divergedCopyAtMs'>;
+
+export function lossOf(group: Group, { nodeId, takenAtMs }: Target, nowMs: number): Loss {
+  const divergedCopyAtMs = divergedCopyAtMsOf(group, nodeId);
+  return { ...lossAfter(group, takenAtMs, nowMs), ...(divergedCopyAtMs !== undefined && { divergedCopyAtMs }) };
+}
 
 /** The span of writes that a promotion of a snapshot loses. It is an upper limit if the owner still reports, or its fence has stopped it. */
-export function lossOf(group: Group, takenAtMs: number, nowMs: number): Loss {
+function lossAfter(group: Group, takenAtMs: number, nowMs: number): Loss {
   // Even a pool that refuses writes does not end the loss, because the tasks write through other mounts and to other blocks than its test.
   const ageMs = Math.max(0, Math.max(foundLostAtMs(group, nowMs), lastWriteMs(group, nowMs)) - takenAtMs);
   if (group.view.get('NODE', group.ownerId)?.status.state === 'READY') return { lostMs: ageMs, isOwnerConnected: true };
@@ -214,10 +235,11 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (typeof target === 'string') return refuse(target);
   const ageMs = failedAtMs(group, nowMs) - target.takenAtMs;
   if (ageMs > maxAgeMs) {
-    // Nothing says when the tasks of a sick owner last wrote.
+    const { lostMs, divergedCopyAtMs } = lossOf(group, target, nowMs);
+    // Nothing says when the tasks of a sick owner last wrote, or when two copies diverged.
     const age =
-      problem === 'sick'
-        ? `may lack ${Math.ceil(lossOf(group, target.takenAtMs, nowMs).lostMs / 1000)}s of writes`
+      problem === 'sick' || divergedCopyAtMs !== undefined
+        ? `may lack ${Math.ceil(lostMs / 1000)}s of writes`
         : `was ${Math.ceil(ageMs / 1000)}s old at the time of the failure`;
     return refuse(`the copy on ${hostnameOf(view, target.nodeId)} ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`);
   }
@@ -296,6 +318,12 @@ export function beginActivation(tx: Transaction, source: string, id: string, see
   }
 }
 
+/** Whether a standby may have writes that the promoted snapshot lacks. */
+function mayExceed({ snapshot }: Standby, { snapshotId, snapshotAtMs }: Promotion): boolean {
+  if (snapshot === undefined || snapshot.id === snapshotId) return false;
+  return createdAtMsOf(snapshot.id) > createdAtMsOf(snapshotId) || snapshot.takenAtMs > snapshotAtMs;
+}
+
 /** Completes a promotion by making the target the owner of all the group's volumes in one transaction. */
 export function completePromotion(tx: Transaction, source: string, id: string): void {
   const group = fencedGroup(tx.view, source, id);
@@ -319,7 +347,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
     tx.touch('NODE', group.ownerId);
     const { snapshotId, snapshotAtMs, isAutomatic, sources } = promotion;
     const keepAs = keptName(record.id, old.hostname, tx.nowMs);
-    const newer = record.standbys.filter(({ snapshot }) => createdAtMsOf(snapshot?.id) > createdAtMsOf(snapshotId));
+    const newer = record.standbys.filter((one) => mayExceed(one, promotion));
     const rest = withoutStandby(
       newer.reduce((all, one) => withDivergedStandby(all, one, operation), withFreshOwner(record)),
       to.id,
@@ -335,7 +363,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
         to: to.description.hostname,
         isAutomatic,
         snapshotAtMs,
-        ...lossOf(group, snapshotAtMs, tx.nowMs),
+        ...lossOf(group, { nodeId: to.id, takenAtMs: snapshotAtMs }, tx.nowMs),
         divergedVolume: keepAs,
         generation,
         sources,

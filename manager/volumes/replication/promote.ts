@@ -60,7 +60,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   const isSafe = !needsConsent && (!isSilent || isConfirmed || isBehindFence(group));
   if (isConfirmed && !isBehindFence(group)) requireOff(group.ownerId, view, request.reports);
   if (isSafe && !dryRun) beginPromotion(tx, group, target, { id, isConfirmed, isAutomatic: false });
-  const loss = { snapshotAtMs: target.takenAtMs, ...lossOf(group, target.takenAtMs, tx.nowMs) };
+  const loss = { snapshotAtMs: target.takenAtMs, ...lossOf(group, target, tx.nowMs) };
   if (needsConsent) return { ...status, ...loss, phase: 'PROMOTION_UNCONFIRMED', isOwnerSick: true };
   return { ...status, ...loss, phase: isSafe ? 'PROMOTION_FENCING' : 'PROMOTION_UNCONFIRMED' };
 }
@@ -88,7 +88,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   });
   if (move !== undefined) return { ...status, ...ends(move), phase: 'PROMOTION_MOVE' };
   if (lastFailover?.id === id) {
-    const { from, to, snapshotAtMs, lostMs, sources, isOwnerConnected, isOwnerFenced } = lastFailover;
+    const { from, to, snapshotAtMs, lostMs, sources, isOwnerConnected, isOwnerFenced, divergedCopyAtMs } = lastFailover;
     const names = sources.map((one) => [one, view.get('REPLICATION', one)?.lastFailover?.divergedVolume ?? '']);
     return {
       ...status,
@@ -99,23 +99,24 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
       lostMs,
       ...(isOwnerConnected === true && { isOwnerConnected }),
       ...(isOwnerFenced === true && { isOwnerFenced }),
+      ...(divergedCopyAtMs !== undefined && { divergedCopyAtMs }),
       divergedVolumes: Object.fromEntries(names),
-      setAside: keptSince(sources, to, snapshotAtMs, view),
+      setAside: keptSince(sources, to, divergedCopyAtMs ?? snapshotAtMs, view),
       phase: 'PROMOTION_DONE',
     };
   }
   if (promotion?.id !== id) return undefined;
-  const { snapshotAtMs, error, generation } = promotion;
+  const { toId, snapshotAtMs, startedAtMs, error, generation } = promotion;
   const step = generation === 0 ? 'PROMOTION_FENCING' : 'PROMOTION_ACTIVATING';
   // A volume without a group cannot be promoted any more, so nothing is lost.
-  const loss = group === undefined ? { lostMs: 0 } : lossOf(group, snapshotAtMs, nowMs);
+  const loss = group === undefined ? { lostMs: 0 } : lossOf(group, { nodeId: toId, takenAtMs: snapshotAtMs }, nowMs);
   return {
     ...status,
     ...ends(promotion),
     snapshotAtMs,
     ...loss,
     error,
-    setAside: keptSince(promotion.sources, hostnameOf(view, promotion.toId), snapshotAtMs, view),
+    setAside: keptSince(promotion.sources, hostnameOf(view, toId), startedAtMs, view),
     phase: error === '' ? step : 'PROMOTION_FAILED',
   };
 }

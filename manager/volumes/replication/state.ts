@@ -64,6 +64,16 @@ export function standbyOn(record: Replication | undefined, nodeId: string): Stan
   return record?.standbys.find((standby) => standby.nodeId === nodeId);
 }
 
+/** The generation of a snapshot that is not known to come from the owner's history. */
+export const divergedGeneration = 0;
+
+/** Whether it is unknown which of the owner's writes a standby has, however new its snapshot is. */
+export function hasDiverged(source: string, standby: Standby | undefined, view: View): boolean {
+  const { generation = 0 } = { ...view.get('VOLUME', source) };
+  // A leader before format version 3 may have left the volume itself without a generation.
+  return standby?.snapshot?.generation === divergedGeneration && generation > 0;
+}
+
 export function hasCleanupOn(record: Replication | undefined, nodeId: string): boolean {
   return record?.cleanups.some((cleanup) => cleanup.nodeId === nodeId) === true;
 }

@@ -24,6 +24,7 @@ import {
 import { withHealth } from './standbys.ts';
 import {
   createdAtMsOf,
+  divergedGeneration,
   edit,
   hasCleanupOn,
   hostnameOf,
@@ -101,8 +102,10 @@ export function followDisk(tx: Transaction, records: readonly Replication[], nod
       const standby = standbyOn(record, nodeId);
       if (standby?.snapshot === undefined || standby.snapshot.id !== standbyOn(before, nodeId)?.snapshot?.id)
         return record;
-      const { snapshot: _, ...empty } = standby;
-      const { generation } = disk.of(record.id);
+      const { snapshot: recorded, ...empty } = standby;
+      // A higher generation means that the snapshot may come from another owner or a restore, in a state that the managers have given up.
+      const seen = disk.of(record.id).generation;
+      const generation = seen > recorded.generation ? divergedGeneration : seen;
       return withStandby(record, id === undefined ? empty : { ...empty, snapshot: { id, takenAtMs, generation } });
     });
   }

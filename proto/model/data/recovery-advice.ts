@@ -15,6 +15,11 @@ export function divergedAdvice(name: string, hostname: string): string {
   return `it may have the only copy of the last writes, so save it with ${save} before you delete it with ${remove}`;
 }
 
+/** The writes that the promotion of a diverged copy may lose. `from` is the hostname of the old owner. */
+export function describeDivergedLoss(from: string): string {
+  return `any of the writes on ${from}, because the two copies diverged at an unknown time`;
+}
+
 /** The standby copies that `volume promote` accepts, as far as the record tells. */
 export function promotableStandbys(replication: Replication | undefined): Replication['standbys'] {
   if (replication === undefined || replication.promoteError !== undefined) return [];

@@ -15,7 +15,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a failover reports too short a loss',
     seed: 2,
     file: `${replication}/failover.ts`,
-    find: '...lossOf(group, snapshotAtMs, tx.nowMs),',
+    find: '...lossOf(group, { nodeId: to.id, takenAtMs: snapshotAtMs }, tx.nowMs),',
     replace: 'lostMs: 0,',
   },
   {

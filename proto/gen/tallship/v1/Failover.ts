@@ -16,7 +16,7 @@ export interface FailoverInput {
   'to'?: (string);
   'isAutomatic'?: (boolean);
   /**
-   * The time of the promoted snapshot. Data that was written after this time is not in the volume.
+   * The time up to which the promoted snapshot has the old owner's writes. For a diverged snapshot, that is when the Volume was created.
    */
   'snapshotAtMs'?: (number | string | Long);
   /**
@@ -44,6 +44,10 @@ export interface FailoverInput {
    * True if the old owner was silent, and its fence had stopped its tasks by the end of `lost_ms`.
    */
   'isOwnerFenced'?: (boolean);
+  /**
+   * The time of the promoted snapshot, if it had diverged; see ReplicaSnapshot.generation.
+   */
+  'divergedCopyAtMs'?: (number | string | Long);
 }
 
 export interface Failover {
@@ -59,7 +63,7 @@ export interface Failover {
   'to': (string);
   'isAutomatic': (boolean);
   /**
-   * The time of the promoted snapshot. Data that was written after this time is not in the volume.
+   * The time up to which the promoted snapshot has the old owner's writes. For a diverged snapshot, that is when the Volume was created.
    */
   'snapshotAtMs': (number);
   /**
@@ -87,4 +91,8 @@ export interface Failover {
    * True if the old owner was silent, and its fence had stopped its tasks by the end of `lost_ms`.
    */
   'isOwnerFenced'?: (boolean);
+  /**
+   * The time of the promoted snapshot, if it had diverged; see ReplicaSnapshot.generation.
+   */
+  'divergedCopyAtMs'?: (number);
 }

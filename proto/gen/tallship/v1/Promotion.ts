@@ -11,6 +11,9 @@ export interface PromotionInput {
   'id'?: (string);
   'fromId'?: (string);
   'toId'?: (string);
+  /**
+   * As in Failover.
+   */
   'snapshotAtMs'?: (number | string | Long);
   /**
    * All the volumes that are promoted together.
@@ -46,6 +49,9 @@ export interface Promotion {
   'id': (string);
   'fromId': (string);
   'toId': (string);
+  /**
+   * As in Failover.
+   */
   'snapshotAtMs': (number);
   /**
    * All the volumes that are promoted together.

@@ -18,7 +18,7 @@ export interface PromotionStatusInput {
   'from'?: (string);
   'to'?: (string);
   /**
-   * The time of the promoted snapshot. `lost_ms` is the span of writes that may be lost, as in Failover.
+   * The start of the span of writes that may be lost. `lost_ms` is its length, as in Failover.
    */
   'snapshotAtMs'?: (number | string | Long);
   'lostMs'?: (number | string | Long);
@@ -47,6 +47,10 @@ export interface PromotionStatusInput {
    * As in Failover.
    */
   'isOwnerFenced'?: (boolean);
+  /**
+   * As in Failover.
+   */
+  'divergedCopyAtMs'?: (number | string | Long);
 }
 
 export interface PromotionStatus {
@@ -63,7 +67,7 @@ export interface PromotionStatus {
   'from': (string);
   'to': (string);
   /**
-   * The time of the promoted snapshot. `lost_ms` is the span of writes that may be lost, as in Failover.
+   * The start of the span of writes that may be lost. `lost_ms` is its length, as in Failover.
    */
   'snapshotAtMs': (number);
   'lostMs': (number);
@@ -92,4 +96,8 @@ export interface PromotionStatus {
    * As in Failover.
    */
   'isOwnerFenced'?: (boolean);
+  /**
+   * As in Failover.
+   */
+  'divergedCopyAtMs'?: (number);
 }

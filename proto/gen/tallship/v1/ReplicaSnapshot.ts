@@ -9,7 +9,8 @@ export interface ReplicaSnapshotInput {
    */
   'takenAtMs'?: (number | string | Long);
   /**
-   * The value of Volume.generation at `taken_at_ms`.
+   * The value of Volume.generation at `taken_at_ms`. It is 0 if the snapshot has diverged: it may follow a change of owner or a restore
+   * that the store lacks, so it is unknown which of the owner's writes it has.
    */
   'generation'?: (number | string | Long);
   /**
@@ -24,7 +25,8 @@ export interface ReplicaSnapshot {
    */
   'takenAtMs': (number);
   /**
-   * The value of Volume.generation at `taken_at_ms`.
+   * The value of Volume.generation at `taken_at_ms`. It is 0 if the snapshot has diverged: it may follow a change of owner or a restore
+   * that the store lacks, so it is unknown which of the owner's writes it has.
    */
   'generation': (number);
   /**

@@ -1,0 +1,159 @@
+/** The managers return to a state that lacks a volume's failover, as after `cluster recover` or `cluster restore`. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { describeFailover } from '../../../manager/store/describe-failover.ts';
+import { markRestored } from '../../../manager/volumes/index.ts';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+
+interface ForkOptions {
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly isOnTrial?: boolean;
+  readonly isRestored?: boolean;
+  /** The nodes that run once the managers have gone back. */
+  readonly nodes: readonly number[];
+}
+
+interface Fork {
+  readonly cluster: ReplicatedCluster;
+  /** When node 1 wrote the row `late`, which no other node has. */
+  readonly lateAtMs: number;
+}
+
+/** In the state that is given up, node 2 takes over without the row `late`, writes `b`, and copies it to node 3. */
+async function fork(t: TestContext, { labels, isOnTrial, isRestored, nodes }: ForkOptions): Promise<Fork> {
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: { 'tallship.copies': '3', 'tallship.copies.interval': '2s', ...labels },
+  });
+  const { sim } = cluster;
+  if (isOnTrial) await sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: formatVersion - 1 }));
+  await cluster.wait(30);
+  const saved = await Array.fromAsync(sim.store.capture());
+  const lateAtMs = sim.clock.now();
+  cluster.write(1, 'late');
+  await cluster.power(1, 'off');
+  await cluster.promote({ node: 'node2', isConfirmed: true });
+  await cluster.wait(60);
+  cluster.write(2, 'b');
+  await cluster.wait(10);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.pool(3).snapshotsOf('data')], [[2], [['a', 'b']]]);
+  await sim.abdicate();
+  for (const agent of sim.agents) agent.powerOff();
+  await sim.store.restore(ReadableStream.from(saved));
+  if (isRestored) await sim.store.update(markRestored);
+  sim.lead();
+  for (const node of nodes) cluster.agent(node).powerOn();
+  await cluster.wait(90);
+  return { cluster, lateAtMs };
+}
+
+async function entriesOf(t: TestContext, { sim }: ReplicatedCluster): Promise<Notified> {
+  const notified = await Notified.start(t, sim.store, sim.clock, sim);
+  await sim.clock.advance(15_000);
+  return notified;
+}
+
+function assertCovered({ cluster, lateAtMs }: Fork): void {
+  const { snapshotAtMs, lostMs } = cluster.record().lastFailover ?? assert.fail('no failover');
+  assert.ok(snapshotAtMs <= lateAtMs && lateAtMs <= snapshotAtMs + lostMs, `${lateAtMs}: ${snapshotAtMs} + ${lostMs}`);
+}
+
+for (const isOnTrial of [false, true])
+  for (const owner of ['up', 'down'])
+    test(`the loss covers what only the owner has, which is ${owner}${isOnTrial ? ', on trial' : ''}`, async (t) => {
+      const forked = await fork(t, { isOnTrial, nodes: owner === 'up' ? [1, 2, 3] : [2, 3] });
+      const { cluster } = forked;
+      const entries = await entriesOf(t, cluster);
+      const plan = await runOn(cluster.sim, 'volume promote --dry-run data node2');
+      const { err } = await runOn(cluster.sim, 'volume promote --host-is-off data node2');
+      assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
+      assertCovered(forked);
+      assert.match(plan.out + plan.err, /any of the writes on node1, because the two copies diverged/);
+      if (owner === 'down') await cluster.power(1, 'on');
+      await cluster.settle();
+      assert.deepEqual(cluster.rows(1, cluster.record().lastFailover?.divergedVolume), ['a', 'late']);
+      // A trial stores only the times.
+      if (isOnTrial) return;
+      await cluster.wait(30);
+      const event = describeFailover(cluster.record().lastFailover ?? assert.fail());
+      const texts = [err, event, JSON.stringify([entries.payloads(), entries.risks()])];
+      for (const text of texts) assert.match(text, /any of the writes on node1/);
+      assert.doesNotMatch(texts.join(), /writes after|later writes/);
+    });
+
+test('status says that the older copy is in use, and how to keep either copy', async (t) => {
+  const { cluster } = await fork(t, { nodes: [1, 2, 3] });
+  const entries = await entriesOf(t, cluster);
+  const find = () => entries.problems().find(({ kind }) => kind === 'volume-unavailable');
+  const { title, cause, command } = find() ?? assert.fail();
+  assert.deepEqual(
+    [cluster.nodesOf('db'), title, command],
+    [[1], 'volume data has diverged from its standby copy', 'tsctl volume promote data'],
+  );
+  assert.match(cause, /^the copy on node1 stays in use/);
+  await runOn(cluster.sim, suggestion(cause, 'volume adopt'));
+  await cluster.wait(30);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1), find()], [[1], ['a', 'late'], undefined]);
+  const { kept } = cluster.record();
+  assert.deepEqual(cluster.rows(3, kept.find(({ hostname }) => hostname === 'node3')?.name), ['a', 'b']);
+  assert.deepEqual(cluster.pool(3).snapshotsOf('data'), [['a', 'late']]);
+});
+
+test('a diverged copy does not count as within max-age', async (t) => {
+  const { cluster } = await fork(t, { labels: { ...auto, 'tallship.failover.max-age': '1m' }, nodes: [2, 3] });
+  assert.match(cluster.record().failoverError, /may lack \d+s of writes, and tallship.failover.max-age is 60s/);
+  assert.equal(cluster.record().lastFailover, undefined);
+  const { out } = await runOn(cluster.sim, 'volume ls --cluster -o json');
+  assert.match(out, /start on the copy on node2 \(diverged at an unknown time\)/);
+});
+
+test('after a restore of the cluster, the loss covers what only the lost owner has', async (t) => {
+  const forked = await fork(t, { isRestored: true, nodes: [3] });
+  const { cluster } = forked;
+  await cluster.sim.store.update((tx) => ['node1', 'node2'].forEach((id) => tx.remove('NODE', id)));
+  await cluster.settle();
+  await runOn(cluster.sim, 'volume promote --host-is-off data');
+  assert.deepEqual(cluster.rows(3), ['a', 'b']);
+  assertCovered(forked);
+});
+
+test('after a restore of the cluster that finds the new owner, a later loss has its time again', async (t) => {
+  const { cluster } = await fork(t, { isRestored: true, nodes: [1, 2, 3] });
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1)], [[2], ['a', 'late']]);
+  await cluster.power(2, 'off');
+  const { lostMs, divergedCopyAtMs } = await cluster.promote({ node: 'node3', dryRun: true });
+  assert.ok(Number(lostMs) < 30_000 && divergedCopyAtMs === undefined, `${Number(lostMs)}`);
+});
+
+test("promoting a diverged copy keeps the standby that has the owner's history", async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: { 'tallship.copies': '3', 'tallship.copies.interval': '2s' },
+  });
+  const { sim } = cluster;
+  await cluster.power(2, 'off');
+  cluster.write(1, 'late');
+  await cluster.settle();
+  const saved = await Array.fromAsync(sim.store.capture());
+  await cluster.power(1, 'off');
+  await cluster.power(3, 'off');
+  await cluster.power(2, 'on');
+  await cluster.promote({ node: 'node2', isConfirmed: true });
+  await cluster.wait(10);
+  // Node 2 has no standby to send to, so this stands for the snapshots of its rounds.
+  cluster.write(2, 'b');
+  const snapshots = cluster.pool(2).replicas.get('data')?.snapshots ?? assert.fail();
+  snapshots.clear();
+  snapshots.set(`${Math.floor(sim.clock.now())}-1`, ['a', 'b']);
+  await sim.abdicate();
+  cluster.agent(2).powerOff();
+  await sim.store.restore(ReadableStream.from(saved));
+  sim.lead();
+  for (const node of [2, 3]) await cluster.power(node, 'on');
+  await cluster.wait(60);
+  await runOn(sim, 'volume promote --host-is-off data node2');
+  await cluster.wait(10);
+  const kept = cluster.record().kept.find(({ hostname }) => hostname === 'node3') ?? assert.fail('nothing was kept');
+  assert.deepEqual(cluster.rows(3, kept.name), ['a', 'late']);
+});
