@@ -155,6 +155,10 @@ export class Disk implements MemberDisk {
     return true;
   }
 
+  probe(): Promise<void> {
+    return this.#writes.run(() => this.#file.probe());
+  }
+
   #mustSync({ entries, snapshot, term, vote }: Message): boolean {
     const known = this.memory.initialState().hardState;
     return entries.length > 0 || snapshot !== undefined || (term !== 0 && (term !== known.term || vote !== known.vote));

@@ -10,6 +10,7 @@ import {
   type RawNode,
   type Ready,
   type Snapshot,
+  type Status,
   type StepResult,
 } from './core/index.ts';
 import { createCore, type CoreOptions } from './create-core.ts';
@@ -25,7 +26,9 @@ import { HistoryCheck } from './membership/history-check.ts';
 import { allIds, type Roster } from './membership/roster.ts';
 import { Liveness } from './liveness.ts';
 import { Snapshotter } from './snapshots/snapshotter.ts';
+import { StalledFollowers } from './stalled-followers.ts';
 import { describeStatus } from './status.ts';
+import { StepAside } from './step-aside.ts';
 import { Ticker } from './ticker.ts';
 import type { Leadership, RaftNode, RaftOptions, RaftPeer, RaftStatus } from './types.ts';
 import { Waits } from './waits.ts';
@@ -45,6 +48,10 @@ const readiesPerTurn = 16;
 const leaderlessTimeoutsMax = 5;
 /** A peer is reported as silent after this many election timeouts, which exceeds the longest gap between its pre-votes. */
 const silentTimeoutsMin = 15;
+/** A follower is reported as stalled after this many election timeouts, which is when its agent gives up on a test of the disk. */
+const stalledTimeoutsMin = 30;
+/** A member that cannot write lets the others campaign first, for this many election timeouts. */
+const deferredTimeouts = 2;
 
 /**
  * The event loop around the pure Raft core. Ticks, messages, proposals and completed writes are fed to the core, and `#turn`
@@ -64,6 +71,8 @@ export class Member implements RaftNode {
   readonly #membership: Membership;
   readonly #leaderWatch: LeaderWatch;
   readonly #liveness: Liveness;
+  readonly #stepAside: StepAside;
+  readonly #stalled: StalledFollowers;
   readonly #waits = new Waits();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #memberChanges = new Notifier();
@@ -75,8 +84,6 @@ export class Member implements RaftNode {
   #isInTurn = false;
   #ticksWithoutLead = 0;
   #ticksWithoutLeader = 0;
-  #isDiskFull = false;
-  #ticksUntilLeaving = 0;
   #refusal: string | undefined;
   #ending: Promise<void> | undefined;
   /** The reason why this member stopped. */
@@ -88,7 +95,7 @@ export class Member implements RaftNode {
     this.#core = createCore(
       options,
       (receiver) => this.#findSnapshotFor(receiver),
-      () => this.#history.mayCampaign,
+      () => this.#mayCampaign(),
     );
     this.#ticker = new Ticker(clock, tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#replica = new Replica(stateMachine, (disk.latest?.snapshot ?? emptySnapshot).metadata, roster);
@@ -99,6 +106,8 @@ export class Member implements RaftNode {
       (id) => this.#find(id)?.nodeId ?? String(id),
     );
     this.#writer = this.#createWriter();
+    this.#stepAside = this.#createStepAside();
+    this.#stalled = new StalledFollowers(stalledTimeoutsMin * tuning.electionTicks);
     this.#snapshotter = this.#createSnapshotter();
     this.#proposals = new Proposals(this.#core, () => this.#leader(), tuning.proposalBytesMax);
     this.#reads = this.#createReads();
@@ -132,6 +141,19 @@ export class Member implements RaftNode {
       },
       onDone: (messages) => this.#finishWrites(messages),
       onFailure: (error) => this.#fail('failed to write the log', error),
+    });
+  }
+
+  #createStepAside(): StepAside {
+    return new StepAside({
+      ...this.#options,
+      core: this.#core,
+      writer: this.#writer,
+      voters: () => ({
+        others: this.#answeringFollowers().filter(({ learner }) => !learner),
+        count: this.#core.status().confState.voters.length,
+      }),
+      slowdown: () => this.#options.stateMachine.slowdown?.() ?? 1,
     });
   }
 
@@ -172,7 +194,7 @@ export class Member implements RaftNode {
       core: this.#core,
       roster: () => this.#replica.roster,
       find: (raftId) => this.#find(raftId),
-      isReachable: (raftId) => this.#isReachable(raftId),
+      isReachable: (raftId) => this.#isReachable(raftId) && !this.#stalled.has(raftId),
       transfer: (raftId, signal) => this.transferLeader(raftId, signal),
       notLeader: () => this.#notLeader(),
       onWork: () => this.#schedule(),
@@ -363,8 +385,16 @@ export class Member implements RaftNode {
     this.#waits.tick();
     this.#forgetProposals();
     this.#greet();
-    this.#leaveFullDisk();
+    this.#writer.tick();
+    this.#stepAside.tick();
+    this.#stalled.tick(this.#answeringFollowers(), this.#core.committed);
     this.#turn();
+  }
+
+  /** A member that cannot write accepts no transfer, and campaigns only if no other member wins, as when all disks are full. */
+  #mayCampaign(): boolean {
+    const isLastResort = this.#ticksWithoutLeader > deferredTimeouts * this.#options.tuning.electionTicks;
+    return this.#history.mayCampaign && (this.#stepAside.canWrite || isLastResort);
   }
 
   /** Starts an election at once on the cluster's only voter, which need not wait for the election timeout. */
@@ -405,23 +435,13 @@ export class Member implements RaftNode {
   /** Called when the Raft log's disk becomes full or has space again. While it is full, proposals are rejected. */
   noteDiskFull(isFull: boolean): void {
     const { log } = this.#options;
-    this.#isDiskFull = isFull;
+    this.#stepAside.isDiskFull = isFull;
     if (!isFull) {
       log.info('disk space for the Raft log is available again');
       return;
     }
     log.error('no space left for the Raft log: this manager rejects writes until space is freed');
     this.#proposals.rejectWaiting(this.#noSpace());
-    this.#ticksUntilLeaving = 0;
-  }
-
-  /** Transfers leadership while this member's disk is full. Attempts are rate-limited, because the other disks may be full too. */
-  #leaveFullDisk(): void {
-    if (!this.#isDiskFull || this.#core.role !== 'leader') return;
-    this.#ticksUntilLeaving -= 1;
-    if (this.#ticksUntilLeaving > 0) return;
-    this.#ticksUntilLeaving = 10 * this.#options.tuning.electionTicks;
-    this.transferLeader().catch(() => undefined);
   }
 
   #find(raftId: number): RaftPeer | undefined {
@@ -496,8 +516,14 @@ export class Member implements RaftNode {
 
   /** The member to transfer leadership to: the reachable voter with the longest log. */
   #findSuccessor(): number | undefined {
-    const others = this.#core.status().members.filter(({ id, learner }) => id !== this.#core.id && !learner);
-    return others.filter(({ id }) => this.#isReachable(id)).toSorted((a, b) => b.match - a.match)[0]?.id;
+    const voters = this.#answeringFollowers().filter(({ learner }) => !learner);
+    return voters.toSorted((a, b) => b.match - a.match)[0]?.id;
+  }
+
+  /** The progress of the other members that answer. It is empty unless this member leads. */
+  #answeringFollowers(): Status['members'] {
+    if (this.#core.role !== 'leader') return [];
+    return this.#core.status().members.filter(({ id }) => id !== this.#core.id && this.#isReachable(id));
   }
 
   #checkAlive(): void {
@@ -506,7 +532,7 @@ export class Member implements RaftNode {
 
   async propose(data: Uint8Array, signal?: AbortSignal): Promise<Proposed> {
     this.#checkAlive();
-    if (this.#isDiskFull && this.#core.role === 'leader') throw this.#noSpace();
+    if (this.#stepAside.isDiskFull && this.#core.role === 'leader') throw this.#noSpace();
     const stopTimer = this.#options.metrics.proposalSeconds.startTimer();
     // If no proposal is in flight, run the turn in a microtask, which batches only the proposals that arrived in the same packet.
     if (this.#proposals.count === 0) queueMicrotask(() => this.#turn());
@@ -555,7 +581,9 @@ export class Member implements RaftNode {
       roster: this.#replica.roster,
       applied: this.#replica.index,
       snapshotIndex: this.#options.disk.latest?.snapshot.metadata.index ?? 0,
-      isDiskFull: this.#isDiskFull,
+      isDiskFull: this.#stepAside.isDiskFull,
+      canWrite: this.#stepAside.canWrite,
+      isStalled: (raftId) => this.#stalled.has(raftId),
       refusal: this.#history.refusal ?? this.#refusal,
       silentMs: (raftId) => this.#liveness.silentMs(raftId),
       hasForked: (raftId) => this.#history.hasForked(raftId),

@@ -31,6 +31,8 @@ export interface MemberDisk {
    * this while a `write` is in progress.
    */
   tryWriteSync(message: Message): boolean;
+  /** Makes a durable write that changes nothing. Do not call this while a `write` is in progress. */
+  probe(): Promise<void>;
   /** Stores a snapshot of this member's own state, and compacts the log before it. */
   takeSnapshot(
     metadata: SnapshotMetadata,

@@ -11,7 +11,9 @@ export interface StatusSources {
   readonly applied: number;
   readonly snapshotIndex: number;
   readonly isDiskFull: boolean;
+  readonly canWrite: boolean;
   readonly refusal: string | undefined;
+  readonly isStalled: (raftId: number) => boolean;
   readonly isReachable: (raftId: number) => boolean;
   readonly hasForked: (raftId: number) => boolean;
   readonly silentMs: (raftId: number) => number;
@@ -36,6 +38,7 @@ export function describeStatus(sources: StatusSources): RaftStatus {
     lastIndex: core.lastIndex,
     snapshotIndex: sources.snapshotIndex,
     diskFull: sources.isDiskFull,
+    ...(!sources.canWrite && { cannotWrite: true }),
     refusal: sources.refusal,
     members,
     silentVoters: isSilent && members.filter(({ voter, raftId }) => voter && isSilent(raftId)),
@@ -51,6 +54,7 @@ function describeMember(member: Member, sources: StatusSources): RaftMemberStatu
     voter: voters.includes(member.raftId) || votersOutgoing.includes(member.raftId),
     silentMs: silentMs(member.raftId),
     ...(sources.hasForked(member.raftId) && { hasForked: true }),
+    ...(sources.isStalled(member.raftId) && { isStalled: true }),
     progress: progress && describeProgress(progress, sources.isReachable(member.raftId)),
   };
 }
@@ -59,7 +63,8 @@ function describeProgress({ state, match }: MemberStatus, reachable: boolean): R
   return { state, match, reachable };
 }
 
-/** Whether the leader hears from a member. The store does not hold this fact, and only the leader's status has it. */
+/** Whether a member answers the leader and stores its entries. The store does not hold this fact, and only the leader's status has it. */
 export function isReachable({ leader, members }: RaftStatus, raftId: number): boolean {
-  return raftId === leader?.raftId || members.find((member) => member.raftId === raftId)?.progress?.reachable === true;
+  const member = members.find((one) => one.raftId === raftId);
+  return raftId === leader?.raftId || (member?.progress?.reachable === true && member.isStalled !== true);
 }

@@ -139,6 +139,8 @@ export interface RaftMemberStatus extends RaftPeer {
   readonly silentMs: number;
   /** Set if the member's state and this manager's each have changes that the other lacks. */
   readonly hasForked?: true;
+  /** Set if the member answers, but has long stored none of the committed entries that it lacks. Only the leader's status has it. */
+  readonly isStalled?: true;
   /** The member's replication progress. It is undefined except in the leader's status. */
   readonly progress:
     | {
@@ -166,6 +168,8 @@ export interface RaftStatus {
   readonly snapshotIndex: number;
   /** True while the Raft log's disk is full. Proposals are rejected in that time. */
   readonly diskFull: boolean;
+  /** Set while that disk is full, or a write to it hangs. */
+  readonly cannotWrite?: true;
   /**
    * Why a peer rejects this member, for example because it was removed or its epoch predates a recovery. In those cases it must leave and
    * rejoin. Also why this member rejects a leader whose history has diverged from its own.

@@ -18,15 +18,35 @@ export class Writer {
   readonly #options: WriterOptions;
   #waiting: Message[] = [];
   #running: Promise<void> | undefined;
+  /** The ticks since a write began on an idle disk, or since the last one ended. */
+  #ticks = 0;
 
   constructor(options: WriterOptions) {
     this.#options = options;
+  }
+
+  /** For how many ticks the current write has been waiting for the disk. It is 0 if there is none. */
+  get busyTicks(): number {
+    return this.#running === undefined ? 0 : this.#ticks;
+  }
+
+  get idleTicks(): number {
+    return this.#running === undefined ? this.#ticks : 0;
+  }
+
+  tick(): void {
+    this.#ticks += 1;
   }
 
   push(message: Message): void {
     if (this.#running === undefined && this.#tryWriteSync(message)) return;
     this.#waiting.push(message);
     this.#running ??= this.#run();
+  }
+
+  /** Tests an idle disk with a write that changes nothing. It hangs or fails like any other write. */
+  probe(): void {
+    this.#running ??= this.#run(this.#options.disk.probe());
   }
 
   #tryWriteSync(message: Message): boolean {
@@ -40,7 +60,10 @@ export class Writer {
       onFailure(error);
       return true;
     }
-    if (message.entries.length > 0) onSynced(performance.now() - start);
+    if (message.entries.length > 0) {
+      this.#ticks = 0;
+      onSynced(performance.now() - start);
+    }
     void onDone([message]);
     return true;
   }
@@ -50,13 +73,19 @@ export class Writer {
     await this.#running;
   }
 
-  async #run(): Promise<void> {
+  async #run(probe?: Promise<void>): Promise<void> {
     const { disk, onSynced, onDone, onFailure } = this.#options;
     try {
+      this.#ticks = 0;
+      if (probe !== undefined) {
+        await probe;
+        this.#ticks = 0;
+      }
       while (this.#waiting.length > 0) {
         const group = this.#takeGroup();
         const start = performance.now();
         if (await disk.write(group)) onSynced(performance.now() - start);
+        this.#ticks = 0;
         await onDone(group);
       }
       this.#running = undefined;

@@ -4,7 +4,7 @@ import type { SyncResponseInput } from '../../../proto/gen/tallship/v1/SyncRespo
 import type { TaskCounts } from '../../../proto/gen/tallship/v1/TaskCounts.ts';
 import { fieldOfKind, isEqual, type KnownKind, type StoredObject } from '../../../proto/model/index.ts';
 import { encode, NotLeaderError, type CallContext, type Duplex } from '../../../proto/rpc/index.ts';
-import type { RaftNode, RaftStatus } from '../../raft/index.ts';
+import { isReachable, type RaftNode, type RaftStatus } from '../../raft/index.ts';
 import type { Store, View } from '../../store/index.ts';
 import { requireOperator } from '../rights/require-operator.ts';
 import { present } from './present.ts';
@@ -68,9 +68,10 @@ class Sent {
   }
 
   /** Remembers the leader and the reachable managers, which node objects show, and returns whether they changed since the last call. */
-  #takeRaftState({ leader, members }: RaftStatus): boolean {
+  #takeRaftState(status: RaftStatus): boolean {
+    const { leader, members } = status;
     const before = this.#raftState;
-    const reachable = members.filter(({ progress }) => progress?.reachable === true).map(({ raftId }) => raftId);
+    const reachable = members.map(({ raftId }) => raftId).filter((raftId) => isReachable(status, raftId));
     this.#raftState = `${leader?.raftId} ${reachable.join(' ')}`;
     return this.#raftState !== before;
   }

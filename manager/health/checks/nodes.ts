@@ -13,7 +13,7 @@ import {
 } from '../../../proto/model/health/conditions.ts';
 import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import type { Node } from '../../../proto/model/index.ts';
-import { isReachable, type RaftNode } from '../../raft/index.ts';
+import { isReachable, type RaftMemberStatus, type RaftNode } from '../../raft/index.ts';
 import type { View } from '../../store/index.ts';
 import {
   covered,
@@ -125,6 +125,12 @@ function restartAgent(hostname: string): Remedy {
 /** How often the other managers are judged for the notification targets, because Raft has no event for a member that falls silent. */
 const reachabilityPeriodMs = 2000;
 
+function explainAbsence(member: RaftMemberStatus | undefined): string {
+  return member?.isStalled === true
+    ? 'it stores no changes, so it does not count toward the quorum; its disk may hang or be full'
+    : 'it does not answer the leader, so it does not count toward the quorum; a frozen manager is restarted after a minute';
+}
+
 export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): Check {
   return {
     ...ofNodes,
@@ -149,9 +155,7 @@ export function managerUnreachable(raft: Pick<RaftNode, 'status'> | undefined): 
       const description = {
         object,
         title: `the manager on node ${object} is unreachable`,
-        cause:
-          failure ||
-          'it does not answer the leader, so it does not count toward the quorum; a frozen manager is restarted after a minute',
+        cause: failure || explainAbsence(status.members.find((member) => member.raftId === raftId)),
         remedy: suggest('doctor'),
         nodeIds: [nodeId],
         needs: hasBadDisk(node) ? [need('node', nodeId)] : [],

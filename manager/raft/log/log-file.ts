@@ -135,6 +135,16 @@ export class LogFile {
     return true;
   }
 
+  /**
+   * Tests the disk by writing a zero over the zeros that follow the last frame, so that the log does not grow and a crash can tear nothing.
+   * Waits and rejects as `write` does. Do not call this during a `write`.
+   */
+  async probe(): Promise<void> {
+    const zero = Buffer.alloc(1);
+    if (!this.#fits(zero)) await this.#rotate();
+    await this.#retryWhileFull(() => writeAll(this.#segment.file, [zero], this.#offset));
+  }
+
   #fits(payload: Buffer): boolean {
     return this.#offset + frameHeaderBytes + payload.length <= this.#segment.bytes;
   }

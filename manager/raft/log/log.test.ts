@@ -96,6 +96,28 @@ describe('the Raft log on disk', () => {
     await file.close();
   });
 
+  it('is not changed by a probe, wherever in a segment the log ends', async () => {
+    const directory = await newDirectory();
+    const options = { ...optionsOf(directory), segmentBytes: 256 };
+    const file = await (await openLog(options)).start();
+    const entries = Array.from({ length: 12 }, (_, at) => ({
+      index: at + 1,
+      term: 1,
+      type: 'normal' as const,
+      data: Buffer.alloc(25 * at, 1),
+    }));
+    for (const entry of entries) {
+      await file.write([{ entries: [entry] }]);
+      await file.probe();
+    }
+    await file.close();
+    const { contents, tornBytes } = await openLog(options);
+    assert.deepEqual(
+      [contents.entries.map(({ data }) => data.length), tornBytes],
+      [entries.map(({ data }) => data.length), 0],
+    );
+  });
+
   it('holds everything that was synced after a crash that tears the last write', async () => {
     const property = fc.asyncProperty(
       fc.array(step, { maxLength: 8 }),

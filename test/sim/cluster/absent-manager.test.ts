@@ -66,6 +66,14 @@ it('a leader that is killed is listed by its successor within five seconds', asy
   assert.deepEqual(await problemsAfter(25_000), ['manager-unreachable']);
 });
 
+it('a leader whose disk hangs is listed by its successor, until the disk answers', async () => {
+  const { cluster, manager, problemsAfter } = await start('leader');
+  manager.machine.disk.hangsUntilMs = cluster.managers.world.nowMs + 60_000;
+  assert.deepEqual(await problemsAfter(25_000), []);
+  assert.deepEqual(await problemsAfter(15_000), ['manager-unreachable']);
+  assert.deepEqual(await problemsAfter(25_000), []);
+});
+
 it('a manager that freezes is listed within five seconds', async () => {
   const { cluster, manager, problemsAfter } = await start();
   (manager.process ?? assert.fail()).pausedUntilMs = cluster.managers.world.nowMs + 20_000;

@@ -67,7 +67,7 @@ const servicesAtFirst = 3;
 const firstCurrentSeed = 1000;
 
 /** Damage that only costs time here: the worlds of Raft alone have it. */
-export const tooMuch: readonly FaultName[] = ['blackout', 'fullDisk', 'rot', 'move', 'recover', 'expel'];
+export const tooMuch: readonly FaultName[] = ['blackout', 'fullDisk', 'hangingDisk', 'rot', 'move', 'recover', 'expel'];
 
 /** Users who want things, hosts and managers that fail; then everything heals, and must be as asked. */
 export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {

@@ -19,7 +19,7 @@ export type Files = readonly (readonly [string, string])[];
 export class Inode {
   live: Buffer = Buffer.alloc(0);
   /**
-   * The end of the last write: only what is before it may rot, because damage at the end cannot always be told from a
+   * The last write that changed anything: only what is before it may rot, because damage at the end cannot always be told from a
    * write that was torn.
    */
   lastWriteAt = 0;
@@ -28,7 +28,7 @@ export class Inode {
 
   write(position: number, data: Uint8Array): void {
     this.#late.push({ position, data: Buffer.from(data) });
-    this.lastWriteAt = position;
+    if (!this.live.subarray(position, position + data.length).equals(data)) this.lastWriteAt = position;
     this.live = overwrite(this.live, position, data);
   }
 
@@ -89,6 +89,10 @@ type Names = Map<string, Inode>;
 export class Disk {
   /** No write may make a file larger. */
   isFull = false;
+  /** Writes to an open file fail. */
+  isReadOnly = false;
+  /** No operation that begins before this time ends before it. */
+  hangsUntilMs = 0;
   /** Factor on all times. */
   slowness = 1;
   /** Created by `mkdir`. Other directories exist as long as they hold a file. */
@@ -247,11 +251,16 @@ export class Disk {
 
   /** Time of a small operation. */
   get quickMs(): number {
-    return this.#world.between(0.01, 0.1) * this.slowness;
+    return this.#world.between(0.01, 0.1) * this.slowness + this.hangMs;
   }
 
   /** Time until data are on the platter. */
   get syncMs(): number {
-    return this.#world.between(0.2, 4) * this.slowness;
+    return this.#world.between(0.2, 4) * this.slowness + this.hangMs;
+  }
+
+  /** Time until the disk answers again. */
+  get hangMs(): number {
+    return Math.max(0, this.hangsUntilMs - this.#world.nowMs);
   }
 }

@@ -16,6 +16,13 @@ describe('Raft in simulated worlds full of trouble', () => {
     });
   }
 
+  for (const seed of [1, 3]) {
+    it(`keeps them while disks hang and fill up (world ${seed})`, async () => {
+      const { violation } = await runChaos({ seed, troubleMs, only: ['hangingDisk', 'fullDisk', 'powerOff'] });
+      assert.ifError(violation);
+    });
+  }
+
   it('gives the same run for the same seed', async () => {
     const digests = [];
     for (let run = 0; run < 2; run += 1) digests.push((await runChaos({ seed: 4, troubleMs: 5000 })).digest);

@@ -165,6 +165,7 @@ export class ManagerCluster {
     for (const { machine } of this.managers) {
       machine.disk.slowness = 1;
       machine.disk.isFull = false;
+      machine.disk.hangsUntilMs = 0;
       machine.clockOffsetMs = 0;
     }
     this.clients.stop();

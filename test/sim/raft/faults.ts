@@ -170,6 +170,14 @@ export const faults = {
     return `the disk of ${name} is slow ${seconds(ms)}`;
   },
 
+  /** Mostly for long enough that a leader steps aside. */
+  hangingDisk({ world }, victim) {
+    const { disk, name } = victim.machine;
+    const ms = world.between(2000, 15_000);
+    disk.hangsUntilMs = Math.max(disk.hangsUntilMs, world.nowMs + ms);
+    return `the disk of ${name} hangs ${seconds(ms)}`;
+  },
+
   fullDisk(cluster, victim) {
     const { disk, name } = victim.machine;
     const ms = duration(cluster);

@@ -195,7 +195,7 @@ export class Manager {
         onFailure: (error) => {
           if (!process.isAlive) return;
           // It has found the damage, and will find it again at its next start.
-          if (this.isCorrupt) machine.world.after(0, () => machine.kill());
+          if (this.isCorrupt || machine.disk.isReadOnly) machine.world.after(0, () => machine.kill());
           else report(new Violation('members keep running', `${machine.name}: ${String(error.cause)}`));
         },
         // The hosts' counters reveal only some restores. Here they reveal none.

@@ -49,6 +49,7 @@ export class SimFileHandle {
       if (isAlive) file.write(position, data.subarray(0, process.machine.world.random() * data.length));
       await new Promise(() => undefined);
     }
+    if (disk.isReadOnly) throw failure('EROFS', this.#path);
     // What still fits is taken, and only the next write fails.
     const room = disk.isFull ? Math.max(0, file.live.length - position) : Infinity;
     if (room === 0) throw failure('ENOSPC', this.#path);

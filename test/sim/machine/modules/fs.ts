@@ -14,9 +14,13 @@ export function readSync(file: Inode, buffer: Buffer, offset: number, length: nu
   return file.live.copy(buffer, offset, position, position + length);
 }
 
-/** Half of the time the disk takes nothing, so that the way of the others is tried as well. */
+/** Half of the time the disk takes nothing, so that the way of the others is tried as well. A disk that hangs blocks the process. */
 export function writevSync(file: promises.SimFileHandle, buffers: readonly Uint8Array[], position: number): number {
-  return requireProcess().machine.world.chance(0.5) ? file.writeSync(Buffer.concat(buffers), position) : 0;
+  const process = requireProcess();
+  const { disk, world } = process.machine;
+  if (disk.hangMs > 0) process.pausedUntilMs = Math.max(process.pausedUntilMs, disk.hangsUntilMs);
+  if (disk.hangMs > 0 || disk.isReadOnly) return 0;
+  return world.chance(0.5) ? file.writeSync(Buffer.concat(buffers), position) : 0;
 }
 
 export function closeSync(): void {
