@@ -38,13 +38,18 @@ export class LeaderClient {
   readonly #credentials: () => Credentials;
   readonly #unsubscribe: () => void;
   #connection: Connection | undefined;
+  #steppedAside = new AbortController();
 
   constructor(raft: Pick<RaftNode, 'status' | 'onLeaderChange'>, credentials: () => Credentials) {
     this.#raft = raft;
     this.#credentials = credentials;
     // Abort the calls in flight when the leader changes. A powered-off leader sends no TCP reset, so they would hang for minutes after the
     // election.
-    this.#unsubscribe = raft.onLeaderChange(({ leader }) => {
+    this.#unsubscribe = raft.onLeaderChange(({ leading, leader }) => {
+      if (!leading && raft.status().cannotWrite === true) {
+        this.#steppedAside.abort(new NotLeaderError('this manager cannot write to its disk', leader?.address));
+        this.#steppedAside = new AbortController();
+      }
       if (leader === undefined || leader.address === this.#connection?.address) return;
       this.#connection?.closing.abort(
         new AppError(
@@ -59,6 +64,11 @@ export class LeaderClient {
   /** Whether this manager is the leader, and so must answer calls itself instead of forwarding them. */
   get isLeading(): boolean {
     return this.#raft.status().leading;
+  }
+
+  /** Aborts when this manager next loses its leadership while it cannot write, after which its store sees no more changes. */
+  get steppedAside(): AbortSignal {
+    return this.#steppedAside.signal;
   }
 
   /**

@@ -17,7 +17,7 @@ export interface LeaderStamp {
 }
 
 export interface QuorumMonitorOptions {
-  readonly raft: Pick<RaftNode, 'status' | 'onLeaderChange' | 'linearizableRead'>;
+  readonly raft: Pick<RaftNode, 'status' | 'onLeaderChange' | 'confirmTerm'>;
   /** Calls `GetLeaderlessPeriod` on a peer, and gives up after `probeTimeoutMs`. */
   readonly ask: (peer: RaftPeer, signal: AbortSignal) => Promise<LeaderlessPeriod>;
   readonly stamp: LeaderStamp;
@@ -95,7 +95,10 @@ export class QuorumMonitor {
     const lost = Promise.withResolvers<QuorumLoss>();
     const unsubscribe = this.#losses.subscribe(lost.resolve);
     try {
-      return await Promise.race([lost.promise, raft.linearizableRead(signal).then(() => undefined)]);
+      signal.throwIfAborted();
+      // Do not wait until this manager has caught up, because its disk may hang while the leader can answer.
+      const confirmed = untilAborted(raft.confirmTerm(raft.status().term), signal);
+      return await Promise.race([lost.promise, confirmed.then(() => undefined)]);
     } catch {
       throw new NotLeaderError('the managers have no leader at the moment; try again');
     } finally {

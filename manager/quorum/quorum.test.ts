@@ -28,9 +28,10 @@ class World {
     const raft: QuorumMonitorOptions['raft'] = {
       status: () => this.#status(),
       onLeaderChange: (listener) => this.#changes.subscribe(listener),
-      linearizableRead: async () => {
+      confirmTerm: async () => {
         if (this.#leader === undefined || this.peers.get(this.#leader) === 'off') await sleep(clock, 3000);
         if (this.#leader === undefined) throw new AppError('unavailable', 'not confirmed');
+        return true;
       },
     };
     const ask: QuorumMonitorOptions['ask'] = async ({ nodeId }, signal) => {

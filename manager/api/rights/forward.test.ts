@@ -70,6 +70,7 @@ describe('a manager that does not lead', () => {
   const addresses: string[] = [];
   let leading = 0;
   let refusing: string[] = [];
+  let cannotWrite = false;
   let root: KeyAndCertificate;
   let store: Store;
   let client: Client<'Control'>;
@@ -89,7 +90,14 @@ describe('a manager that does not lead', () => {
           : undefined;
       const counters = { epoch: 1, term: 1, committed: 1, applied: 1, lastIndex: 1, snapshotIndex: 1 };
       const rest = { role: 'follower', diskFull: false, refusal, members: [], clusterId: 'c' } as const;
-      return { ...counters, ...rest, raftId: at + 1, leading: leading === at, leader };
+      return {
+        ...counters,
+        ...rest,
+        raftId: at + 1,
+        leading: leading === at,
+        leader,
+        ...(cannotWrite && { cannotWrite }),
+      };
     };
     const raft = { status, linearizableRead: async () => undefined };
     const own = createControl({
@@ -223,6 +231,24 @@ describe('a manager that does not lead', () => {
     await assert.rejects(asked, { code: 'unavailable', message: /the leader changed/ });
     socket.destroy();
     dead.close();
+  });
+
+  it('goes on with the watches that it began as the leader, unless it cannot write', async (t) => {
+    leading = 1;
+    const events = client.watch({ kinds: ['CONFIG'] })[Symbol.asyncIterator]();
+    assert.equal((await events.next()).value?.action, 'CAUGHT_UP');
+    leading = 0;
+    const follow = (): void => {
+      const leader = { raftId: 1, nodeId: 'm0', address: addresses[0] ?? '' };
+      for (const listener of listeners) listener({ term: 3, leading: false, leader });
+    };
+    follow();
+    await store.update((tx) => void tx.create('CONFIG', { spec: { name: 'later' } }));
+    assert.equal((await events.next()).value?.action, 'CREATED');
+    cannotWrite = true;
+    t.after(() => (cannotWrite = false));
+    follow();
+    await assert.rejects(events.next(), { code: 'unavailable', message: /cannot write to its disk/ });
   });
 
   it('does not forward in a loop when two managers name each other as leader', async () => {

@@ -32,7 +32,7 @@ import { scopedWrites } from './scoped-writes.ts';
 export interface GuardOptions {
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'status' | 'linearizableRead'>;
-  readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
+  readonly leader: Pick<LeaderClient, 'isLeading' | 'to'> & Partial<Pick<LeaderClient, 'steppedAside'>>;
   readonly audit?: Pick<AuditLog, 'record'>;
   readonly listWithoutQuorum?: ListWithoutQuorum;
   /** The names of the nodes that refuse this manager as their leader. It is empty on a follower. */
@@ -46,13 +46,30 @@ export interface GuardOptions {
 export function guardServices(services: Implementations, options: GuardOptions): Implementations {
   const { audit, store } = options;
   return intercept(services, (call, own) => {
+    const { isForwarded, requestStream, responseStream } = call.method;
+    const serve = isForwarded && responseStream && !requestStream ? untilSteppedAside(own, options.leader) : own;
     const run = async (input: unknown): Promise<unknown> => {
-      const response = await guard({ ...call, input }, own, options);
+      const response = await guard({ ...call, input }, serve, options);
       warnOfRefusal(call, options.nodesAhead?.() ?? []);
       return response;
     };
     return audit === undefined ? run(call.input) : auditCall(call, run, audit, store);
   });
+}
+
+/** Makes a method's stream fail when this manager steps aside, so that its client asks the new leader instead of waiting for changes. */
+function untilSteppedAside(own: AnyMethod, leader: GuardOptions['leader']): AnyMethod {
+  return async function* (request, context) {
+    const { steppedAside } = leader;
+    const signal = steppedAside === undefined ? context.signal : AbortSignal.any([context.signal, steppedAside]);
+    try {
+      yield* (await own(request, { ...context, signal })) as AsyncIterable<unknown>;
+    } catch (error) {
+      steppedAside?.throwIfAborted();
+      throw error;
+    }
+    steppedAside?.throwIfAborted();
+  };
 }
 
 /**
