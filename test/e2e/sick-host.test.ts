@@ -1,6 +1,7 @@
 /** Breaks the disk, the runtime and a socket of real hosts, beneath a database with automatic failover. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { followRemedy, listEntries } from '../remedies/follow-remedy.ts';
 import { onCallWith } from './on-call.ts';
@@ -56,6 +57,11 @@ async function expectFailoverFrom(host: string): Promise<void> {
   );
 }
 
+/** The leader's name, as the manager on `host` knows it. */
+async function leader(host: string): Promise<string> {
+  return (await hosts.on(host, `timeout 10 tsctl node ls | awk '/Leader/ { print $2 }'`)).trim();
+}
+
 function expectDataKeptOn(host: string): Promise<void> {
   return onCall.eventually(async () => {
     assert.ok((await copies()).some(({ source }) => source.startsWith(`shop_data-diverged-${host}-`)));
@@ -96,6 +102,34 @@ describe('a sick host', { skip: skipSystemdHosts }, () => {
       await hosts.on(owner, `fsfreeze --unfreeze ${pool}`);
     }
     await expectDataKeptOn(owner);
+  });
+
+  it('gives up the leadership and its database when its disk hangs, and returns with its disk', async () => {
+    let owner = '';
+    await onCall.eventually(async () => {
+      owner = await protectedOwner();
+      const current = await leader('vm1');
+      if (current !== owner) await hosts.client(`tsctl volume move shop_data ${current}`);
+      assert.equal(owner, current);
+      await hosts.client(`tsctl service ps shop_db | grep ' ${owner} ' | grep -E 'Running +Running'`);
+    });
+    const other = hosts.names.find((name) => name !== owner) ?? assert.fail();
+    await hosts.on(owner, 'findmnt -no SOURCE / | grep -q ^/dev/loop; fsfreeze --freeze /');
+    try {
+      await onCall.eventually(async () => assert.ok(![owner, ''].includes(await leader(other))));
+      await hosts.on(other, `tsctl node update --label-add hung=${owner} ${other}`);
+      await onCall.eventually(async () => {
+        const problems: OpenProblem[] = JSON.parse(await hosts.on(other, 'tsctl status -o json || true'));
+        const kinds = problems.filter(({ object }) => object === owner).map(({ kind }) => kind);
+        assert.ok(kinds.some((kind) => ['host-sick', 'node-down', 'manager-unreachable'].includes(kind)));
+        await hosts.on(other, `tsctl service ps shop_db | grep -v ' ${owner} ' | grep -E 'Running +Running'`);
+      });
+    } finally {
+      await hosts.on(owner, 'fsfreeze --unfreeze /');
+    }
+    await onCall.eventually(async () => {
+      await hosts.client(`tsctl node ls | grep -E ' ${owner} +Ready .*(Reachable|Leader)'; tsctl status`);
+    });
   });
 
   it('is named with the program that it lacks', async () => {
