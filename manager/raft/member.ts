@@ -10,10 +10,10 @@ import {
   type RawNode,
   type Ready,
   type Snapshot,
-  type Status,
   type StepResult,
 } from './core/index.ts';
 import { createCore, type CoreOptions } from './create-core.ts';
+import { Followers } from './followers.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { Membership } from './membership/membership.ts';
 import type { RaftMetrics } from './metrics.ts';
@@ -26,7 +26,6 @@ import { HistoryCheck } from './membership/history-check.ts';
 import { allIds, type Roster } from './membership/roster.ts';
 import { Liveness } from './liveness.ts';
 import { Snapshotter } from './snapshots/snapshotter.ts';
-import { StalledFollowers } from './stalled-followers.ts';
 import { describeStatus } from './status.ts';
 import { StepAside } from './step-aside.ts';
 import { Ticker } from './ticker.ts';
@@ -48,10 +47,6 @@ const readiesPerTurn = 16;
 const leaderlessTimeoutsMax = 5;
 /** A peer is reported as silent after this many election timeouts, which exceeds the longest gap between its pre-votes. */
 const silentTimeoutsMin = 15;
-/** A follower is reported as stalled after this many election timeouts, which is when its agent gives up on a test of the disk. */
-const stalledTimeoutsMin = 30;
-/** A member that cannot write lets the others campaign first, for this many election timeouts. */
-const deferredTimeouts = 2;
 
 /**
  * The event loop around the pure Raft core. Ticks, messages, proposals and completed writes are fed to the core, and `#turn`
@@ -72,7 +67,7 @@ export class Member implements RaftNode {
   readonly #leaderWatch: LeaderWatch;
   readonly #liveness: Liveness;
   readonly #stepAside: StepAside;
-  readonly #stalled: StalledFollowers;
+  readonly #followers: Followers;
   readonly #waits = new Waits();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #memberChanges = new Notifier();
@@ -95,7 +90,7 @@ export class Member implements RaftNode {
     this.#core = createCore(
       options,
       (receiver) => this.#findSnapshotFor(receiver),
-      () => this.#mayCampaign(),
+      () => this.#history.mayCampaign && this.#stepAside.mayCampaign(this.#ticksWithoutLeader),
     );
     this.#ticker = new Ticker(clock, tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#replica = new Replica(stateMachine, (disk.latest?.snapshot ?? emptySnapshot).metadata, roster);
@@ -106,8 +101,8 @@ export class Member implements RaftNode {
       (id) => this.#find(id)?.nodeId ?? String(id),
     );
     this.#writer = this.#createWriter();
-    this.#stepAside = this.#createStepAside();
-    this.#stalled = new StalledFollowers(stalledTimeoutsMin * tuning.electionTicks);
+    this.#followers = new Followers(this.#core, (id) => this.#isReachable(id), tuning.electionTicks);
+    this.#stepAside = new StepAside({ ...options, core: this.#core, writer: this.#writer, followers: this.#followers });
     this.#snapshotter = this.#createSnapshotter();
     this.#proposals = new Proposals(this.#core, () => this.#leader(), tuning.proposalBytesMax);
     this.#reads = this.#createReads();
@@ -141,19 +136,6 @@ export class Member implements RaftNode {
       },
       onDone: (messages) => this.#finishWrites(messages),
       onFailure: (error) => this.#fail('failed to write the log', error),
-    });
-  }
-
-  #createStepAside(): StepAside {
-    return new StepAside({
-      ...this.#options,
-      core: this.#core,
-      writer: this.#writer,
-      voters: () => ({
-        others: this.#answeringFollowers().filter(({ learner }) => !learner),
-        count: this.#core.status().confState.voters.length,
-      }),
-      slowdown: () => this.#options.stateMachine.slowdown?.() ?? 1,
     });
   }
 
@@ -194,7 +176,7 @@ export class Member implements RaftNode {
       core: this.#core,
       roster: () => this.#replica.roster,
       find: (raftId) => this.#find(raftId),
-      isReachable: (raftId) => this.#isReachable(raftId) && !this.#stalled.has(raftId),
+      isReachable: (raftId) => this.#isReachable(raftId) && !this.#followers.isStalled(raftId),
       transfer: (raftId, signal) => this.transferLeader(raftId, signal),
       notLeader: () => this.#notLeader(),
       onWork: () => this.#schedule(),
@@ -387,14 +369,8 @@ export class Member implements RaftNode {
     this.#greet();
     this.#writer.tick();
     this.#stepAside.tick();
-    this.#stalled.tick(this.#answeringFollowers(), this.#core.committed);
+    this.#followers.tick(this.#core.committed);
     this.#turn();
-  }
-
-  /** A member that cannot write accepts no transfer, and campaigns only if no other member wins, as when all disks are full. */
-  #mayCampaign(): boolean {
-    const isLastResort = this.#ticksWithoutLeader > deferredTimeouts * this.#options.tuning.electionTicks;
-    return this.#history.mayCampaign && (this.#stepAside.canWrite || isLastResort);
   }
 
   /** Starts an election at once on the cluster's only voter, which need not wait for the election timeout. */
@@ -434,14 +410,8 @@ export class Member implements RaftNode {
 
   /** Called when the Raft log's disk becomes full or has space again. While it is full, proposals are rejected. */
   noteDiskFull(isFull: boolean): void {
-    const { log } = this.#options;
-    this.#stepAside.isDiskFull = isFull;
-    if (!isFull) {
-      log.info('disk space for the Raft log is available again');
-      return;
-    }
-    log.error('no space left for the Raft log: this manager rejects writes until space is freed');
-    this.#proposals.rejectWaiting(this.#noSpace());
+    this.#stepAside.noteDiskFull(isFull);
+    if (isFull) this.#proposals.rejectWaiting(this.#noSpace());
   }
 
   #find(raftId: number): RaftPeer | undefined {
@@ -500,7 +470,7 @@ export class Member implements RaftNode {
   async transferLeader(raftId?: number, signal?: AbortSignal): Promise<void> {
     this.#checkAlive();
     if (this.#core.role !== 'leader') throw this.#notLeader();
-    const target = raftId ?? this.#findSuccessor();
+    const target = raftId ?? this.#followers.successor();
     if (target === undefined) throw new AppError('failedPrecondition', 'no other manager can become leader');
     if (this.#core.transferLeader(target) !== 'accepted') {
       throw new AppError(
@@ -512,18 +482,6 @@ export class Member implements RaftNode {
     const isOver = (): boolean => this.#core.role !== 'leader' && this.#core.leader !== noNode;
     const error = new AppError('unavailable', 'leadership transfer timed out');
     await this.#waits.until(isOver, 2 * this.#options.tuning.electionTicks, error, signal);
-  }
-
-  /** The member to transfer leadership to: the reachable voter with the longest log. */
-  #findSuccessor(): number | undefined {
-    const voters = this.#answeringFollowers().filter(({ learner }) => !learner);
-    return voters.toSorted((a, b) => b.match - a.match)[0]?.id;
-  }
-
-  /** The progress of the other members that answer. It is empty unless this member leads. */
-  #answeringFollowers(): Status['members'] {
-    if (this.#core.role !== 'leader') return [];
-    return this.#core.status().members.filter(({ id }) => id !== this.#core.id && this.#isReachable(id));
   }
 
   #checkAlive(): void {
@@ -583,7 +541,7 @@ export class Member implements RaftNode {
       snapshotIndex: this.#options.disk.latest?.snapshot.metadata.index ?? 0,
       isDiskFull: this.#stepAside.isDiskFull,
       canWrite: this.#stepAside.canWrite,
-      isStalled: (raftId) => this.#stalled.has(raftId),
+      isStalled: (raftId) => this.#followers.isStalled(raftId),
       refusal: this.#history.refusal ?? this.#refusal,
       silentMs: (raftId) => this.#liveness.silentMs(raftId),
       hasForked: (raftId) => this.#history.hasForked(raftId),

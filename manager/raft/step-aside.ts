@@ -1,29 +1,25 @@
 import { Backoff, type Log } from '../../proto/base/index.ts';
 import type { RawNode } from './core/index.ts';
-import type { RaftTuning } from './types.ts';
+import type { Followers } from './followers.ts';
+import type { RaftTuning, StateMachine } from './types.ts';
 import type { Writer } from './writer.ts';
 
 export interface StepAsideOptions {
-  readonly core: Pick<RawNode, 'role' | 'term' | 'committed' | 'lastIndex' | 'propose' | 'transferLeader'>;
+  readonly core: Pick<RawNode, 'role' | 'term' | 'committed' | 'lastIndex' | 'status' | 'propose' | 'transferLeader'>;
   readonly writer: Pick<Writer, 'busyTicks' | 'idleTicks' | 'probe'>;
-  /** Returns the other voters that answer this leader, and the number of all voters. */
-  readonly voters: () => { readonly others: readonly Voter[]; readonly count: number };
-  /** Returns the state machine's factor on timeouts, because an election costs more in a large cluster. */
-  readonly slowdown: () => number;
+  readonly followers: Pick<Followers, 'voters'>;
+  /** Its `slowdown` lengthens the wait for a write, because an election costs more in a large cluster. */
+  readonly stateMachine: Pick<StateMachine, 'slowdown'>;
   readonly tuning: Pick<Required<RaftTuning>, 'tickMs' | 'electionTicks'>;
   readonly log: Log;
-}
-
-export interface Voter {
-  readonly id: number;
-  /** The highest log index that is known to be on the voter's disk. */
-  readonly match: number;
 }
 
 /** An idle leader tests its disk after this many election timeouts without a write. */
 const probeTimeouts = 2;
 /** A write hangs after this many election timeouts. */
 const hangTimeouts = 5;
+/** A member that cannot write lets the others campaign first, for this many election timeouts. */
+const deferredTimeouts = 2;
 /**
  * How many entries in a row a quorum must commit before a leader steps aside. An election takes about as long as three commits, so it then
  * costs far less time than this leader has already lost, however slow the other disks are.
@@ -47,19 +43,36 @@ interface Trial {
  * a transfer could leave the cluster without a leader. Even a leader that cannot write renews leases, and so keeps fenced tasks running.
  */
 export class StepAside {
-  isDiskFull = false;
   readonly #options: StepAsideOptions;
+  #isDiskFull = false;
   #trial: Trial | undefined;
 
   constructor(options: StepAsideOptions) {
     this.#options = options;
   }
 
+  get isDiskFull(): boolean {
+    return this.#isDiskFull;
+  }
+
+  noteDiskFull(isFull: boolean): void {
+    const { log } = this.#options;
+    this.#isDiskFull = isFull;
+    if (isFull) log.error('no space left for the Raft log: this manager rejects writes until space is freed');
+    else log.info('disk space for the Raft log is available again');
+  }
+
   /** False while the disk is full or a write hangs. A write that fails stops the member instead. */
   get canWrite(): boolean {
-    const { writer, tuning, slowdown } = this.#options;
+    const { writer, tuning, stateMachine } = this.#options;
     if (this.isDiskFull) return false;
-    return writer.busyTicks === 0 || writer.busyTicks <= hangTimeouts * tuning.electionTicks * slowdown();
+    const ticksMax = hangTimeouts * tuning.electionTicks;
+    return writer.busyTicks <= ticksMax * (stateMachine.slowdown?.() ?? 1);
+  }
+
+  /** A member that cannot write accepts no transfer, and campaigns only if no other member wins, as when all disks are full. */
+  mayCampaign(ticksWithoutLeader: number): boolean {
+    return this.canWrite || ticksWithoutLeader > deferredTimeouts * this.#options.tuning.electionTicks;
   }
 
   tick(): void {
@@ -74,10 +87,9 @@ export class StepAside {
 
   /** Skips the probe if the others could not elect a successor, because a probe that fails stops this member. */
   #probeIfIdle(): void {
-    const { writer, tuning, voters } = this.#options;
+    const { core, writer, tuning, followers } = this.#options;
     if (writer.idleTicks < probeTimeouts * tuning.electionTicks) return;
-    const { others, count } = voters();
-    if (others.length > count / 2) writer.probe();
+    if (followers.voters().length > core.status().confState.voters.length / 2) writer.probe();
   }
 
   #beginTrial(): Trial {
@@ -89,10 +101,10 @@ export class StepAside {
 
   /** Proposes one empty entry at a time. A full disk may still store them in its preallocated segment, and can then store a vote too. */
   #advance(trial: Trial): void {
-    const { core, voters, tuning, log } = this.#options;
+    const { core, followers, tuning, log } = this.#options;
     trial.pauseMs -= tuning.tickMs;
     if (trial.pauseMs > 0 || core.committed < trial.index) return;
-    const successors = voters().others.filter(({ match }) => match >= trial.index);
+    const successors = followers.voters().filter(({ match }) => match >= trial.index);
     // Try the successors in turn, because one that cannot write either ignores the transfer.
     const successor = successors[trial.retries.failures % successors.length];
     if (successor === undefined) return;

@@ -108,7 +108,7 @@ describe('a leader that cannot write steps aside', () => {
     assert.deepEqual(await cluster.watch(5000), oneHandOver);
     const handBack = async (): Promise<void> => {
       const { process, program } = cluster.leader;
-      process?.run(() => program?.raft.transferLeader(first.status()?.raftId).catch(() => undefined));
+      void process?.run(() => program?.raft.transferLeader(first.status()?.raftId).catch(() => undefined));
       await cluster.world.run(500);
     };
     await handBack();
