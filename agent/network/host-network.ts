@@ -143,6 +143,7 @@ export class HostNetwork implements ContainerNetwork {
         changes.underlay,
         changes.network,
         changes.published,
+        changes.deadLinks.filter(() => model.published.length > 0),
         changes.sandbox.filter(({ isExposed }) => isExposed),
         hostSettings.restrictions,
       ],

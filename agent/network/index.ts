@@ -3,6 +3,7 @@ import { HostNetwork, type NetworkOptions } from './host-network.ts';
 export const openNetwork = (options: NetworkOptions): Promise<HostNetwork> => HostNetwork.open(options);
 
 export type { HostNetwork, NetworkInfo } from './host-network.ts';
+export type { NetworkModel } from './model.ts';
 export type { NetworkRequest } from './networks.ts';
 export { findMissingPolicySupport } from './policy/support.ts';
 export { listenersIn, probeAll, probeHalfOpen } from './diagnostics/probe.ts';

@@ -9,14 +9,17 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { hasIpv6 } from '../host/index.ts';
 import type { VirtualService } from './balancer/balancer-plan.ts';
 import { hostAliasOf } from './gateway/gateway-plan.ts';
-import { gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './namespaces/host-plan.ts';
+import { gatewayEndpointOf, isEncrypted, ownsHostLink, peersById } from './namespaces/host-plan.ts';
+import type { Cluster, HostModel } from './namespaces/host-plan.ts';
 import { applyIncrement, selectPeers, type PeerChange } from './namespaces/increments.ts';
 import { memoize } from '../../proto/base/memoize.ts';
 import { expandPorts, mergePorts } from '../../proto/model/network/port-range.ts';
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './namespaces/plan.ts';
+import { UsedServices } from './names/used-services.ts';
+import { noDeadLinks, unreachableNodes, type DeadLinks } from './paths/dead-links.ts';
 import { RecordStore } from './record-store.ts';
-import { drivers, endpointsOf, isBridge, providesGateway } from './records.ts';
+import { drivers, endpointsOf, isBridge, isOverlay, providesGateway } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { noUplinks } from './underlay/uplinks.ts';
 
@@ -125,6 +128,7 @@ class Model {
     peers: new Notifier<PeerChange>(),
     underlay: new Notifier(),
     published: new Notifier(),
+    deadLinks: new Notifier(),
     /** The ID of a network that was added, changed or removed. */
     network: new Notifier<string>(),
     state: new Notifier<StateChange>(),
@@ -142,6 +146,7 @@ class Model {
   readonly networks: ReadonlyMap<string, NetworkRecord>;
   readonly sandboxes: ReadonlyMap<string, SandboxRecord>;
   readonly states: ReadonlyMap<string, NetworkIndex>;
+  readonly usedServices: UsedServices;
   nodes: readonly NodeAddress[];
   published: readonly PublishedService[];
   /** Whether the routing mesh is set up on this host; see `Cluster.usesMesh`. */
@@ -151,6 +156,7 @@ class Model {
   underlayMtu = 1500;
   localVtep = '';
   uplinks = noUplinks;
+  deadLinks = noDeadLinks;
   /** See `Cluster.cannotFlood`. */
   cannotFlood = false;
   /** MAC addresses that bridges had when the agent started, by interface name. */
@@ -166,6 +172,7 @@ class Model {
     this.#sandboxStore = new RecordStore(inMemory('sandboxes'));
     this.#stateStore = new RecordStore(inMemory('states'));
     this.#clusterStore = new RecordStore(inMemory('cluster'));
+    this.usedServices = new UsedServices(join(runDirectory, 'used-services'));
     this.networks = this.#networks = new Map([
       ...this.#networkStore.readAll(parser<NetworkRecord>(networkShape)),
       ...this.#clusterNetworkStore.readAll(parser<NetworkRecord>(networkShape)),
@@ -262,7 +269,7 @@ class Model {
     this.revision++;
     this.#sandboxes.delete(containerId);
     this.changes.sandbox.notify({ containerId, isExposed });
-    await this.#sandboxStore.remove(containerId);
+    await Promise.all([this.usedServices.forget(containerId), this.#sandboxStore.remove(containerId)]);
   }
 
   /** Applies a complete or incremental state to a network's index, and stores it. */
@@ -270,6 +277,7 @@ class Model {
     const { id: networkId } = network;
     const index = this.states.get(networkId) ?? new NetworkIndex(networkId);
     this.#states.set(networkId, index);
+    index.setUnreachable(this.#unreachableOn(network));
     if (!state.incremental) index.apply(state);
     const steps = state.incremental ? applyIncrement(network, index, this.cluster(), state) : undefined;
     this.changes.state.notify({ networkId, steps, movedAddresses: index.movedAddresses });
@@ -282,6 +290,23 @@ class Model {
     const before = current();
     Object.assign(this, facts);
     if (!isEqual(before, current())) this.changes.underlay.notify();
+  }
+
+  setDeadLinks(links: DeadLinks): void {
+    if (links === this.deadLinks) return;
+    const isChanged = !isEqual(links, this.deadLinks);
+    this.deadLinks = links;
+    if (isChanged) this.changes.deadLinks.notify();
+    // Visit the networks even if the links are the same, because encryption may have moved a network to the other path.
+    for (const [networkId, index] of this.states)
+      if (index.setUnreachable(this.#unreachableOn(this.networks.get(networkId))))
+        this.changes.state.notify({ networkId, steps: [], movedAddresses: new Set() });
+  }
+
+  /** Only an overlay's packets take the paths that are measured. */
+  #unreachableOn(network: NetworkRecord | undefined): readonly string[] {
+    if (network === undefined || !isOverlay(network)) return [];
+    return unreachableNodes(this.deadLinks, isEncrypted(network, this.cluster()));
   }
 
   async setNodeId(nodeId: string): Promise<void> {
@@ -361,6 +386,7 @@ class Model {
       usesMesh: this.usesMesh,
       cannotFlood: this.cannotFlood,
       states: this.states,
+      deadLinks: this.deadLinks,
       underlayMtu: this.underlayMtu,
       localVtep: this.localVtep,
     };

@@ -5,6 +5,7 @@ import { isEqual } from '../../proto/model/index.ts';
 import { virtualServices, type VirtualService } from './balancer/balancer-plan.ts';
 import { families, type Family } from './ip.ts';
 import { MultiIndex } from './multi-index.ts';
+import { preferReachable } from './paths/dead-links.ts';
 
 const addressesOf = ({ ipv4, ipv6 }: Readonly<Record<Family, string>>): string[] => [ipv4, ipv6];
 const lowerCase = (names: readonly string[]): string[] => names.map((name) => name.toLowerCase());
@@ -49,6 +50,7 @@ export class NetworkIndex {
   #balanceList: readonly VirtualService[] = [];
   readonly #staleServiceIds = new Set<string>();
   readonly #networkId: string;
+  #unreachableNodeIds: ReadonlySet<string> = new Set();
   /**
    * The last endpoint of each IP address. An entry stays while the address is free, because containers' neighbour caches and flow counters
    * keep it too.
@@ -98,6 +100,30 @@ export class NetworkIndex {
     return (this.#ready.has(serviceId) ? this.#ready : this.#starting).get(serviceId);
   }
 
+  /** Sets the nodes that are behind a dead link. Returns whether that has changed for any endpoint. */
+  setUnreachable(nodeIds: readonly string[]): boolean {
+    const before = this.#unreachableNodeIds;
+    this.#unreachableNodeIds = new Set(nodeIds);
+    const changed = [...before.symmetricDifference(this.#unreachableNodeIds)].flatMap((id) => this.byNode.get(id));
+    for (const { serviceId } of changed) this.#staleServiceIds.add(serviceId);
+    if (changed.length > 0) this.revision = { ...this.revision };
+    return changed.length > 0;
+  }
+
+  isReachable({ nodeId }: NetworkEndpoint): boolean {
+    return !this.#unreachableNodeIds.has(nodeId);
+  }
+
+  /** A service's endpoints behind a dead link, whether or not they are ready. */
+  unreachableOf(serviceId: string): NetworkEndpoint[] {
+    return this.#byService.get(serviceId).filter((endpoint) => !this.isReachable(endpoint));
+  }
+
+  /** Of endpoints that can stand in for each other, those that get new connections. */
+  preferred(endpoints: readonly NetworkEndpoint[]): readonly NetworkEndpoint[] {
+    return this.#unreachableNodeIds.size === 0 ? endpoints : preferReachable(endpoints, (one) => this.isReachable(one));
+  }
+
   hasPolicies(): boolean {
     return this.#idsWithPolicy.size > 0;
   }
@@ -121,7 +147,7 @@ export class NetworkIndex {
               service,
               (family) => this.#backendAddresses(id, family),
               (family) => this.#sourceAddresses(service, family),
-            );
+            ).map((balance) => this.#withPreferred(id, balance));
       for (const family of families)
         store(
           this.#balances,
@@ -144,6 +170,14 @@ export class NetworkIndex {
       removedEndpointIds: [],
       removedServiceIds: [],
     };
+  }
+
+  #withPreferred(serviceId: string, balance: VirtualService): VirtualService {
+    const all = this.backendsOf(serviceId);
+    const preferred = this.preferred(all);
+    if (preferred === all) return balance;
+    const backends = preferred.flatMap((endpoint) => endpoint[balance.family] || []).toSorted();
+    return { ...balance, preferred: { ...balance, backends } };
   }
 
   #backendAddresses(serviceId: string, family: Family): string[] {

@@ -154,8 +154,8 @@ function attachmentsIn({ id, name: networkName }: ObservedNetwork, hosts: readon
 }
 
 /**
- * A network's virtual IPs, each with the union of the backends that the hosts have for it. The hosts agree unless one is behind, which it
- * reports as drift.
+ * A network's virtual IPs, each with the union of the backends that the hosts have for it. The hosts agree unless one avoids a dead link,
+ * or is behind, which it reports as drift.
  */
 function virtualAddressesOf(networkId: string, hosts: readonly Host[]): ClusterNetwork['virtualAddresses'] {
   const byAddress = new Map<string, Set<string>>();

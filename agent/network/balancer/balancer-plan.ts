@@ -21,7 +21,14 @@ export interface VirtualService {
   readonly backends: readonly string[];
   /** The tasks whose connections appear to come from `address`. */
   readonly sources: readonly string[];
+  /** The same service without the backends behind a dead link. They get no new connections, but are not retired, and keep the old ones. */
+  readonly preferred?: VirtualService;
 }
+
+/** The services as the rules have them, which decide only where new connections go. */
+export const asInRules: (services: readonly VirtualService[]) => readonly VirtualService[] = memoize((services) =>
+  services.map((service) => service.preferred ?? service),
+);
 
 export type BalancerStep =
   /** Creates the table from scratch. This step is used when the table is missing or its content is unknown. */
@@ -124,7 +131,7 @@ export function planBalancer(
   after: readonly VirtualService[],
 ): readonly BalancerStep[] {
   return before === undefined
-    ? [{ do: 'begin', nameServer }, ...stepsBetween([], after)]
+    ? [{ do: 'begin', nameServer }, ...stepsBetween([], asInRules(after))]
     : changeOf(before)(after).steps;
 }
 
@@ -132,7 +139,7 @@ export function planBalancer(
 export const changeOf: (before: readonly VirtualService[]) => (after: readonly VirtualService[]) => BalancerChange =
   memoize((before) =>
     memoize((after) => ({
-      steps: stepsBetween(before, after),
+      steps: stepsBetween(asInRules(before), asInRules(after)),
       retiredBackends: new Set(retiredBackends(before, after).map(canonical)),
       retiredSources: new Set(retiredSources(before, after).map(canonical)),
     })),

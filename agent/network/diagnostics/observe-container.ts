@@ -1,6 +1,6 @@
 import type { ObservedContainer, ObservedDevice } from '../../../proto/model/index.ts';
 import { isNamespace, type ObservedBalance } from '../../host/index.ts';
-import { translations, type VirtualService } from '../balancer/balancer-plan.ts';
+import { asInRules, translations, type VirtualService } from '../balancer/balancer-plan.ts';
 import { readBalancer, readTranslations } from '../balancer/balancer-rules.ts';
 import { containerNetworkDrift, defaultRoutes, readInside } from '../containers/container-state.ts';
 import { innerOf, translationsOf } from '../gateway/addresses.ts';
@@ -55,7 +55,7 @@ export async function observeContainer(
     balances,
     differences: [
       ...containerNetworkDrift(endpoints, inside),
-      ...balanceDifferences(desired, balances),
+      ...balanceDifferences(asInRules(desired), balances),
       ...untranslated,
     ].map((difference) => `container ${name}: ${difference}`),
   };

@@ -5,6 +5,7 @@ import { canonical, families, familyOf, type Family } from '../ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
 import type { IngressPeer } from './peer-rules.ts';
 import { gatewayPrefix } from '../gateway/addresses.ts';
+import { withReachableNodes } from '../ports/reachable-nodes.ts';
 import { isGatewayName } from '../records.ts';
 
 /**
@@ -82,6 +83,8 @@ export interface FirewallState {
     readonly tunnelSources: readonly string[];
     readonly peers: readonly IngressPeer[];
   };
+  /** The ingress addresses of the nodes behind a dead link; absent if there are none. */
+  readonly unreachable?: readonly string[];
   /** Whether the routing mesh's jump rules are needed; see `Cluster.usesMesh`. */
   readonly usesMesh?: boolean;
   /** Whether a rule can tell that the agent is absent; see agent-presence.ts. */
@@ -325,7 +328,8 @@ function routesOf(family: Family, state: FirewallState): Route[] {
 }
 
 function publishedRules(family: Family, state: FirewallState): string[] {
-  const routes = routesOf(family, state);
+  const services = state.services.map((service) => withReachableNodes(service, state.unreachable));
+  const routes = routesOf(family, { ...state, services });
   const onAll = routes.filter(({ hostIp }) => hostIp === '');
   const { name, address: mask } = presenceLists[family];
   const isAbsent = ` -m recent ! --rcheck --seconds ${absenceSeconds} --name ${name} --mask ${mask}`;

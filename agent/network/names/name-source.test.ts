@@ -43,6 +43,8 @@ function placed({ name, number, service, task, isSwarm }: Member, network: numbe
   };
 }
 
+const usedServices = { note: (): void => undefined };
+
 /** The names that the first member sees. */
 function namesOf(...members: readonly [Member, ...Member[]]): NameSource {
   const states = [1, 2].map((network) => {
@@ -60,7 +62,7 @@ function namesOf(...members: readonly [Member, ...Member[]]): NameSource {
     const endpoints = member.networks.map((network) => placed(member, network).record);
     return [member.name, { endpoints } as Partial<SandboxRecord> as SandboxRecord] as const;
   });
-  const model = { states: new Map(states), sandboxes: new Map(sandboxes), revision: 0 };
+  const model = { states: new Map(states), sandboxes: new Map(sandboxes), revision: 0, usedServices };
   return new NameTables(model).sourceFor(members[0].name);
 }
 
@@ -134,7 +136,7 @@ test('during an update both tasks can listen on their name; a global service has
 });
 
 test('the names of removed networks are not retained', () => {
-  const model = { states: new Map(), sandboxes: new Map<string, SandboxRecord>(), revision: 0 };
+  const model = { states: new Map(), sandboxes: new Map<string, SandboxRecord>(), revision: 0, usedServices };
   const source = new NameTables(model).sourceFor('c');
   const before = queryObjects(Map, { format: 'count' });
   for (; model.revision < 100; model.revision += 1) {

@@ -6,7 +6,9 @@ import type { NetworkIndex } from '../network-index.ts';
 import { withoutPrefixLength, type EndpointRecord } from '../records.ts';
 import type { NameSource } from '../types.ts';
 
-type NameModel = Pick<NetworkModel, 'sandboxes' | 'states' | 'revision'>;
+interface NameModel extends Pick<NetworkModel, 'sandboxes' | 'states' | 'revision'> {
+  readonly usedServices: Pick<NetworkModel['usedServices'], 'note'>;
+}
 
 /**
  * Answers containers' DNS lookups from the state that the kernel is programmed with, so that a name never resolves to an unreachable
@@ -35,18 +37,10 @@ export class NameTables {
         .find(([alias]) => alias.toLowerCase() === name.toLowerCase())?.[1];
     return {
       lookup: (name) => {
-        const wanted = (linked(name) ?? name).toLowerCase();
-        const stack = this.#composeStackOf(endpoints());
-        if (stack === undefined) return lookUp(wanted, endpoints(), (id) => this.#tablesOf(id));
-        // Search the networks in name order, so that two services which share several networks choose the same network. Otherwise a service
-        // would not connect from the address that its name resolves to.
-        const inOrder = endpoints().toSorted((a, b) =>
-          a.endpoint.networkName.localeCompare(b.endpoint.networkName, 'en'),
-        );
-        return (
-          lookUp(wanted, inOrder, (id) => this.#stackTablesOf(id, stack)) ??
-          lookUp(wanted, inOrder, (id) => this.#tablesOf(id))
-        );
+        const answer = this.#answer((linked(name) ?? name).toLowerCase(), endpoints());
+        const address = answer?.ipv4[0] ?? answer?.ipv6[0];
+        if (address !== undefined) this.#noteUse(containerId, endpoints(), address);
+        return answer;
       },
       reverse: (address) =>
         endpoints().flatMap(({ endpoint: { networkId, networkName } }) => {
@@ -56,6 +50,27 @@ export class NameTables {
           return this.#tablesOf(networkId).flatMap((table) => table.owners.get(address) ?? []);
         })[0],
     };
+  }
+
+  #answer(wanted: string, endpoints: readonly EndpointRecord[]): Answer | undefined {
+    const stack = this.#composeStackOf(endpoints);
+    if (stack === undefined) return lookUp(wanted, endpoints, (id) => this.#tablesOf(id));
+    // Search the networks in name order, so that two services which share several networks choose the same network. Otherwise a service
+    // would not connect from the address that its name resolves to.
+    const inOrder = endpoints.toSorted((a, b) => a.endpoint.networkName.localeCompare(b.endpoint.networkName, 'en'));
+    return (
+      lookUp(wanted, inOrder, (id) => this.#stackTablesOf(id, stack)) ??
+      lookUp(wanted, inOrder, (id) => this.#tablesOf(id))
+    );
+  }
+
+  /** Records that the container uses the service which has `address`. */
+  #noteUse(containerId: string, endpoints: readonly EndpointRecord[], address: string): void {
+    for (const { networkId } of endpoints.map(({ endpoint }) => endpoint)) {
+      const state = this.#model.states.get(networkId);
+      const serviceId = state?.servicesByAddress.get(address)[0]?.id ?? state?.endpointAt(address)?.serviceId ?? '';
+      if (serviceId !== '') this.#model.usedServices.note(containerId, { networkId, serviceId });
+    }
   }
 
   /**

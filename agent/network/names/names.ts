@@ -57,7 +57,8 @@ export function resolveName(table: NameTable, name: string, own: Readonly<Record
 
 /**
  * The names of a cluster network, valid until the index changes. A service resolves to its virtual IP, or to its ready tasks if it
- * has none; `tasks.NAME` always resolves to the tasks. With `stack`, the table has only that stack's services and their tasks.
+ * has none; `tasks.NAME` always resolves to the tasks. Tasks behind a dead link are left out while there are others. With `stack`, the
+ * table has only that stack's services and their tasks.
  */
 export function clusterNames(index: NetworkIndex, stack?: string): NameTable {
   const cache = new Map<string, Answer>();
@@ -107,12 +108,14 @@ function clusterAnswer(index: NetworkIndex, name: string, stack: string | undefi
   const holders = [
     ...services.map((service) => ({ ipv4: addressOf(service, 'ipv4'), ipv6: addressOf(service, 'ipv6') })),
     ...[...services.filter(({ ipv4, ipv6 }) => ipv4 + ipv6 === ''), ...byTasks].flatMap(({ id }) =>
-      index.backendsOf(id),
+      index.preferred(index.backendsOf(id)),
     ),
     // Prefer ready tasks, then starting tasks, because two tasks share the names of one slot during an update.
     ...([ready, starting].find(({ length }) => length > 0) ?? named),
     // Resolve a task's alias directly only if the task has no service here, because a service answers for its tasks' aliases.
-    ...index.readyByAlias.get(name).filter(({ serviceId }) => stack === undefined && !index.services.has(serviceId)),
+    ...index.preferred(
+      index.readyByAlias.get(name).filter(({ serviceId }) => stack === undefined && !index.services.has(serviceId)),
+    ),
   ];
   if (services.length + byTasks.length + holders.length === 0) return undefined;
   const addresses = (family: Family): string[] => [...new Set(holders.map((holder) => holder[family]))].filter(Boolean);

@@ -16,6 +16,7 @@ import { compactPorts } from '../../../proto/model/network/port-range.ts';
 import { bindingRanges } from '../ports/binding-ranges.ts';
 import { meshPorts } from '../ports/mesh-ports.ts';
 import type { NetworkIndex } from '../network-index.ts';
+import { noDeadLinks, unreachableNodes, type DeadLinks } from '../paths/dead-links.ts';
 import { emptyNamespace, type AddressState, type LinkState, type NamespaceState } from './plan.ts';
 import { withoutPrefixLength, isGatewayName, providesGateway, isBridge, isIccEnabled } from '../records.ts';
 import { byGatewayPriority, endpointsOf, outerOf } from '../records.ts';
@@ -42,6 +43,7 @@ export interface Cluster {
   readonly localVtep: string;
   /** Whether the kernel has turned out to lack a module that multicast between hosts needs. */
   readonly cannotFlood?: boolean;
+  readonly deadLinks?: DeadLinks;
 }
 
 export interface HostModel {
@@ -241,7 +243,11 @@ export function firewallState(model: HostModel): FirewallState {
   const { self, peers } = model.cluster;
   const bridges = model.networks.filter(isBridge);
   const gatewayNetworks = new Set(bridges.filter(providesGateway).map(({ id }) => id));
+  const unreachable = unreachableNodes(model.cluster.deadLinks ?? noDeadLinks, encryptsAll(model.cluster))
+    .flatMap((id) => peersById(peers).get(id) ?? [])
+    .flatMap(({ network }) => ingressAddresses(network));
   return {
+    ...(unreachable.length > 0 && { unreachable }),
     usesMesh: model.cluster.usesMesh ?? false,
     bridges: bridges.map(bridgeRules),
     ports: model.sandboxes.flatMap((sandbox) => portRules(sandbox, gatewayNetworks)),

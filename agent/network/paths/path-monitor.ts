@@ -1,6 +1,7 @@
 import type { DegradedPath, PathHealth } from '../../../proto/model/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { mapPaced } from '../diagnostics/map-paced.ts';
+import { deadLinksOf } from './dead-links.ts';
 import { PathMeter, lossSamples } from './path-meter.ts';
 import { PathSchedule } from './path-schedule.ts';
 import { PeerPaths } from './peer-paths.ts';
@@ -17,7 +18,10 @@ const roundsPerUpdate = 30;
 const quickSamples = { min: 3, max: 20, total: 80 };
 const testPace = { limit: 4, holdMs: 300 };
 
-/** Continuously measures reachability, loss, round-trip time and MTU on the data path to other nodes, and repairs MTU black holes. */
+/**
+ * Continuously measures reachability, loss, round-trip time and MTU on the data path to other nodes. It repairs MTU black holes, and tells
+ * the model which links are dead.
+ */
 export class PathMonitor {
   readonly peers: PeerPaths;
   readonly #context: BaseContext;
@@ -79,6 +83,7 @@ export class PathMonitor {
 
   #round(): void {
     this.#update();
+    this.#context.model.setDeadLinks(deadLinksOf(this.health()));
     if (this.#context.model.nodes.length < 2) return;
     this.#roundsUntilUpdate--;
     this.#timer.start(periodMs, 'poll');
