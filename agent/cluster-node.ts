@@ -5,7 +5,8 @@ import { restoreProtocol } from '../proto/model/backups/restore.ts';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
-import { isInconclusive } from '../proto/model/health/conditions.ts';
+import { needsLease } from '../proto/model/cluster/outage.ts';
+import { isBarred, isInconclusive } from '../proto/model/health/conditions.ts';
 import type { Fault } from '../proto/model/health/faults/fault.ts';
 import type { RequestStats } from '../proto/model/routes/request-stats.ts';
 import type { Attachments } from './worker/attachments/index.ts';
@@ -143,7 +144,19 @@ export class ClusterNode {
     const hooks = hooksIn(hookDirectory, nodeId);
     this.#workerNode.steps.handle(dnsHookProtocol, (step, { signal }) => runDnsHook(hooks, step, signal));
     this.#session = this.#workerNode.session;
-    this.#ingress = new IngressLink({ ...options, shipper: this.#workerNode.worker.logs });
+    const { worker, monitor } = this.#workerNode;
+    this.#ingress = new IngressLink({
+      ...options,
+      shipper: worker.logs,
+      isSick: () => isBarred({ description: { conditions: monitor.conditions } }),
+      expiringContainerIds: () =>
+        this.connected
+          ? []
+          : worker
+              .tasks()
+              .filter(needsLease)
+              .map(({ status }) => status.containerId),
+    });
     const disk = { ...options, retained: retainedImages(managers, credentials, seen) };
     this.#diskMonitor = new DiskMonitor({
       ...options,

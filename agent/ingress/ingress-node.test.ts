@@ -7,9 +7,9 @@ import { createLog, Notifier, systemClock } from '../../proto/base/index.ts';
 import type { IngressServer } from '../../proto/gen/tallship/v1/IngressServer.ts';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { pollUntil } from '../host/index.ts';
+import { noDeadLinks } from '../network/paths/dead-links.ts';
 import { IngressNode, type IngressNodeOptions } from './ingress-node.ts';
 import { proxyFiles } from './proxy/index.ts';
-import { healthPath } from './proxy/render.ts';
 import { listWorkers } from './proxy/runtime-api.ts';
 import { configOf, serviceOf } from './proxy/testing/configs.ts';
 import { send, skip, TestNode } from './proxy/testing/test-node.ts';
@@ -22,7 +22,13 @@ const requestsPerReading = 40;
 /** A host network in which the proxy's namespace exists already, and needs no overlay. */
 function networkWith(namespace: string): IngressNodeOptions['network'] {
   return {
-    model: { nodeId: 'own', sandboxes: new Map(), changes: { state: new Notifier(), cluster: new Notifier() } },
+    model: {
+      nodeId: 'own',
+      nodes: [],
+      deadLinks: noDeadLinks,
+      sandboxes: new Map(),
+      changes: { state: new Notifier(), cluster: new Notifier() },
+    },
     namespacePath: () => namespace,
     isAlive: () => true,
     sandbox: () => undefined,
@@ -42,6 +48,8 @@ async function startSite(t: TestContext) {
     savedPath: join(node.directory, 'saved'),
     keyring: {} as IngressNodeOptions['keyring'],
     network: networkWith(node.namespace),
+    isSick: () => false,
+    expiringContainerIds: () => [],
     clock: { ...systemClock, now: () => nowMs },
     log: createLog({ component: 'test', level: 'silent' }),
     onChange: () => undefined,
@@ -85,29 +93,6 @@ async function startSite(t: TestContext) {
 }
 
 if (inOwnMounts(import.meta.filename)) {
-  test('the health check fails while the leader lists this node as sick', options, async (t) => {
-    const { ingress } = await startSite(t);
-    for (const [sickNodeId, expected] of [
-      ['own', 503],
-      ['other', 200],
-    ] as const) {
-      const settings = {
-        trustedBalancers: [],
-        proxyProtocol: false,
-        pool: { sickNodeIds: [sickNodeId], hasSpare: false },
-      };
-      // The configuration cannot be saved, as on a read-only disk, because this test has no keyring.
-      ingress.serve({ version: 1, config: configOf({ settings }), networks: [] });
-      assert.ok(
-        await pollUntil(
-          systemClock,
-          pollOptions,
-          async () => (await send(`http://any.test${healthPath}`)).status === expected,
-        ),
-      );
-    }
-  });
-
   test('a proxy that hangs is reported soon after its counters cannot be read', options, async (t) => {
     const { ingress, node, advance } = await startSite(t);
     const files = proxyFiles(join(node.directory, 'ingress'));

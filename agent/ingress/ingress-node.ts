@@ -4,13 +4,16 @@ import { Reconciler, type ReconcilerOptions } from '../../proto/base/reconciler.
 import type { IngressConfig } from '../../proto/gen/tallship/v1/IngressConfig.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { isEqual } from '../../proto/model/index.ts';
 import { ingressDrained, ingressFeed } from '../../proto/rpc/feed-page.ts';
 import { toAppError } from '../../proto/rpc/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import type { DesiredIngress } from './config-replica.ts';
-import { Proxy, proxyFiles, type OwnNode } from './proxy/index.ts';
+import { peerProxiesOf } from './peer-proxies.ts';
+import { Proxy, proxyFiles, type OwnNode, type Standing } from './proxy/index.ts';
 import { ProxyNetwork } from './proxy-network.ts';
 import { ProxyRequests, type LogShipping } from './requests/index.ts';
+import { reachOf } from './reach.ts';
 import { SavedConfig, type SavedConfigOptions } from './saved-config.ts';
 
 export interface IngressNodeOptions extends SavedConfigOptions {
@@ -18,6 +21,10 @@ export interface IngressNodeOptions extends SavedConfigOptions {
   readonly stateDirectory: string;
   readonly shipper?: LogShipping;
   readonly network: HostNetwork;
+  /** Whether this host's own tests have found a fault that bars all tasks. */
+  readonly isSick: () => boolean;
+  /** The IDs of the containers that will be killed unless the agent reaches a leader again. */
+  readonly expiringContainerIds: () => readonly string[];
   readonly clock: Clock;
   readonly onChange: () => void;
 }
@@ -25,6 +32,8 @@ export interface IngressNodeOptions extends SavedConfigOptions {
 /** How often the configuration is applied again without a change. */
 const repairPeriodMs = 30_000;
 const retryMs = 5000;
+/** How often the node's standing is judged. That is as often as its links are probed. */
+const standingPeriodMs = 1000;
 
 /**
  * Reconciles this node's proxy, its network namespace and the saved configuration. It also tracks which versions of the ingress
@@ -39,6 +48,9 @@ export class IngressNode {
   readonly #applying: Reconciler;
   readonly #draining: Reconciler;
   readonly #saving: Reconciler;
+  readonly #judging: Reconciler;
+  /** The standing with which the last run of `#applying` began. */
+  #standing: Standing | undefined;
   #desired: DesiredIngress | undefined;
   #appliedVersion = 0;
   #drainedVersion = 0;
@@ -87,6 +99,10 @@ export class IngressNode {
       inputs: [network.model.changes.cluster],
       reconcile: () => this.#save(),
     });
+    this.#judging = reconciler("judge this node for the load balancer's check", {
+      reconcile: () => this.#judge(),
+      periodMs: standingPeriodMs,
+    });
   }
 
   async restore(): Promise<void> {
@@ -97,6 +113,7 @@ export class IngressNode {
   serve(desired: DesiredIngress): void {
     this.#desired = desired;
     this.#applying.markDirty();
+    this.#judging.markDirty();
   }
 
   acknowledged(): NetworkVersion[] {
@@ -128,7 +145,9 @@ export class IngressNode {
 
   /** Stops managing the proxy. HAProxy itself keeps serving. */
   async stop(): Promise<void> {
-    await Promise.all([this.#applying, this.#draining, this.#saving].map((reconciler) => reconciler.stop()));
+    await Promise.all(
+      [this.#applying, this.#draining, this.#saving, this.#judging].map((reconciler) => reconciler.stop()),
+    );
     await this.#proxy.stop();
     await this.requests.stop();
   }
@@ -149,6 +168,7 @@ export class IngressNode {
     if (this.#desired === undefined) return undefined;
     const { version, config, networks } = this.#desired;
     this.#isApplying = true;
+    const standing = (this.#standing = this.#standingFor(config));
     try {
       const errors = await this.#namespace.attach(networks);
       const servers = config.servers.filter(({ networkId }) => !errors.has(networkId));
@@ -156,7 +176,11 @@ export class IngressNode {
         ({ serviceId, networkId }) => [serviceId, errors.get(networkId) ?? ''] as const,
       );
       this.#unreachable = Object.fromEntries(reasons.filter(([, reason]) => reason !== ''));
-      await this.#proxy.apply({ ...config, servers: this.requests.tasks.select(servers), node: this.#ownNode(config) });
+      await this.#proxy.apply({
+        ...config,
+        servers: this.requests.tasks.select(servers),
+        node: this.#ownNode(config, standing),
+      });
       const services = config.services.map((one) => ({ ...one, routes: one.standby?.routes ?? one.routes }));
       this.requests.tasks.update({ ...config, services, servers });
       await this.requests.update(config.services);
@@ -177,15 +201,25 @@ export class IngressNode {
     }
   }
 
-  #ownNode({ servers, settings }: IngressConfig): OwnNode {
-    const { nodeId, sandboxes } = this.#options.network.model;
-    const endpoints = [...sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
+  #ownNode({ servers }: IngressConfig, standing: Standing): OwnNode {
+    const { model } = this.#options.network;
+    const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
     const own = new Set(endpoints.map(({ endpoint }) => `${endpoint.networkId} ${endpoint.ipv4.replace(/\/.*/, '')}`));
     return {
       taskIds: new Set(servers.flatMap(({ id, networkId, address }) => (own.has(`${networkId} ${address}`) ? id : []))),
-      isSick: settings?.pool?.sickNodeIds.includes(nodeId) === true,
-      hasSpare: settings?.pool?.hasSpare === true,
+      standing,
+      peerAddresses: peerProxiesOf(model),
     };
+  }
+
+  #standingFor(config: IngressConfig): Standing {
+    const { network, isSick, expiringContainerIds } = this.#options;
+    return { isSick: isSick(), ...reachOf(config, network.model, expiringContainerIds) };
+  }
+
+  #judge(): void {
+    const config = this.#desired?.config;
+    if (config !== undefined && !isEqual(this.#standingFor(config), this.#standing)) this.#applying.markDirty();
   }
 
   async #drain(signal: AbortSignal): Promise<void> {

@@ -12,6 +12,9 @@ import type { IngressNode, IngressNodeOptions } from './ingress-node.ts';
 
 export type IngressOptions = Omit<IngressNodeOptions, 'savedPath' | 'onChange'>;
 
+/** Removing a proxy needs no facts for the load balancer's check. */
+type RemovalOptions = Omit<IngressOptions, 'isSick' | 'expiringContainerIds'>;
+
 /** Runs an `IngressNode` while the leader has made this node an ingress node. The module is loaded only then. */
 export class IngressLink {
   /** Notifies when the proxy's status or the acknowledged versions may have changed. */
@@ -106,7 +109,7 @@ export class IngressLink {
 }
 
 /** Ends the proxy and deletes the certificates of a node that leaves its cluster. A failure does not keep it from leaving. */
-export async function discardIngress(options: IngressOptions): Promise<void> {
+export async function discardIngress(options: RemovalOptions): Promise<void> {
   await removeLeftovers(options).catch((err: unknown) => options.log.warn({ err }, 'cannot remove the ingress proxy'));
 }
 
@@ -116,9 +119,10 @@ export async function endProxy({ runDirectory, clock }: Pick<IngressOptions, 'ru
   await Master.find(proxyFiles(join(runDirectory, 'ingress')))?.terminate(clock);
 }
 
-async function removeLeftovers(options: IngressOptions): Promise<void> {
+async function removeLeftovers(options: RemovalOptions): Promise<void> {
   if (!existsSync(savedPathOf(options)) && !options.network.model.sandboxes.has(proxySandboxId)) return;
-  await (await openNode(options, () => undefined)).remove();
+  const node = await openNode({ ...options, isSick: () => false, expiringContainerIds: () => [] }, () => undefined);
+  await node.remove();
 }
 
 async function openNode(options: IngressOptions, onChange: () => void): Promise<IngressNode> {
@@ -126,6 +130,6 @@ async function openNode(options: IngressOptions, onChange: () => void): Promise<
   return new module.IngressNode({ ...options, savedPath: savedPathOf(options), onChange });
 }
 
-function savedPathOf({ stateDirectory }: IngressOptions): string {
+function savedPathOf({ stateDirectory }: RemovalOptions): string {
   return join(stateDirectory, 'agent/ingress');
 }

@@ -73,8 +73,6 @@ export class SavedConfig {
     // Leave out this node's own tasks that are not running. They did not survive the reboot, and only a manager can replace them.
     const dead = new Set(local.flatMap(({ id, ipv4 }) => (running.has(id) ? [] : ipv4)));
     const servers = saved.config.servers.filter(({ address }) => !dead.has(address));
-    // The host may have been repaired since it was sick, and without a manager nobody would take that verdict back.
-    saved.config.settings?.pool?.sickNodeIds.splice(0);
     return { version: 0, config: { ...saved.config, servers }, networks: saved.networks };
   }
 

@@ -2,17 +2,19 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
-import { Agent } from 'node:http';
+import { Agent, createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../../proto/base/index.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
-import { pollUntil } from '../../host/index.ts';
+import { pollUntil, runOrThrow } from '../../host/index.ts';
+import { fitnessPort, healthPath } from './balancer-check.ts';
 import type { OwnNode, ProxyConfig } from './plan.ts';
-import { healthPath } from './render.ts';
 import { configOf, serviceOf } from './testing/configs.ts';
 import { reached, send, skip, TestNode, type TestTask } from './testing/test-node.ts';
+
+const sound = { isSick: false, lacksService: false, servesNoSite: false };
 
 /** The tasks whose ID starts with `own` run on the proxy's node. */
 function site(tasks: readonly TestTask[], node: Partial<OwnNode> = {}): ProxyConfig {
@@ -23,7 +25,13 @@ function site(tasks: readonly TestTask[], node: Partial<OwnNode> = {}): ProxyCon
     serviceOf('cart', ['cart.test'], { sticky: true }),
   ];
   const taskIds = new Set(servers.map(({ id }) => id).filter((id) => id.startsWith('own')));
-  return { ...configOf({ services, servers }), node: { taskIds, isSick: false, hasSpare: true, ...node } };
+  return { ...configOf({ services, servers }), node: { taskIds, standing: sound, peerAddresses: [], ...node } };
+}
+
+/** Stands in for another node's proxy that is fit, and returns its address. */
+async function startPeer(node: TestNode): Promise<string> {
+  const peer = createHttpServer((_, response) => response.end());
+  return (await node.listen('', '', peer, fitnessPort)).address;
 }
 
 const health = async (): Promise<number> => (await send(`http://any.test${healthPath}`)).status;
@@ -49,9 +57,11 @@ if (inOwnMounts(import.meta.filename)) {
     const tasks = [await node.startTask('web', 'own')];
     await node.proxy.apply(site(tasks));
     const workers = await node.workers();
+    const peerAddresses = [await startPeer(node)];
     for (const isSick of [true, false]) {
-      await node.proxy.apply(site(tasks, { isSick }));
-      assert.deepEqual([await health(), await answering('web.test')], [isSick ? 503 : 200, 'own']);
+      await node.proxy.apply(site(tasks, { standing: { ...sound, isSick }, peerAddresses }));
+      await until(async () => (await health()) === (isSick ? 503 : 200));
+      assert.equal(await answering('web.test'), 'own');
     }
     assert.deepEqual(await node.workers(), workers);
   });
@@ -69,14 +79,10 @@ if (inOwnMounts(import.meta.filename)) {
       const others = [await node.startTask('solo', 'own-solo'), await node.startTask('cart', 'own-cart')];
       await node.proxy.apply(site([own, a, ...others]));
       const [cookie = ''] = (await send('http://cart.test/')).headers['set-cookie']?.[0]?.split(';') ?? [];
-      const config = site([
-        own,
-        a,
-        b,
-        ...others,
-        await node.startTask('web', 'canary'),
-        await node.startTask('cart', 'cart'),
-      ]);
+      const config = site(
+        [own, a, b, ...others, await node.startTask('web', 'canary'), await node.startTask('cart', 'cart')],
+        { peerAddresses: [await startPeer(node)] },
+      );
       await node.proxy.apply(config);
       assert.equal(await answering('cart.test', { cookie }), 'own-cart');
 
@@ -97,11 +103,22 @@ if (inOwnMounts(import.meta.filename)) {
     },
   );
 
+  test('a proxy that shuts down tells its peers that it is unfit', { skip }, async () => {
+    await using node = await TestNode.create();
+    const fitness = async (): Promise<string> => {
+      const flags = ['-s', '-o', '/dev/null', '-w', '%{http_code}', `http://10.9.0.1:${fitnessPort}/`];
+      return (await runOrThrow('curl', flags, { networkNamespace: node.namespace })).stdout;
+    };
+    await node.proxy.apply(site([]));
+    assert.equal(await fitness(), '200');
+    node.proxy.withdraw();
+    await node.proxy.apply(site([]));
+    assert.deepEqual([await fitness(), await health()], ['503', 503]);
+  });
+
   test('the last proxy avoids the tasks of a frozen agent too, but passes the check', { skip }, async (t) => {
     await using node = await TestNode.create();
-    await node.proxy.apply(
-      site([await node.startTask('web', 'own'), await node.startTask('web', 'a')], { hasSpare: false }),
-    );
+    await node.proxy.apply(site([await node.startTask('web', 'own'), await node.startTask('web', 'a')]));
     assert.equal(await answering('web.test'), 'a,own');
     await node.proxy.stop();
     // The kernel accepts a frozen agent's connections.

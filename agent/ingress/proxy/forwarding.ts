@@ -148,10 +148,6 @@ export function backend(
 ): string[] {
   const { id, protocol = 'TASK_PROTOCOL_HTTP' } = service;
   const isStream = '{ status 101 } || { res.hdr(content-type) -m beg text/event-stream }';
-  const slots = Array.from({ length: slotCount(servers.length) }, (_, index) => {
-    const server = servers[index];
-    return `server s${index + 1} ${server === undefined ? '127.0.0.1:1' : `${targetOf(server)} weight ${server.weight}`}`;
-  });
   const shared = [
     ...taskKeepalives,
     ...(protocol === 'TASK_PROTOCOL_HTTP' ? [toleratesHalfClose] : []),
@@ -170,7 +166,7 @@ export function backend(
     markKeptConnection,
     'default-server pool-max-conn 0',
     // A slot that tracks another is down or disabled whenever that one is.
-    ...slots.map((slot, index) => `${slot} track ${id}/s${index + 1}`),
+    ...slotsOf(servers).map((slot, index) => `${slot} track ${id}/s${index + 1}`),
     `server ${noTaskServer} abns@${noTaskServer} backup`,
   ];
   return [
@@ -181,7 +177,19 @@ export function backend(
     `http-request disable-l7-retry unless ${isRepeatable}`,
     ...shared,
     `default-server check inter 2s fastinter 500ms downinter 1s fall 2 rise 1${protocolOptions[protocol]}`,
-    ...slots.map((slot, index) => (index < servers.length ? slot : `${slot} disabled`)),
+    ...serverSlots(servers),
     ...(hasTwin(service) ? [ifTwinsWork, ...twin, '.endif'] : []),
   ];
+}
+
+/** A backend's `server` lines. The slots that no server has yet are disabled. */
+export function serverSlots(servers: readonly IngressServer[]): string[] {
+  return slotsOf(servers).map((slot, index) => (index < servers.length ? slot : `${slot} disabled`));
+}
+
+function slotsOf(servers: readonly IngressServer[]): string[] {
+  return Array.from({ length: slotCount(servers.length) }, (_, index) => {
+    const server = servers[index];
+    return `server s${index + 1} ${server === undefined ? '127.0.0.1:1' : `${targetOf(server)} weight ${server.weight}`}`;
+  });
 }

@@ -4,13 +4,21 @@ import { fallbacksOf } from './absent-agent.ts';
 import type { ProxyFiles } from './files.ts';
 import { twinSlotOf } from './twins.ts';
 
+/** What the agent has measured about its own node. `balancer-check.ts` acts on it. */
+export interface Standing {
+  readonly isSick: boolean;
+  /** Whether some site needs a service whose tasks are all behind dead links. */
+  readonly lacksService: boolean;
+  /** Whether dead links leave this node no site to serve. */
+  readonly servesNoSite: boolean;
+}
+
 /** What this node's proxy needs to know about the node itself. It changes without a reload. */
 export interface OwnNode {
   readonly taskIds: ReadonlySet<string>;
-  /** Whether the leader has taken the node out of the load balancers because it is sick. */
-  readonly isSick: boolean;
-  /** Whether another node's proxy can take the load balancers' requests. */
-  readonly hasSpare: boolean;
+  readonly standing: Standing;
+  /** The overlay addresses of the proxies that this one asks whether they are fit. */
+  readonly peerAddresses: readonly string[];
 }
 
 export interface ProxyConfig extends IngressConfig {
@@ -66,7 +74,7 @@ export function challengesOf({ challenges }: IngressConfig): Map<string, string>
 
 /** The entries of the health map, which has a key for each fact that is true. */
 export function healthOf({ node }: ProxyConfig): Map<string, string> {
-  return new Map((['isSick', 'hasSpare'] as const).flatMap((fact) => (node?.[fact] === true ? [[fact, 'true']] : [])));
+  return new Map(Object.entries(node?.standing ?? {}).flatMap(([fact, isTrue]) => (isTrue ? [[fact, 'true']] : [])));
 }
 
 /** The runtime commands that give a worker the servers and maps of `config`; undefined if it has too few free slots. */

@@ -12,7 +12,7 @@ import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { skipUnless } from '../../../proto/testing/requirements.ts';
 import { pollUntil } from '../../host/index.ts';
 import { requestsBetween, type Reading } from '../requests/counters.ts';
-import { healthPath } from './render.ts';
+import { healthPath } from './balancer-check.ts';
 import { busySlots, readWorker, runCommands } from './runtime-api.ts';
 import { configOf, serviceOf } from './testing/configs.ts';
 import { Reports } from './testing/reports.ts';

@@ -14,7 +14,7 @@ import { pollUntil } from '../../host/index.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { findProgram } from '../../../proto/testing/requirements.ts';
 import { oldWorkersMax } from './proxy.ts';
-import { healthPath } from './render.ts';
+import { healthPath } from './balancer-check.ts';
 import { certificateOf, configOf, serviceOf } from './testing/configs.ts';
 import { echo, open, openWebSocket, reached, send, skip, TestNode, type TestTask } from './testing/test-node.ts';
 

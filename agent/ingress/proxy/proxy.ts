@@ -8,6 +8,7 @@ import { createPlaceholderCertificate } from '../../../proto/rpc/tls/certificate
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { digestOf, pollUntil, replaceFileSync, signalProcess } from '../../host/index.ts';
 import { AgentSocket } from './absent-agent.ts';
+import { peerServers } from './balancer-check.ts';
 import { certificateFile, proxyFiles, type ProxyFiles } from './files.ts';
 import { checkConfig, Master, runsReplacedCode } from './master.ts';
 import { planCommands, serviceOf, targetOf, type ProxyConfig } from './plan.ts';
@@ -148,7 +149,8 @@ export class Proxy {
     const running = await this.#runningWorker();
     for (;;) {
       const usable = this.#usable(wanted);
-      const config = { ...usable.config, node: wanted.node, isWithdrawn: this.#phase !== 'open' };
+      const servers = [...usable.config.servers, ...peerServers(wanted.node?.peerAddresses ?? [])];
+      const config = { ...usable.config, servers, node: wanted.node, isWithdrawn: this.#phase !== 'open' };
       const fingerprint = fingerprintOf(config, this.#files);
       const isCurrent = running?.fingerprint === fingerprint && !runsReplacedCode(running.pid);
       const commands = isCurrent ? planCommands(config, await readWorker(this.#files), this.#files) : undefined;

@@ -1,7 +1,8 @@
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { serviceIdOfBackend } from '../../../proto/model/routes/ingress-nodes.ts';
 import { frontendLogRules, latencyBuckets, requestSections } from '../requests/haproxy-config.ts';
-import { fallbacksOf, isAgentAbsent, pickFallback } from './absent-agent.ts';
+import { fallbacksOf, pickFallback } from './absent-agent.ts';
+import { fitnessSections, healthRules, peersBackend } from './balancer-check.ts';
 import { certificateFile, pageFile, type ProxyFiles } from './files.ts';
 import {
   backend,
@@ -10,10 +11,9 @@ import {
   globalSection,
   closedResponse,
   publicBindOptions,
-  textResponse,
 } from './forwarding.ts';
 import { arrivalRules, backendRules, clientRules } from './hand-over.ts';
-import { challengePath, challengesOf, healthOf, type OwnNode, type ProxyConfig } from './plan.ts';
+import { challengePath, challengesOf, healthOf, type ProxyConfig } from './plan.ts';
 import { isSecure, optionRules, redirectToHttps, requestHost } from './route-options.ts';
 import { hasTwin, noTaskFrontend } from './twins.ts';
 
@@ -29,7 +29,6 @@ export interface RenderedConfig extends ProxyConfig {
   readonly isWithdrawn?: boolean;
 }
 
-export const healthPath = '/.well-known/tallship/health';
 const routeBackend = 'var(txn.route),field(1,|)';
 const isTwinReady = `{ var(txn.route) -m sub |twin| } { ${routeBackend},nbsrv -m int gt 0 }`;
 const sectionPattern = /^(global|defaults|frontend|backend|ring|peers)\b/;
@@ -45,6 +44,7 @@ export function render(config: RenderedConfig, files: ProxyFiles, fingerprint: s
     ...frontends('https', config, files),
     noTaskFrontend,
     ...fixedBackends(files),
+    ...fitnessSections(config, servers.get(peersBackend) ?? [], files),
     requestSections({ hasAccessLog: hasAccessLog(config) }),
     ...config.services.map((service) =>
       backend(
@@ -136,21 +136,6 @@ function frontends(scheme: Scheme, config: RenderedConfig, files: ProxyFiles): s
   return [
     frontend(scheme, publicListener, clientRules(closedResponse, isTwinReady)),
     frontend(`handed-over-${scheme}`, [`bind "$HANDOVER_${scheme.toUpperCase()}" accept-proxy`], arrivalRules()),
-  ];
-}
-
-/** The answer to a load balancer's check. The last proxy passes without its agent, because a failure would end what still works. */
-function healthRules({ isWithdrawn }: RenderedConfig, { healthMap }: ProxyFiles): string[] {
-  const answer = (status: number, text: string, ...conditions: string[]): string =>
-    [`http-request return ${textResponse(status, text)} if { var(txn.path) -m str ${healthPath} }`, ...conditions].join(
-      ' ',
-    );
-  const holds = (fact: keyof OwnNode): string => `{ str(${fact}),map(${healthMap}) -m found }`;
-  return [
-    ...(isWithdrawn ? [answer(503, 'This node is shutting down.')] : []),
-    answer(503, 'This node is sick.', holds('isSick')),
-    answer(503, 'The agent of this node does not run.', isAgentAbsent, holds('hasSpare')),
-    answer(200, 'ok'),
   ];
 }
 

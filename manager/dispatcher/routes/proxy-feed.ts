@@ -133,6 +133,7 @@ export class ProxyFeed {
   }
 }
 
+/** Only agents of format version 6 read the pool. */
 function poolOf(view: View): ProxyPool | undefined {
   const settings = ingressSettingsOf(view);
   const nodes = view.list('NODE').filter((node) => runsProxy(node, settings));

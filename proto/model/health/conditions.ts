@@ -2,7 +2,9 @@
 import type { Node } from '../objects.ts';
 import { describeFault, knownFault, type Fault } from './faults/fault.ts';
 
-type Described = Pick<Node, 'description'>;
+interface Described {
+  readonly description: Pick<Node['description'], 'conditions'>;
+}
 
 export function conditionsOf({ description }: Described): Fault[] {
   return description.conditions.flatMap((stored) => knownFault(stored) ?? []);

@@ -102,15 +102,15 @@ export class TestNode implements AsyncDisposable {
   }
 
   /** Makes any server a task with an address of its own. */
-  async listen(serviceId: string, id: string, task: TcpServer): Promise<IngressServer> {
+  async listen(serviceId: string, id: string, task: TcpServer, port = 8000): Promise<IngressServer> {
     const address = `10.9.0.${9 + this.#tasks.push(task)}`;
     task.on('connection', (socket) =>
       this.#connections.add(socket.on('close', () => this.#connections.delete(socket))),
     );
     await ip(this.#tasksNamespace, `address add ${address}/32 dev lo`);
-    const { descriptor } = openSocket({ namespace: this.#tasksNamespace, protocol: 'tcp', address, port: 8000 });
+    const { descriptor } = openSocket({ namespace: this.#tasksNamespace, protocol: 'tcp', address, port });
     await once(task.listen({ fd: descriptor }), 'listening');
-    return { id, serviceId, weight: 1, networkId: 'network', address, port: 8000 };
+    return { id, serviceId, weight: 1, networkId: 'network', address, port };
   }
 
   /** Like a power failure: its packets vanish, and nothing is closed. */

@@ -3,7 +3,7 @@
 
 
 /**
- * What a proxy must know about the others to answer a load balancer's check.
+ * What a proxy of format version 6 must know about the others to answer a load balancer's check. Later proxies ask each other instead.
  */
 export interface ProxyPoolInput {
   /**
@@ -17,7 +17,7 @@ export interface ProxyPoolInput {
 }
 
 /**
- * What a proxy must know about the others to answer a load balancer's check.
+ * What a proxy of format version 6 must know about the others to answer a load balancer's check. Later proxies ask each other instead.
  */
 export interface ProxyPool {
   /**
