@@ -163,6 +163,25 @@ it("sends the visitors of a host whose agent is stopped to other hosts' replicas
   await tsctl(cluster, ['stack', 'rm', 'where']);
 });
 
+it('fails the health check of a host that is cut off from the tasks, and of no other', async () => {
+  const status = "curl -s -m 5 -o /dev/null -w '%{http_code}' http://127.0.0.1/.well-known/tallship/health; :";
+  const expect = (expected: string): Promise<void> =>
+    eventually(`the checks answer ${expected}`, async () => {
+      assert.equal((await Promise.all(['h1', 'h2', 'h3'].map((host) => shell(host, status)))).join(' '), expected);
+      return true;
+    });
+  await expect('200 200 200');
+  for (const peer of ['h2', 'h3']) await lab.cut(cluster.lab, 'h1', peer);
+  try {
+    await expect('503 200 200');
+  } finally {
+    await lab.heal(cluster.lab);
+  }
+  await expect('200 200 200');
+  await converged(cluster, 'shop_web', 2);
+  await answers('h1', 'shop');
+});
+
 it('leaves nothing on a node that leaves, or on any node once the last domain is gone', async () => {
   const isClean = async (host: string): Promise<boolean> =>
     (await listeners(host)) + (await shell(host, `ls -d ${savedPath} ${proxyNamespace} /run/tallship/ingress; :`)) ===

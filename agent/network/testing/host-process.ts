@@ -4,6 +4,7 @@ import { systemClock, type Log } from '../../../proto/base/index.ts';
 import type { Flow } from '../../../proto/model/health/telemetry.ts';
 import { createNameServers } from '../../dns/index.ts';
 import { Netlink, type KernelRequest } from '../../host/index.ts';
+import type { LabIngress, TestIngress } from '../../ingress/testing/lab-ingress.ts';
 import type { FlowCollector } from '../../telemetry/flow-collector.ts';
 import { openNetwork } from '../index.ts';
 import { wireguardDeviceOf } from './lab.ts';
@@ -58,6 +59,18 @@ async function collectFlows(): Promise<Flow[]> {
   return (await collector.collect(new Set())).flows;
 }
 
+/** Blocks the event loop, as an overloaded machine does. */
+function stall(durationMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
+}
+
+let ingress: LabIngress | undefined;
+
+async function setIngress(setup: TestIngress | null): Promise<void> {
+  const { LabIngress } = await import('../../ingress/testing/lab-ingress.ts');
+  await (ingress ??= new LabIngress(directory, network)).set(setup);
+}
+
 interface Call {
   readonly id: number;
   readonly call: string;
@@ -67,7 +80,9 @@ interface Call {
 async function answer(line: string): Promise<void> {
   const { id, call, args }: Call = JSON.parse(line);
   const target =
-    [network, network.model, { warnings: () => warnings, hideKind, collectFlows }].find((each) => call in each) ?? {};
+    [network, network.model, { warnings: () => warnings, hideKind, collectFlows, setIngress, stall }].find(
+      (each) => call in each,
+    ) ?? {};
   const method: unknown = Reflect.get(target, call);
   try {
     const result: unknown = typeof method === 'function' ? await Reflect.apply(method, target, args) : undefined;

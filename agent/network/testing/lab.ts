@@ -25,6 +25,7 @@ import {
   streamOf,
 } from '../../host/index.ts';
 import type { Child } from '../../host/index.ts';
+import type { TestIngress } from '../../ingress/testing/lab-ingress.ts';
 import type { HostNetwork } from '../index.ts';
 import type { NetworkModel } from '../model.ts';
 
@@ -57,6 +58,8 @@ type Methods =
   | 'setPublished'
   | 'warnings'
   | 'hideKind'
+  | 'setIngress'
+  | 'stall'
   | 'collectFlows';
 
 /** The model's methods change the desired state, and wait for no reconciler. */
@@ -64,6 +67,8 @@ type Calls = HostNetwork &
   Omit<NetworkModel, keyof HostNetwork> & {
     warnings(): string[];
     hideKind(kind: string): void;
+    stall(durationMs: number): void;
+    setIngress(setup: TestIngress | null): void;
     collectFlows(): Flow[];
   };
 
