@@ -54,7 +54,13 @@ export { ownInterfaces } from './network/own-interfaces.ts';
 export type { BurstOptions, BurstResult } from './network/burst.ts';
 export { EchoProbe } from './network/echo-probe.ts';
 export { deferHandshakeAck, echoPacket, markAsProbe, notePathMtu, sendEchoes } from './network/echo.ts';
-export { HandshakeReader, sendKeepAlives, type TcpConnection, type TcpEnd } from './network/tcp-probe.ts';
+export {
+  HandshakeReader,
+  provokeResets,
+  sendKeepAlives,
+  type TcpConnection,
+  type TcpEnd,
+} from './network/tcp-probe.ts';
 export { VxlanProbe, type VxlanSource, type VxlanTarget } from './network/vxlan-probe.ts';
 export { processEnd } from './processes/process-end.ts';
 export { pathMtu } from './network/path-mtu.ts';

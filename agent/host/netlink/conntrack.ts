@@ -17,13 +17,16 @@ const part = {
 };
 const tcp = 6;
 const udp = 17;
-const attribute = { status: 3, id: 12, statusMask: 26 };
+const attribute = { status: 3, protocolInfo: 4, id: 12, statusMask: 26 };
+const tcpInfo = { tcp: 1, state: 1, established: 3 };
 const expected = 1;
 const seenReply = 2;
 
 export interface ConntrackEntry {
   readonly id: number;
   readonly isAnswered: boolean;
+  /** Whether this is a TCP connection that has completed its handshake, and that neither end has closed. */
+  readonly isOpen: boolean;
   /** Whether a conntrack helper expected this connection as part of another connection (the state RELATED). */
   readonly isRelated: boolean;
   readonly protocol: number;
@@ -42,19 +45,21 @@ export interface ConntrackEntry {
 
 /**
  * Deletes the conntrack entries that `choose` selects, so that their next packet goes through NAT again. Only UDP entries are considered,
- * unless `protocols` is `all`. Needs a `netfilter` socket.
+ * unless `protocols` is `all`. Returns the deleted entries. Needs a `netfilter` socket.
  */
 export async function deleteConntrackEntries(
   netlink: Netlink,
   choose: (conntrackEntry: ConntrackEntry) => boolean,
   protocols: 'udp' | 'all' = 'udp',
-): Promise<void> {
-  if (await isEmpty(netlink)) return;
-  const chosen = (await netlink.dump(getEntries, Buffer.alloc(4))).filter((entry) => {
-    const conntrackEntry = parseConntrackEntry(entry, protocols === 'udp' ? udp : undefined);
-    return conntrackEntry !== undefined && choose(conntrackEntry);
+): Promise<ConntrackEntry[]> {
+  if (await isEmpty(netlink)) return [];
+  const chosen = (await netlink.dump(getEntries, Buffer.alloc(4))).flatMap((message) => {
+    const entry = parseConntrackEntry(message, protocols === 'udp' ? udp : undefined);
+    return entry !== undefined && choose(entry) ? [{ message, entry }] : [];
   });
-  await netlink.applyAll(chosen.map(removal), ['ENOENT']);
+  const requests = chosen.map(({ message }) => removal(message));
+  await netlink.applyAll(requests, ['ENOENT']);
+  return chosen.map(({ entry }) => entry);
 }
 
 /**
@@ -99,9 +104,11 @@ function parseConntrackEntry({ body }: Message, wanted: number | undefined): Con
   };
   const status = entry.get(attribute.status)?.readUInt32BE() ?? 0;
   const replyProtocol = decodeAttributes(reply?.get(tuple.protocol));
+  const ofTcp = decodeAttributes(decodeAttributes(entry.get(attribute.protocolInfo)).get(tcpInfo.tcp));
   return {
     id: entry.get(attribute.id)?.readUInt32BE() ?? 0,
     isAnswered: (status & seenReply) !== 0,
+    isOpen: ofTcp.get(tcpInfo.state)?.[0] === tcpInfo.established,
     isRelated: (status & expected) !== 0,
     protocol: protocol.get(part.protocol)?.[0] ?? 0,
     source: address(original, part.source),

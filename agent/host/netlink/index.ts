@@ -66,6 +66,7 @@ export {
   readUdpEntries,
 } from './conntrack.ts';
 export type { ConntrackEntry } from './conntrack.ts';
-export { abortConnections, listeningSockets, type SocketEnds } from './tcp-sockets.ts';
+export { abortConnections, abortSockets, keyOfEnds, listConnections, listeningSockets } from './tcp-sockets.ts';
+export type { SocketEnds, TcpSocket } from './tcp-sockets.ts';
 export * from './nft-counters.ts';
 export * from './nft-headers.ts';

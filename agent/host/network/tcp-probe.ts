@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { Burst, type BurstOptions, type BurstResult } from './burst.ts';
 import { Descriptor } from '../descriptors.ts';
 import { checksum, markAsProbe, openRaw } from './echo.ts';
-import { addressBytes, readAddress } from '../netlink/index.ts';
+import { addressBytes, readAddress, type SocketEnds } from '../netlink/index.ts';
 import { attachFilter, type PacketCondition } from './packet-tap.ts';
 import { setDontFragment } from './path-mtu.ts';
 import { RawReader } from './raw-socket.ts';
@@ -156,17 +156,42 @@ export async function sendKeepAlives(
   return { ...(await burst.run(send, () => reader.drain())), isReset };
 }
 
+/**
+ * Makes the peers of connections that this host no longer knows send a packet, which the kernel then answers with a reset. Only the peer
+ * knows the sequence number that a reset needs, and reveals it in its answer to an ACK that is outside its window (RFC 9293, 3.10.7.4).
+ * Each `address` must be one of the host's own. Nothing is repeated, so a peer can miss the ACK.
+ */
+export function provokeResets(connections: readonly SocketEnds[]): void {
+  for (const [address, own] of Map.groupBy(connections, (ends) => ends.address)) {
+    using socket = new Descriptor(openRaw(address, protocol, undefined));
+    const source = socketAddress(address, 0);
+    if (bind(socket.fd, source, source.length) !== 0) continue;
+    for (const ends of own) {
+      const [segment, name] = [ackOf(ends, { sequence: 0, ack: 0, length: headerBytes }), socketAddress(ends.peer, 0)];
+      sendTo(socket.fd, segment, segment.length, 0, name, name.length);
+    }
+  }
+}
+
 function keepAliveOf(connection: TcpConnection, bytes: number): Buffer {
-  const { address, port, peer, peerPort, sendNext, receiveNext, bytesMax } = connection;
+  const { address, sendNext, receiveNext, bytesMax } = connection;
   // Every probe carries at least one byte of data, because Linux rate-limits its answers to old segments without data.
   const length = Math.max(headerBytes + 1, Math.min(bytes, bytesMax) - familyOf(address).ipBytes);
+  // Probes of all sizes use the same sequence number, so that a firewall which rejects that number as too old does not look like a size
+  // limit.
+  return ackOf(connection, { sequence: (sendNext - bytesMax) >>> 0, ack: receiveNext, length });
+}
+
+/** Builds a segment with only the flag ACK. Zeroes follow the header up to `length`. */
+function ackOf(
+  { address, port, peer, peerPort }: SocketEnds,
+  { sequence, ack, length }: Readonly<Record<'sequence' | 'ack' | 'length', number>>,
+): Buffer {
   const segment = Buffer.alloc(length);
   segment.writeUInt16BE(port, offset.source);
   segment.writeUInt16BE(peerPort, offset.destination);
-  // Probes of all sizes use the same sequence number, so that a firewall which rejects that number as too old does not look like a size
-  // limit.
-  segment.writeUInt32BE((sendNext - bytesMax) >>> 0, offset.sequence);
-  segment.writeUInt32BE(receiveNext, offset.ack);
+  segment.writeUInt32BE(sequence, offset.sequence);
+  segment.writeUInt32BE(ack, offset.ack);
   segment.writeUInt8((headerBytes / 4) << 4, offset.length);
   segment.writeUInt8(flag.ack, offset.flags);
   segment.writeUInt16BE(512, offset.window);
