@@ -127,6 +127,36 @@ describe('NetworkStateCache', () => {
     watcher.close();
   });
 
+  it('marks a task as written off only while its node is down and it cannot return', async () => {
+    const store = createMemoryStore();
+    await store.update((tx) => {
+      tx.create('NETWORK', { id: 'net' });
+      tx.create('NODE', { id: 'n', status: { state: 'READY' }, network: { number: 1, vtepAddress: '192.0.2.1' } });
+      for (const step of ['create', 'run']) steps[step]?.(tx, '1');
+    });
+    const watcher = store.watch();
+    const cache = runAtOnce(NetworkStateCache.build(store.view()));
+    const ingress = runAtOnce(IngressState.build(store.view()));
+    const sentAfter = async (change: (tx: Transaction) => unknown): Promise<unknown> => {
+      await store.update(change);
+      const touched = new AffectedObjects();
+      for (const event of (await watcher.next()).value?.events ?? []) touched.note(event, store.view(), cache);
+      touched.update(store.view(), cache, ingress);
+      return [ingress.nodes.get('nodes', 'n')?.down, cache.feed('net')?.get('endpoints', 'e1')?.writtenOff];
+    };
+    const toggleNode = (tx: Transaction): unknown => steps['silence']?.(tx, '1');
+    const evict = (tx: Transaction): unknown => tx.patch('TASK', 't1', { desiredState: 'SHUTDOWN', evictedAtMs: 1 });
+    const writeOff = (tx: Transaction): unknown => {
+      const { evictedAtMs: _, ...task } = tx.get('TASK', 't1') ?? assert.fail();
+      return tx.update('TASK', task);
+    };
+    assert.deepEqual(await sentAfter(toggleNode), [true, undefined]);
+    assert.deepEqual(await sentAfter(evict), [true, undefined]);
+    assert.deepEqual(await sentAfter(writeOff), [true, true]);
+    assert.deepEqual(await sentAfter(toggleNode), [undefined, undefined]);
+    watcher.close();
+  });
+
   it('gives increments that add up to the state, whatever happens', async () => {
     const step = fc.tuple(fc.constantFrom(...Object.keys(steps)), fc.constantFrom(...ids));
     await fc.assert(

@@ -11,7 +11,7 @@ import { hostnamesOf, qualified } from '../../../proto/model/services/service-na
 import { stackLabel, stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
 import { Feed } from './feed.ts';
-import { isServing, isStarting } from '../routes/readiness.ts';
+import { isServing, isStarting, isWrittenOff } from '../routes/readiness.ts';
 
 const shortIdLength = 12;
 
@@ -155,6 +155,7 @@ function describeEndpoint(endpoint: Endpoint, view: View): NetworkEndpoint {
     ...(starting && { starting }),
     ...(policy && { policy }),
     ...(oneOffService && { oneOffService }),
+    ...(isWrittenOff(task, node) && { writtenOff: true }),
   };
   return { id, ipv4, ipv6, mac, nodeId, serviceId, names, ready, aliases, ...optional };
 }

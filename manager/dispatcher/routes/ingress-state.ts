@@ -175,5 +175,6 @@ function describeNode(node: Node | undefined, view: View): NodeAddress | undefin
     addresses,
     network: node.network,
     encryption: nodeEncryption(node, view.cluster()),
+    ...(node.status.state === 'DOWN' && { down: true }),
   };
 }

@@ -1,4 +1,5 @@
-import { compareTaskStates, type Node, type Task } from '../../../proto/model/index.ts';
+import { isAdoptable } from '../../../proto/model/cluster/outage.ts';
+import { compareTaskStates, isWanted, type Node, type Task } from '../../../proto/model/index.ts';
 import { isFailingCheck } from '../../../proto/model/services/task-status.ts';
 
 /** Whether a task should get traffic: it is running and healthy, it is meant to keep running, and its node is not down. */
@@ -19,4 +20,10 @@ export function isStarting(task: Task | undefined, node: Node | undefined): bool
     compareTaskStates(task.desiredState, 'RUNNING') <= 0 &&
     node?.status.state !== 'DOWN'
   );
+}
+
+/** Whether a task has started, its node is down, and the task will be stopped even if the node returns. */
+export function isWrittenOff(task: Task | undefined, node: Node | undefined): boolean {
+  if (task?.status.state !== 'STARTING' && task?.status.state !== 'RUNNING') return false;
+  return node?.status.state === 'DOWN' && !isWanted(task) && !isAdoptable(task);
 }

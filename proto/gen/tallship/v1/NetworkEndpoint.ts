@@ -27,6 +27,10 @@ export interface NetworkEndpointInput {
    */
   'starting'?: (boolean);
   /**
+   * True if the task's node is down, and the task will be stopped even if the node returns.
+   */
+  'writtenOff'?: (boolean);
+  /**
    * The current policy of the task's service. It is part of the endpoint so that no host knows an address without its rules, even
    * while the service leaves the network or is removed.
    */
@@ -60,6 +64,10 @@ export interface NetworkEndpoint {
    * True until the task first becomes ready. A starting task gets its service's internal traffic only while no endpoint is ready.
    */
   'starting'?: (boolean);
+  /**
+   * True if the task's node is down, and the task will be stopped even if the node returns.
+   */
+  'writtenOff'?: (boolean);
   /**
    * The current policy of the task's service. It is part of the endpoint so that no host knows an address without its rules, even
    * while the service leaves the network or is removed.

@@ -13,6 +13,10 @@ export interface NodeAddressInput {
    */
   'addresses'?: (string)[];
   /**
+   * True while the managers count the node as down. Its containers may still run and be reachable.
+   */
+  'down'?: (boolean);
+  /**
    * The node's WireGuard key and the cluster's encryption settings. Managers of format version 1 do not send this.
    */
   'encryption'?: (_tallship_v1_NodeEncryptionInput);
@@ -26,6 +30,10 @@ export interface NodeAddress {
    * The IP addresses of the host's interfaces, as in NodeDescription.addresses.
    */
   'addresses': (string)[];
+  /**
+   * True while the managers count the node as down. Its containers may still run and be reachable.
+   */
+  'down'?: (boolean);
   /**
    * The node's WireGuard key and the cluster's encryption settings. Managers of format version 1 do not send this.
    */
