@@ -13,6 +13,7 @@ import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
 import { shaperOf } from './bandwidth/shaper.ts';
 import type { BaseContext } from './base-context.ts';
+import { DeadConnections } from './connections/dead-connections.ts';
 import type { Context } from './context.ts';
 import { ImportedPorts } from './ports/imported-ports.ts';
 import { Firewall } from './firewall/firewall.ts';
@@ -84,6 +85,7 @@ export class HostNetwork implements ContainerNetwork {
   readonly #hostSettings: HostSettings;
   readonly #importedPorts: ImportedPorts;
   readonly #hostResolver: HostResolver;
+  readonly #deadConnections: DeadConnections;
   /** Cluster networks that the managers removed while a container was still attached. */
   readonly #pendingRemovals = new Set<string>();
   /** Serializes changes by network ID, so that a removal cannot overtake a change that is in progress. */
@@ -176,6 +178,7 @@ export class HostNetwork implements ContainerNetwork {
     this.#importedPorts = new ImportedPorts(base);
     this.#hostResolver = new HostResolver(base, '/etc/resolv.conf');
     this.#sandboxes = new Sandboxes(this.#context, { nameServers, dns, resolver: this.#hostResolver });
+    this.#deadConnections = new DeadConnections(this.#context, (id) => this.#sandboxes.balanced(id));
   }
 
   /** Waits for the reconcilers that write to the model. */
@@ -237,6 +240,7 @@ export class HostNetwork implements ContainerNetwork {
       this.#hostSettings,
       this.#hostResolver,
       this.#sandboxes,
+      this.#deadConnections,
       policies,
     ];
     for (const component of [...own, networks, overlays, wireguard, paths, host, firewall]) void component.stop();

@@ -58,6 +58,8 @@ export class NetworkIndex {
   readonly lastEndpoints = new Map<string, NetworkEndpoint>();
   /** The addresses that the last `apply` gave another MAC address. */
   movedAddresses = new Set<string>();
+  /** The addresses of the endpoints that the last `apply` added, changed or removed. */
+  changedAddresses = new Set<string>();
   /** An object that is replaced after every change, so that caches can use it as a key. */
   revision = { index: this as NetworkIndex, version: 0 };
 
@@ -70,6 +72,7 @@ export class NetworkIndex {
   apply(state: NetworkState): void {
     const { incremental, endpoints, services, version } = state;
     this.movedAddresses = new Set();
+    this.changedAddresses = new Set();
     for (const id of incremental ? state.removedEndpointIds : missing(this.endpoints, endpoints)) this.#setEndpoint(id);
     for (const id of incremental ? state.removedServiceIds : missing(this.services, services)) this.#setService(id);
     for (const endpoint of endpoints) this.#setEndpoint(endpoint.id, endpoint);
@@ -198,6 +201,8 @@ export class NetworkIndex {
     const before = this.endpoints.get(id);
     if (isEqual(before, after)) return;
     store(this.endpoints, id, after);
+    for (const address of [before, after].flatMap((one) => (one ? addressesOf(one) : [])))
+      if (address !== '') this.changedAddresses.add(address);
     if (after?.policy === undefined) this.#idsWithPolicy.delete(id);
     else this.#idsWithPolicy.add(id);
     for (const index of [

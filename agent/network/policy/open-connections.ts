@@ -11,6 +11,7 @@ import {
   type ConntrackEntry,
   type SocketEnds,
 } from '../../host/index.ts';
+import { socketOf } from '../connections/socket-ends.ts';
 import { innerAddress } from '../gateway/addresses.ts';
 import { canonical, familyOf } from '../ip.ts';
 import type { NetworkIndex } from '../network-index.ts';
@@ -32,7 +33,7 @@ export interface Review {
   readonly end: () => Promise<void>;
 }
 
-const [tcp, udp, sctp] = [6, 17, 132];
+const [udp, sctp] = [17, 132];
 const protocolNames: Readonly<Record<number, string>> = { 1: 'icmp', 58: 'icmp', 6: 'tcp', 17: 'udp', 132: 'sctp' };
 
 /**
@@ -40,25 +41,6 @@ const protocolNames: Readonly<Record<number, string>> = { 1: 'icmp', 58: 'icmp',
  * policy rules must still check.
  */
 const isSymmetric = ({ sourcePort, replySourcePort }: ConntrackEntry): boolean => sourcePort === replySourcePort;
-
-/**
- * The addresses of a TCP connection as the client's socket (before NAT) or the server's socket (after NAT) sees them. The list is empty for
- * other protocols.
- */
-function socketOf(entry: ConntrackEntry, isClient: boolean): SocketEnds[] {
-  const { source, sourcePort, destination, port, replySource, replyDestination } = entry;
-  if (entry.protocol !== tcp) return [];
-  return isClient
-    ? [{ address: source, port: sourcePort, peer: destination, peerPort: port }]
-    : [
-        {
-          address: replySource,
-          port: entry.replySourcePort,
-          peer: replyDestination,
-          peerPort: entry.replyDestinationPort,
-        },
-      ];
-}
 
 function policyFrom(
   audit: boolean,

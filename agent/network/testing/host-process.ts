@@ -1,9 +1,10 @@
 import { flushCompileCache } from 'node:module';
+import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { systemClock, type Log } from '../../../proto/base/index.ts';
 import type { Flow } from '../../../proto/model/health/telemetry.ts';
 import { createNameServers } from '../../dns/index.ts';
-import { Netlink, type KernelRequest } from '../../host/index.ts';
+import { KernelError, Netlink, type KernelRequest } from '../../host/index.ts';
 import type { LabIngress, TestIngress } from '../../ingress/testing/lab-ingress.ts';
 import type { FlowCollector } from '../../telemetry/flow-collector.ts';
 import { openNetwork } from '../index.ts';
@@ -47,6 +48,15 @@ function hideKind(kind: string): void {
   };
 }
 
+/** Makes the kernel answer as if it lacked CONFIG_INET_DIAG_DESTROY. */
+function refuseAborts(): void {
+  const apply: Netlink['apply'] = Reflect.get(Netlink.prototype, 'apply');
+  Netlink.prototype.apply = function (this: Netlink, requests: readonly KernelRequest[]): ReturnType<Netlink['apply']> {
+    if (requests[0]?.action !== 'abort a connection') return apply.call(this, requests);
+    return Promise.resolve(requests.map(({ action }) => new KernelError(action, constants.errno.EOPNOTSUPP)));
+  };
+}
+
 let collector: FlowCollector | undefined;
 
 /** Returns the flows since the previous call. A container's flows are counted from the first call after its start. */
@@ -80,9 +90,11 @@ interface Call {
 async function answer(line: string): Promise<void> {
   const { id, call, args }: Call = JSON.parse(line);
   const target =
-    [network, network.model, { warnings: () => warnings, hideKind, collectFlows, setIngress, stall }].find(
-      (each) => call in each,
-    ) ?? {};
+    [
+      network,
+      network.model,
+      { warnings: () => warnings, hideKind, refuseAborts, collectFlows, setIngress, stall },
+    ].find((each) => call in each) ?? {};
   const method: unknown = Reflect.get(target, call);
   try {
     const result: unknown = typeof method === 'function' ? await Reflect.apply(method, target, args) : undefined;

@@ -49,6 +49,7 @@ type Methods =
   | 'applyNetwork'
   | 'applyPublished'
   | 'observe'
+  | 'pathHealth'
   | 'takeDenials'
   | 'publicKey'
   | 'destroy'
@@ -60,6 +61,7 @@ type Methods =
   | 'hideKind'
   | 'setIngress'
   | 'stall'
+  | 'refuseAborts'
   | 'collectFlows';
 
 /** The model's methods change the desired state, and wait for no reconciler. */
@@ -69,6 +71,7 @@ type Calls = HostNetwork &
     hideKind(kind: string): void;
     stall(durationMs: number): void;
     setIngress(setup: TestIngress | null): void;
+    refuseAborts(): void;
     collectFlows(): Flow[];
   };
 
