@@ -14,7 +14,7 @@ import {
 import { programDirectories } from './lab-state.ts';
 import type { Lab } from './lab-state.ts';
 import { mainAddress, renderEtcHosts, routerName } from './plan.ts';
-import { attachHost, detachHost } from './network.ts';
+import { attachHost, detachHost, unplugHost } from './network.ts';
 import { hostDirectory, initOf, startTime } from './init.ts';
 import { releaseLoopDevices } from './loop-devices.ts';
 import { configureAgent } from './registry.ts';
@@ -104,9 +104,11 @@ async function inGroup(group: string, command: readonly string[]): Promise<strin
   return ['-c', script, 'lab', ...folders, '--', ...command];
 }
 
-/** Simulates a power cut: every process of the host is killed at once, without any cleanup. The host's disk is kept. */
+/** Simulates a power cut: the host goes silent, and its processes are killed without any cleanup. The host's disk is kept. */
 export async function powerOff(lab: Lab, host: string): Promise<void> {
   const group = hostGroup(lab, host);
+  // Unplug the host first. Its kernel lives on, and would close the connections of the killed processes, which no real power cut does.
+  await unplugHost(lab, host);
   const init = await initOf(lab, host);
   if (init !== undefined) process.kill(init, 'SIGKILL');
   // Kill the processes that are left in the host's cgroup. Only those that entered it from outside can outlive the host's PID 1.

@@ -17,7 +17,7 @@ import {
   powerOn,
   up,
 } from './index.ts';
-import { run } from './run.ts';
+import { run, until } from './run.ts';
 
 // Needs root: boots two bare hosts and a router made of namespaces.
 const lab = describeLab({ name: `unit-${process.pid}`, hostCount: 2, managerCount: 0 }, undefined);
@@ -62,6 +62,19 @@ test('a power cut ends every process and keeps only the disk', async () => {
   const lost = ['/run/gone', container, '/sys/class/net/lost'];
   assert.equal((await execResult(lab, 'h1', ['ls', '-d', ...lost])).stdout, '');
   assert.equal((await execResult(lab, 'h1', ['pgrep', '-f', 'sleep 1000'])).stdout, '');
+});
+
+test('a power cut closes no connection', async () => {
+  const inBackground = (host: string, command: string): Promise<string> =>
+    exec(lab, host, ['sh', '-c', `setsid sh -c '${command}' </dev/null >/dev/null 2>&1 &`]);
+  const established = (): Promise<string> =>
+    exec(lab, 'h2', ['ss', '-Htn', 'state', 'established', 'dport', '=', ':7000']);
+  await inBackground('h1', 'busybox nc -l -p 7000 -e sleep 2000');
+  await inBackground('h2', 'until busybox nc h1 7000 -e sleep 2000; do sleep 0.1; done');
+  const open = await until('h2 has connected', async () => (await established()) || undefined);
+  await powerOff(lab, 'h1');
+  assert.equal(await established(), open);
+  await powerOn(lab, 'h1', 'bare');
 });
 
 test("a power cut releases the host's loop devices and no others, and its btrfs mounts again", async () => {

@@ -70,14 +70,24 @@ function addressLines(plan: HostPlan): string[] {
   ]);
 }
 
+/** Takes a host's links down at the router, so that no further packet of the host reaches another. */
+export function unplugHost(lab: Lab, host: string): Promise<void> {
+  return changePorts(lab, host, (port) => ['set', port, 'down']);
+}
+
 /**
  * Deletes a host's link to the router. A network namespace can outlive its last process for a moment, and would keep the link until then.
  */
-export async function detachHost(lab: Lab, host: string): Promise<void> {
+export function detachHost(lab: Lab, host: string): Promise<void> {
+  return changePorts(lab, host, (port) => ['del', port]);
+}
+
+/** Runs `ip link` on each of the router's ports for a host. A host that is off has none. */
+async function changePorts(lab: Lab, host: string, argumentsFor: (port: string) => string[]): Promise<void> {
   const router = host === routerName ? undefined : await initOf(lab, routerName);
   if (router === undefined) return;
   for (const nic of planHost(hostNumber(host)).interfaces) {
-    await runResult('nsenter', ['-t', `${router}`, '--net', 'ip', 'link', 'del', nic.port]);
+    await runResult('nsenter', ['-t', `${router}`, '--net', 'ip', 'link', ...argumentsFor(nic.port)]);
   }
 }
 
