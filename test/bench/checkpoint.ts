@@ -53,7 +53,7 @@ function deploy(
     volumes: [`${volume}:/var/lib/postgresql/data`],
     deploy: { labels: { 'tallship.checkpoint': label } },
   };
-  const environment = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example', PGCONNECT_TIMEOUT: '2' };
+  const environment = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example' };
   const load = { image: images[0], init: true, command: ['sh', '-c', client], environment };
   const file = { services: { db, load }, volumes: { [volume]: { labels: { 'tallship.copies': String(copies) } } } };
   const text = Buffer.from(JSON.stringify(file)).toString('base64');

@@ -21,9 +21,9 @@ export function deployBank(cluster: Cluster, { volumeLabels, scale, load }: Bank
   // Each mark is a row that holds its own time. The client logs those that the server has acknowledged.
   const client = `
     until pgbench -iq -s ${scale} && psql -c 'create table marks (at_ms bigint)'; do sleep 0.2; done
-    while sleep 0.1; do pgbench -n ${load} -T 999 "$SERVER"; done >/dev/null 2>&1 &
+    while sleep 0.1; do pgbench -n ${load} -T 999; done >/dev/null 2>&1 &
     while sleep 0.1; do
-      printf '%s\\n' 'insert into marks values (extract(epoch from clock_timestamp()) * 1000) returning at_ms \\watch 0.05' | psql -qAt "$SERVER"
+      printf '%s\\n' 'insert into marks values (extract(epoch from clock_timestamp()) * 1000) returning at_ms \\watch 0.05' | psql -qAt
     done >>/tmp/acknowledged`;
   const clientHost = clientHostOf(cluster);
   const image = `${lab.registryAddress}/${pgbenchImage().name}`;
@@ -35,13 +35,11 @@ export function deployBank(cluster: Cluster, { volumeLabels, scale, load }: Bank
     volumes: ['data:/var/lib/postgresql/data'],
     deploy: { ...on(`node.hostname != ${clientHost}`), update_config: { monitor: '200ms' } },
   };
-  // Without the timeouts, a client would wait for minutes on its connection to a host that is gone.
-  const connection = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example', PGCONNECT_TIMEOUT: '2' };
   const loader = {
     image,
     init: true,
     command: ['sh', '-c', client.replaceAll('$', '$$$$')],
-    environment: { ...connection, SERVER: 'tcp_user_timeout=3000 keepalives_idle=1 keepalives_interval=1' },
+    environment: { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example' },
     deploy: on(`node.hostname == ${clientHost}`),
   };
   return deploy(cluster, 'bank', { services: { db, load: loader }, volumes: { data: { labels: volumeLabels } } });

@@ -161,6 +161,25 @@ test('tasks of a dead host run elsewhere; when it is back its old containers are
   assert.equal(onH5.length, 2);
 });
 
+test('a client with default sockets that waits for an answer from a dead host reaches the replacement', async () => {
+  const common = { image: cluster.image, init: true };
+  const on = (...constraints: string[]): object => ({ placement: { constraints } });
+  // The server greets each client, and then never answers. The client sends nothing, and reconnects when its connection ends.
+  const serve = ['busybox', 'nc', '-ll', '-p', '5432', '-e', 'sh', '-c', 'echo ok; exec sleep 3600'];
+  const wait = 'while sleep 0.2; do busybox nc db 5432 -e sh -c "cat >>/tmp/results"; done';
+  const db = { ...common, command: serve, deploy: on('node.hostname != h1', 'node.hostname != h4') };
+  const app = { ...common, command: ['sh', '-c', wait], deploy: on('node.hostname == h4') };
+  await deploy(cluster, 'silent', { services: { db, app } });
+  const [client = assert.fail()] = await converged(cluster, 'silent_app', 1);
+  const [{ host } = assert.fail()] = await converged(cluster, 'silent_db', 1);
+  await eventually('the client has connected', async () => (await countResults(client, 'ok')) === 1);
+  await powerOff(cluster.lab, host);
+  await eventually('the client has reconnected', async () => (await countResults(client, 'ok')) === 2);
+  await powerOn(cluster.lab, host, 'agent');
+  await allReady(cluster);
+  assert.equal(await countResults(client, 'ok'), 2);
+});
+
 test('containers and their network go on while all managers are gone', async () => {
   const client = await startTraffic('alone', 'h4', ['h5']);
   for (const host of managers) await powerOff(cluster.lab, host);

@@ -42,7 +42,7 @@ function deployBank(script: string, ...flags: string[]): Promise<string> {
     ...common,
     init: true,
     command: ['sh', '-c', script],
-    environment: { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example', PGCONNECT_TIMEOUT: '2' },
+    environment: { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'example' },
     volumes: ['/srv/uploads:/uploads', '/cache'],
     labels: script === load ? {} : { 'tallship.domain': 'bank.example.org', 'tallship.domain.port': '8000' },
   };

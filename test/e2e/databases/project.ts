@@ -25,7 +25,7 @@ export const postgres: Engine = {
     healthcheck: { test: 'pg_isready', interval: '1s', retries: 60 },
   },
   clientImage: 'postgres:15.14',
-  client: 'PGPASSWORD=$PASSWORD PGCONNECT_TIMEOUT=3 psql -XqAt -v ON_ERROR_STOP=1 -h $HOST -U shop-owner shop',
+  client: 'PGPASSWORD=$PASSWORD psql -XqAt -v ON_ERROR_STOP=1 -h $HOST -U shop-owner shop',
 };
 
 /** The dump and restore labels that databases.md shows under a heading. */

@@ -19,7 +19,6 @@ services:
       PGHOST: db
       PGUSER: postgres
       PGPASSWORD: example
-      PGCONNECT_TIMEOUT: 30
     ports:
       - 8080:3000
     volumes:

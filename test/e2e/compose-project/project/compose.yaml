@@ -21,7 +21,6 @@ services:
       PGHOST: guestbook-db
       PGUSER: postgres
       PGPASSWORD: ${DB_PASSWORD}
-      PGCONNECT_TIMEOUT: 10
     volumes:
       - ./schema.sql:/schema.sql
     depends_on:
