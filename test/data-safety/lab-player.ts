@@ -28,15 +28,7 @@ import { LabHosts } from './lab-hosts.ts';
 import { LabRecovery } from './lab-recovery.ts';
 import { LabReports, parseRows } from './lab-reports.ts';
 import { createLedgers, problemsOf } from './ledger.ts';
-import {
-  hostAt,
-  isGone,
-  offeredAdoption,
-  offeredRecovery,
-  olderCopyToForget,
-  serviceInTheWay,
-  type Player,
-} from './play.ts';
+import { hostAt, isGone, offeredAdoption, offeredRecovery, olderCopyToForget, type Player } from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, scriptOf, writersImage } from './project.ts';
 import { mountsCopy, plainTarget, Releases, type ReleaseOptions, type ReleasePorts } from './releases.ts';
 
@@ -316,9 +308,7 @@ export class LabPlayer implements Player {
     const isStopped = services.some((list) => list.every(({ spec }) => spec.replicas === 0));
     // A later deploy would interrupt a start that is merely slow, so it changes nothing in the file.
     if (!isStopped && round % 2 === 0) return undefined;
-    const refusal = await this.#deploy(plainDeploy(this.#home), ['--detach']);
-    const service = serviceInTheWay(refusal);
-    return service === undefined ? refusal : this.#cli.try('service', 'rm', service);
+    return this.#deploy(plainDeploy(this.#home), ['--detach']);
   }
 
   /** Returns false if the database takes no writes, or its task ends before it can be read. */

@@ -68,11 +68,6 @@ export function olderCopyToForget(message: string, { isGivenUp, destroyed, host 
   return isGivenUp || destroyed.has(host) ? offer.exec(message)?.[1] : undefined;
 }
 
-/** A deploy with `tallship.failover: auto` is refused beside a start-first service, even one that it would prune. Returns that service. */
-export function serviceInTheWay(refusal: string | undefined): string | undefined {
-  return /the start-first order of service (\w+)/.exec(refusal ?? '')?.[1];
-}
-
 /** Whether the user removes a leftover. The user keeps the data of a removed service, and a copy that may be the only one. */
 export function isExpendable({ kind, warnings }: Leftover): boolean {
   return kind !== 'unused' && !warnings.some((one) => one.includes('may be the only one'));

@@ -16,6 +16,7 @@ import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { faultFields } from '../../../proto/model/health/recorded-faults.ts';
 import { AppError, NotLeaderError } from '../../../proto/rpc/index.ts';
 import { partsForTask, type Store, type View } from '../../store/index.ts';
+import { findLeaseRival } from './lease-rival.ts';
 
 /** The time that a node has to kill a container whose lease has expired. */
 const killMsMax = 5000;
@@ -43,7 +44,7 @@ interface Holder {
 }
 
 /**
- * Grants the leases without which a fenced task may not run, to one task per slot at a time. The store records which task holds a lease but
+ * Grants the leases without which a fenced task may not run, to tasks that have no rival. The store records which task holds a lease but
  * not its renewals, so a new leader assumes that every lease was renewed just before its term. Expiry is measured only with timers, because
  * the system clock may be wrong.
  */
@@ -125,12 +126,8 @@ export class Leases {
       .list('NODE')
       .find((node) => node.spec.role === 'MANAGER' && node.description.version !== '' && versionOf(node) < 2);
     if (outdated !== undefined) return `manager ${outdated.description.hostname} needs an upgrade to fence tasks`;
-    // Find the service's other lease holders by service name, so that removing and recreating a service does not bypass fencing.
-    const others = [...this.#holders.keys()]
-      .flatMap((id) => unfinished(view.get('TASK', id)) ?? [])
-      .filter(({ serviceName }) => serviceName === task.serviceName);
-    const isFull = others.length >= (view.get('SERVICE', task.serviceId)?.spec.replicas ?? 0);
-    const rival = others.find(({ slot }) => slot === task.slot) ?? (isFull ? others[0] : undefined);
+    const holders = [...this.#holders.keys()].flatMap((id) => unfinished(view.get('TASK', id)) ?? []);
+    const rival = findLeaseRival(task, holders, view);
     return rival === undefined ? undefined : `task ${rival.id} may still be running`;
   }
 

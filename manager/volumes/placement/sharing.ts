@@ -4,6 +4,7 @@ import { isGlobal, lackingPlacement, optionsOf, type DataMount, type VolumeUser 
 import { groupKeyOf } from '../../../proto/model/services/service-options.ts';
 import { entryOn } from '../inventory/node-inventory.ts';
 import { isSingle, type Users } from '../inventory/users.ts';
+import { isReplicatedMount } from '../settings/labels.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
 
 export function needsOneCopy(
@@ -17,8 +18,10 @@ export function needsOneCopy(
   if (isSingle(user)) return true;
   const sharers = users.sharing(source);
   if (sharers.some(isSingle)) return true;
-  if (!asksForOneCopy(user, data)) return false;
   const { view, nodes } = volumes;
+  // A replicated volume has one copy in use, whatever the replicas would prefer.
+  if (isReplicatedMount(data, view) && !isGlobal(user.spec.mode)) return !isSplit(source, volumes);
+  if (!asksForOneCopy(user, data)) return false;
   if (isSplit(source, volumes) || nodes.some((node) => entryOn(view, node, source)?.access === 'shared')) return false;
   // Require one copy only if some node satisfies the constraints of all services that share the source.
   return (
@@ -59,13 +62,20 @@ function isSplit(source: string, volumes: Volumes): boolean {
  * placement needs several nodes.
  */
 export function asksForOneCopy(user: VolumeUser, { source, mount }: DataMount): boolean {
-  const { mode, replicas, labels, ports, task } = user.spec;
-  const { maxReplicasPerNode, spread } = task.placement;
-  if (!optionsOf(user).compose || isGlobal(mode) || source.includes('{{.Node.')) return false;
+  const { labels, task } = user.spec;
+  if (!optionsOf(user).compose || source.includes('{{.Node.')) return false;
   if ((accessOfMount(labels, [source, mount.target]) ?? accessOf(mount.volumeLabels)) === 'shared') return false;
+  return canShareNode(user) && task.placement.spread.length === 0;
+}
+
+/** Whether all replicas of a service can run on one node. */
+export function canShareNode(user: VolumeUser): boolean {
+  const { mode, replicas, ports, task } = user.spec;
+  const { maxReplicasPerNode } = task.placement;
   const isOnePerHost =
+    isGlobal(mode) ||
     groupKeyOf(user) !== undefined ||
     task.container.networkMode === 'host' ||
     ports.some((port) => port.mode === 'HOST' && port.publishedPort !== 0);
-  return !isOnePerHost && spread.length === 0 && (maxReplicasPerNode === 0 || maxReplicasPerNode >= replicas);
+  return !isOnePerHost && (maxReplicasPerNode === 0 || maxReplicasPerNode >= replicas);
 }

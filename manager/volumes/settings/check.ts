@@ -12,10 +12,10 @@ import {
   type Labels,
 } from '../../../proto/model/data/replication-options.ts';
 import { outagePolicyLabel } from '../../../proto/model/services/service-options.ts';
-import type { View } from '../../store/index.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 import { keepOneAdvice } from '../inventory/copies.ts';
 import { currentNodes, pinsNothing, stateOn } from '../inventory/node-inventory.ts';
-import { asksForOneCopy } from '../placement/sharing.ts';
+import { asksForOneCopy, canShareNode } from '../placement/sharing.ts';
 import { isSingle, slotsOf, Users } from '../inventory/users.ts';
 import { namedMountsOf } from './labels.ts';
 import { predictShortfalls } from './shortfalls.ts';
@@ -52,7 +52,7 @@ export function checkSettings(name: string, context: CheckContext): Findings {
       obstacleOnNodes(name, context.view) ??
       uses.map((use) => obstacleOfUse(name, use, uses, context.view)).find(Boolean);
     if (obstacle !== undefined) errors.push(`${copiesLabel} cannot be used on ${obstacle}`);
-    if (failover === 'auto') errors.push(...uses.flatMap((use) => failoverErrors(use, labels)));
+    if (failover === 'auto') errors.push(...uses.flatMap((use) => failoverErrors(use, labels, context.view)));
     const services = new Users();
     for (const user of context.users) services.set(user.spec.name, user);
     warnings.push(...predictShortfalls(name, { ...context, services, users: uses.map(({ user }) => user) }));
@@ -79,17 +79,27 @@ function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[],
   if (replicas === 0) return undefined;
   const own = slotsOf(user, view).flatMap((slot) => mountsOf(user, slot).filter(({ source }) => source === name));
   if (own.length === 0) return `a volume that service ${service} labels disposable`;
-  if (own.some((one) => one.perSlot || asksForOneCopy(user, one)) || uses.some((use) => isSingle(use.user)))
-    return undefined;
+  const sharesCopy = isUpgraded(view) ? canShareNode(user) : own.some((one) => asksForOneCopy(user, one));
+  if (sharesCopy || own.some((one) => one.perSlot) || uses.some((use) => isSingle(use.user))) return undefined;
   return `a volume of which the ${replicas} replicas of service ${service} get a separate copy on each node; use one replica, or ${slotAdvice(user.spec, { source: name, target: mount.target })}`;
 }
 
-function failoverErrors({ user }: Use, labels: Labels): string[] {
+function failoverErrors({ user }: Use, labels: Labels, view: View): string[] {
   const { name, update, rollback } = user.spec;
   const start = `${describeFailoverLabel(labels)} cannot be combined with`;
-  if (update.order === 'START_FIRST' || rollback?.order === 'START_FIRST')
-    return [`${start} the start-first order of service ${name}; use stop-first`];
+  if (!isUpgraded(view) && (update.order === 'START_FIRST' || rollback?.order === 'START_FIRST'))
+    return [
+      `${start} the start-first order of service ${name} before the cluster's upgrade is finished; finish it, or use stop-first`,
+    ];
   return optionsOf(user).outagePolicy === 'OUTAGE_WAIT'
     ? [`${start} ${outagePolicyLabel}=wait on service ${name}`]
     : [];
+}
+
+/**
+ * Whether no manager before format version 7 can lead any more. Such a leader gives a slot's new task no lease while the old task runs, so
+ * a start-first update would never end. It also spreads the replicas of a replicated volume like those of any other.
+ */
+function isUpgraded(view: View): boolean {
+  return clusterVersion(view) >= 7;
 }

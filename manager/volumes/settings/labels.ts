@@ -7,10 +7,12 @@ import {
   isEqual,
   isGlobal,
   ownerOfSlot,
+  type DataMount,
   type VolumeUser,
 } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import {
+  copiesLabel,
   pickVolumeLabels,
   volumeOptionsOf,
   type Labels,
@@ -51,6 +53,13 @@ export function replicatedVolumesOf(anonymous: AnonymousMount, view: View): stri
 
 export function settingsOf(view: View, name: string): ReplicationOptions {
   return volumeOptionsOf(labelsOfVolume(view, name));
+}
+
+/** Whether the volume of a mount is replicated, or will be once the spec with that mount is stored. */
+export function isReplicatedMount({ source, mount }: DataMount, view: View): boolean {
+  const declared = mount.volumeLabels[copiesLabel];
+  const isNew = declared !== undefined && declared !== view.get('VOLUME_SETTINGS', source)?.declared[copiesLabel];
+  return volumeOptionsOf(isNew ? mount.volumeLabels : labelsOfVolume(view, source)).copies > 1;
 }
 
 /** A service's mounts of named volumes, each with the volume's name. Volumes whose data the cluster does not track are included. */

@@ -32,7 +32,7 @@ import {
 } from '../../data-safety/commands.ts';
 import type { Command, Deploy, Host, Served } from '../../data-safety/commands.ts';
 import { giveUpVolumes, rowCountOf, type Ledgers } from '../../data-safety/ledger.ts';
-import { describeOutcome, hostAt, play, serviceInTheWay, type Player } from '../../data-safety/play.ts';
+import { describeOutcome, hostAt, play, type Player } from '../../data-safety/play.ts';
 import {
   mountsCopy,
   plainTarget,
@@ -119,7 +119,6 @@ class SimulatedPlayer implements Player {
       for (const database of named)
         if (this.ledgers[database].isGivenUp) await this.#perform({ kind: 'remove-stale', database });
       if (round % 3 === 0) refusal = await refusalOf(this.#deploy(plainDeploy('ci')));
-      await this.#removeServices(this.#services().filter(({ spec }) => spec.name === serviceInTheWay(refusal)));
     }
     const view = this.#sim.store.view();
     const copies = listCopies(view).map(({ source, hostname, status }) => `${source} ${hostname} ${status}`);
