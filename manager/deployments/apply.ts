@@ -30,6 +30,7 @@ import { errorOf, type Decision } from './plan.ts';
 import { forgetPreview, keptVariablesWarnings } from './preview-removal.ts';
 import { assess, isSafeToRetry } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
+import { remainderAfterStep } from './remainder.ts';
 import { removeObjects } from './removal.ts';
 import { retriedServices } from './rollback-jobs.ts';
 import { heldRoutes } from './routes.ts';
@@ -179,6 +180,7 @@ export class DeploymentUpdate {
   replaceData(items: readonly RestoreItem[]): void {
     const { steps, status, pausedIds } = this.#deployment;
     const [step, next] = steps;
+    const remainder = remainderAfterStep(this.#tx.view, this.#deployment);
     this.#report(recordReplaced(this.#tx, this.#deployment, items));
     this.#set({ hasReplacedData: true });
     this.#next();
@@ -190,7 +192,7 @@ export class DeploymentUpdate {
       .flatMap((one) => (one.action === 'STEP_APPLY' ? one.services : []))
       .filter(({ name }) => step?.dataChange?.services.includes(name));
     const changes = changesOfStep(this.#tx.view, status.stack, completeStep({ action: 'STEP_APPLY', services }));
-    const written = this.#writer.change(this.#tx, changes);
+    const written = this.#writer.change(this.#tx, changes, remainder);
     this.#retain(written);
     this.#awaitRoutes(written);
     const ids = services.flatMap(({ name }) => this.#tx.view.byName('SERVICE', name)?.id ?? []);
@@ -226,7 +228,8 @@ export class DeploymentUpdate {
       return this.#expect(performLifecycle(this.#tx, { ...step, ids }));
     }
     const { view } = this.#tx;
-    const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
+    const changes = changesOfStep(view, this.#deployment.status.stack, step);
+    const written = this.#writer.change(this.#tx, changes, remainderAfterStep(view, this.#deployment));
     markImporting(this.#tx, this.#deployment, written);
     const awaitedDeployment = this.#deployment.status.number;
     if (step.action === 'STEP_CREATE_STOPPED')
@@ -288,7 +291,8 @@ export class DeploymentUpdate {
     const reruns = describeReruns(this.#tx.view, this.#deployment, step);
     const skipped = step.services.map(({ name }) => name);
     const retried = retriedServices(this.#tx.view, this.#deployment);
-    const options = { skipped, retried, completed: step.completedJobs };
+    const remainder = remainderAfterStep(this.#tx.view, this.#deployment);
+    const options = { skipped, retried, completed: step.completedJobs, remainder };
     const restored = this.#writer.restore(this.#tx, status.stack, revision, step.ids, options);
     const paused = stoppedWarnings(restored.services.filter(({ id }) => this.#deployment.pausedIds.includes(id)));
     const warnings = restored.warnings.filter((one) => !paused.includes(one));

@@ -6,6 +6,7 @@ import { isEqual, isGlobal, mountsOf, optionsOf, type Service } from '../../prot
 import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
 import { portOfSpec, withDomainPort } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
+import { DataPreview } from '../volumes/index.ts';
 import { keepScaleLabel } from '../../proto/model/stacks/kept-scale.ts';
 import { PortIndex } from '../../proto/model/network/port-index.ts';
 import { fixedPorts, mergePorts, type PortRange } from '../../proto/model/network/port-range.ts';
@@ -34,9 +35,19 @@ export interface Handover {
   readonly conditions: readonly WaitConditionInput[];
 }
 
+/** What a group of services takes, and another service may still hold. */
+interface Needs {
+  readonly ports: PortIndex<PortRange>;
+  /** See `resourcesOf`. */
+  readonly resources: ReadonlySet<string>;
+  /** The names of the services that run on a database which the group takes. */
+  readonly rivals: ReadonlySet<string>;
+}
+
 /**
  * Tracks which service of a stack holds which port, volume and fixed address while a deployment writes one group after another. A service
- * that is going away is stopped rather than removed, so that a rollback still finds its anonymous volumes.
+ * that is going away is stopped rather than removed, so that a rollback still finds its anonymous volumes. One that stays is stopped until
+ * its own turn, if an earlier group takes its database or its address.
  */
 export class Handovers {
   readonly #view: View;
@@ -44,11 +55,20 @@ export class Handovers {
   /** The final specs by name. */
   readonly #wanted: ReadonlyMap<string, ServiceSpec>;
   readonly #leavingIds: readonly string[];
-  /** The specs that the steps so far have written, by service ID. */
+  /** The names of the services whose turn is still to come. */
+  readonly #pending: Set<string>;
+  /** The specs that the steps so far have written, by name. */
   readonly #written = new Map<string, ServiceSpec>();
 
-  /** `services` include those that are being removed, and refer to other objects by name. */
-  constructor(view: View, services: readonly Service[], wanted: readonly ServiceSpec[], leavingIds: readonly string[]) {
+  /** `services` include those that are being removed, and refer to other objects by name. `pending` names those that a group will write. */
+  constructor(
+    view: View,
+    services: readonly Service[],
+    wanted: readonly ServiceSpec[],
+    leavingIds: readonly string[],
+    pending: readonly string[] = [],
+  ) {
+    this.#pending = new Set(pending);
     this.#view = view;
     this.#services = services;
     this.#wanted = new Map(wanted.map((spec) => [spec.name, spec]));
@@ -68,8 +88,10 @@ export class Handovers {
         return gained(spec, before && !isStopped(before) ? before : undefined, (one) => resourcesOf(one, this.#view));
       }),
     );
-    const parts = this.#services.map((service) => this.#release(service, ports, resources));
-    for (const spec of group) this.#written.set(live.get(spec.name)?.id ?? '', spec);
+    for (const { name } of group) this.#pending.delete(name);
+    const rivals = new Set(new DataPreview(this.#view, running, [...this.#written.values()]).rivals());
+    const parts = this.#services.map((service) => this.#release(service, { ports, resources, rivals }));
+    for (const spec of group) this.#written.set(spec.name, spec);
     return { specs: parts.flatMap(({ specs }) => specs), conditions: parts.flatMap(({ conditions }) => conditions) };
   }
 
@@ -84,31 +106,35 @@ export class Handovers {
     );
   }
 
-  #release(service: Service, ports: PortIndex<PortRange>, resources: ReadonlySet<string>): Handover {
+  #release(service: Service, needs: Needs): Handover {
     const { id, spec: original } = service;
     const { name } = original;
-    const holdsResource = resourcesOf(original, this.#view).some((key) => resources.has(key));
+    const holds = (keys: readonly string[]): boolean => keys.some((key) => needs.resources.has(key));
+    const holdsResource = holds(resourcesOf(original, this.#view));
     if (service.removing) return { specs: [], conditions: holdsResource ? [{ id, name, until: 'UNTIL_STOPPED' }] : [] };
-    const held = ports.inside([...original.ports, ...service.ports]);
-    const spec = this.#written.get(id) ?? original;
+    const held = needs.ports.inside([...original.ports, ...service.ports]);
+    const spec = this.#written.get(name) ?? original;
+    const step = (interim: ServiceSpec, until: 'UNTIL_STOPPED' | 'UNTIL_PORTS_RELEASED'): Handover => {
+      this.#written.set(name, interim);
+      return { specs: isEqual(spec, interim) ? [] : [interim], conditions: [{ id, name, until }] };
+    };
     if (this.#leavingIds.includes(id)) {
-      const mustEnd = holdsResource || held.some(({ mode }) => mode === 'HOST');
-      if (!mustEnd && held.length === 0) return { specs: [], conditions: [] };
-      const until = mustEnd ? 'UNTIL_STOPPED' : 'UNTIL_PORTS_RELEASED';
-      return { specs: this.#write(id, spec, stopped(spec)), conditions: [{ id, name, until }] };
+      const mustEnd = holdsResource || needs.rivals.has(name) || held.some(({ mode }) => mode === 'HOST');
+      if (!mustEnd && held.length === 0) return noHandover;
+      return step(stopped(spec), mustEnd ? 'UNTIL_STOPPED' : 'UNTIL_PORTS_RELEASED');
     }
-    const moving = new PortIndex(fixedPorts((this.#wanted.get(name) ?? original).ports)).outside(held);
-    if (moving.length === 0) return { specs: [], conditions: [] };
+    const wanted = this.#wanted.get(name) ?? original;
+    if (this.#pending.has(name) && (needs.rivals.has(name) || holds(gained(original, wanted, addressesOf))))
+      return step(stopped(spec), 'UNTIL_STOPPED');
+    const moving = new PortIndex(fixedPorts(wanted.ports)).outside(held);
+    if (moving.length === 0) return noHandover;
     const labels = withDomainPort(spec.labels, portOfSpec(spec));
-    const interim = { ...spec, labels, ports: mergePorts(new PortIndex(moving).outside(spec.ports)) };
-    return { specs: this.#write(id, spec, interim), conditions: [{ id, name, until: 'UNTIL_PORTS_RELEASED' }] };
-  }
-
-  #write(id: string, before: ServiceSpec, spec: ServiceSpec): ServiceSpec[] {
-    this.#written.set(id, spec);
-    return isEqual(before, spec) ? [] : [spec];
+    const ports = mergePorts(new PortIndex(moving).outside(spec.ports));
+    return step({ ...spec, labels, ports }, 'UNTIL_PORTS_RELEASED');
   }
 }
+
+const noHandover: Handover = { specs: [], conditions: [] };
 
 /** Whether the allocator has yet to free a port that the spec no longer has. */
 export function holdsOldPort(service: Service): boolean {
@@ -131,7 +157,7 @@ function neededPortsOf(spec: ServiceSpec | undefined): PortRange[] {
 
 /** What a service holds until its tasks have ended: the data that it writes to, and its fixed addresses. */
 function resourcesOf(spec: ServiceSpec, view: View): string[] {
-  const { container, networks } = spec.task;
+  const { container } = spec.task;
   const local = mountsOf({ id: spec.name, spec }, 1).filter(({ mount }) => !mount.readOnly);
   // Also count named volumes that `mountsOf` omits, such as those on network file systems, which tie no task to a node.
   const volumes = container.mounts.filter(
@@ -140,8 +166,12 @@ function resourcesOf(spec: ServiceSpec, view: View): string[] {
   return [
     ...[...local, ...volumes].map(({ source }) => `data ${source}`),
     ...view.lookup('VOLUME', 'anonymous', spec.name).map(({ id }) => `data ${id}`),
-    ...networks.flatMap(({ network, ipv4, ipv6 }) =>
-      [ipv4, ipv6].filter(Boolean).map((ip) => `address ${network} ${ip}`),
-    ),
+    ...addressesOf(spec),
   ];
+}
+
+function addressesOf({ task }: ServiceSpec): string[] {
+  return task.networks.flatMap(({ network, ipv4, ipv6 }) =>
+    [ipv4, ipv6].filter(Boolean).map((ip) => `address ${network} ${ip}`),
+  );
 }

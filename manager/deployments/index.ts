@@ -23,6 +23,7 @@ export { ofKind } from './transitions.ts';
 export { dataChanger, mayHaveChangedData, mayNeedCheckpoint, needsCheckpoint } from './way-back.ts';
 export type { RecordOptions, RestoreOptions, StackWriter } from './writer.ts';
 export { withServices } from './preview-removal.ts';
+export { noRemainder, remainderOf, type Remainder } from './remainder.ts';
 export { beginRemoval, planRemoval } from './removal.ts';
 export { previewVariablesExpiry, recordInputs, updateStack } from './stack.ts';
 export { startVolumeDeleter } from './volume-deleter.ts';

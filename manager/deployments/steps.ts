@@ -29,6 +29,7 @@ import { preparationFor } from '../volumes/index.ts';
 import { noDataPlan, planDeployData, planRollbackData, type DataPlan } from './data/plan.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
 import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
+import { noRemainder, remainderOf, type Remainder } from './remainder.ts';
 import { completedOnCheckpoint } from './job-results.ts';
 import { dependenciesOf, isGivenUp, jobBatches, jobsAmong } from './rollback-jobs.ts';
 import { startOrder, type Batch, type StartOrder } from './start-order.ts';
@@ -102,7 +103,9 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const unchanged = desired.services
     .filter(({ name, mode }) => !judged.has(name) && !isJob(mode))
     .flatMap(({ name }) => view.byName('SERVICE', name) ?? []);
-  const handovers = new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds);
+  // A service that is paused for its data holds nothing until its turn.
+  const pending = written.flatMap(({ name }) => (paused.some(({ spec }) => spec.name === name) ? [] : name));
+  const handovers = new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds, pending);
   // Use the newer kinds of steps only if all managers are upgraded, because any manager may have to resume the deployment.
   const isUpgraded = clusterVersion(view) >= 4;
   const order = startOrder(view, desired, written, new Set(isUpgraded ? unchanged.map(({ spec }) => spec.name) : []));
@@ -302,9 +305,12 @@ export function deployChanges(
   stack: string,
   desired: DesiredStack,
   { data, steps } = deploySteps(view, stack, desired, { detach: false, unverified: [] }),
-): Change[][] {
-  const all = steps.filter(({ action }) => action !== 'STEP_CLEAN_UP').map((step) => changesOfStep(view, stack, step));
-  return [[...data], ...all].filter((changes) => changes.length > 0);
+): { changes: readonly Change[]; remainder: Remainder }[] {
+  const all = steps.map((step, at) => ({
+    changes: step.action === 'STEP_CLEAN_UP' ? [] : changesOfStep(view, stack, step),
+    remainder: remainderOf(view, stack, steps.slice(at + 1)),
+  }));
+  return [{ changes: data, remainder: noRemainder }, ...all].filter(({ changes }) => changes.length > 0);
 }
 
 /** What a step writes, given the state in `view`. An update names no version, because the step has just read the object. */

@@ -7,6 +7,7 @@ import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Service } from '../../proto/model/index.ts';
 import type { Transaction, View } from '../store/index.ts';
+import type { Remainder } from './remainder.ts';
 
 export interface RecordOptions {
   /**
@@ -38,12 +39,14 @@ export interface RestoreOptions {
   readonly retried?: readonly string[];
   /** The names of the jobs that are written as completed. */
   readonly completed?: readonly string[];
+  /** What the rollback's later steps do. */
+  readonly remainder?: Remainder;
 }
 
 /** The control API's operations on stacks. A deployment writes through them, and so passes the checks of any other change. */
 export interface StackWriter {
   /** Applies the changes, and returns the services that they name in their updated state. */
-  change(tx: Transaction, changes: readonly Change[]): Service[];
+  change(tx: Transaction, changes: readonly Change[], remainder?: Remainder): Service[];
   /**
    * Restores a revision, and returns the stack's services in their updated state. Services in `sparedIds` are neither removed nor returned.
    */

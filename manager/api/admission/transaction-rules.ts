@@ -1,4 +1,5 @@
 import type { Service } from '../../../proto/model/index.ts';
+import type { Remainder } from '../../deployments/index.ts';
 import { isolationErrors } from '../../previews/index.ts';
 import { claimRoutes } from '../../routes/index.ts';
 import type { Transaction } from '../../store/index.ts';
@@ -10,10 +11,16 @@ import { collisionErrors } from '../rights/name-collisions.ts';
 import { baselineOf, isScaleDown } from './stored-mistakes.ts';
 
 /**
- * Enforces the rules that hold after every transaction, even halfway through a deploy, and stores the claims and volume labels that go
- * with the specs. `written` are the services in their state at the end of the transaction.
+ * Enforces the rules for each transaction, and stores the claims and volume labels that go with the specs. `written` are the services in
+ * their state at the end of the transaction. The rules for shared data compare them with the other services as the `remainder` leaves
+ * those, so that the order of a deploy's steps does not decide whether it is accepted.
  */
-export function admitTransaction(tx: Transaction, written: readonly Service[], isRollback: boolean): void {
+export function admitTransaction(
+  tx: Transaction,
+  written: readonly Service[],
+  isRollback: boolean,
+  remainder: Remainder,
+): void {
   const { view } = tx;
   const kept = written.filter(({ removing }) => !removing);
   const specs = kept.map(({ spec }) => spec);
@@ -24,10 +31,10 @@ export function admitTransaction(tx: Transaction, written: readonly Service[], i
   refuse(collisionErrors(tx, written));
   refuse(claimRoutes(tx, written));
   refuse(policyErrors(tx, written));
-  refuse(new DataPreview(view, specs).errors(removed));
+  refuse(new DataPreview(view, specs, remainder.specs).errors([...removed, ...remainder.removed]));
   const baseline = kept.flatMap(({ id, spec }) => {
     const stored = view.get('SERVICE', id);
     return stored === undefined ? [] : { ...stored, spec: baselineOf(stored.spec, spec) };
   });
-  refuse(applyMountLabels(tx, written, { isRollback, baseline }));
+  refuse(applyMountLabels(tx, written, { isRollback, baseline, remainder }));
 }

@@ -1,6 +1,6 @@
 import type { KnownKind, ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { recordMounts } from '../../deployments/index.ts';
+import { noRemainder, recordMounts, type Remainder } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { admitTransaction } from '../admission/transaction-rules.ts';
@@ -22,9 +22,14 @@ export interface Changed {
 
 /**
  * Plans all changes in one transaction. Services are removed first, so that their networks, secrets and configs can be removed too, and
- * are created after those. Returns the objects in request order.
+ * are created after those. Returns the objects in request order. `remainder` is for a step of a deploy or a rollback.
  */
-export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[], raft: RaftStatus): Changed[] {
+export function planChanges(
+  tx: Transaction,
+  requests: readonly AnyObjectChange[],
+  raft: RaftStatus,
+  remainder: Remainder = noRemainder,
+): Changed[] {
   // A rotation must be the only change in its request. Other changes would resolve names in the state before the transaction, where a name
   // still refers to the old version.
   if (requests.length > 1 && requests.some(isRotation)) refuse(['a rotation cannot be combined with other changes']);
@@ -37,7 +42,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   }
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const isRollback = requests.every(({ action, isRestored }) => action === 'ROLLBACK' || isRestored);
-  admitTransaction(tx, services, isRollback);
+  admitTransaction(tx, services, isRollback, remainder);
   recordMounts(tx, services, { isDeployed: requests.some(({ isDeployed }) => isDeployed) });
   dropHistoryOfEmptyStacks(tx, services);
   return changed;

@@ -1,6 +1,7 @@
 import { AppError } from '../../../proto/rpc/index.ts';
 import { divideAllocated } from '../../../proto/model/network/held-ports.ts';
 import { assumeSubnets } from '../../allocator/index.ts';
+import type { Remainder } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { planChanges } from './change.ts';
@@ -23,7 +24,7 @@ export interface Rehearsal {
 /** Like `rehearse`, but continues after a refused change, so that all errors are reported at once. */
 export function rehearseChanges(
   start: View,
-  transactions: readonly (readonly AnyObjectChange[])[],
+  transactions: readonly { readonly changes: readonly AnyObjectChange[]; readonly remainder: Remainder }[],
   raft: RaftStatus,
 ): Rehearsal {
   let view = settle(start);
@@ -37,13 +38,13 @@ export function rehearseChanges(
       throw error;
     }
   };
-  for (const changes of transactions) {
+  for (const { changes, remainder } of transactions) {
     // Skip removals after an error, because a removal may fail only as a result of the earlier failure.
     if (errors.length > 0 && changes.every(({ action }) => action === 'DELETE')) continue;
-    const whole = attempt((tx) => planChanges(tx, changes, raft));
+    const whole = attempt((tx) => planChanges(tx, changes, raft, remainder));
     if (whole === undefined) continue;
     const single = changes.flatMap((change) => {
-      const plan = (tx: Transaction): unknown => planChanges(tx, [change], raft);
+      const plan = (tx: Transaction): unknown => planChanges(tx, [change], raft, remainder);
       const error = attempt(plan);
       if (error === undefined) return [];
       const absent = absentObjects(view, change);

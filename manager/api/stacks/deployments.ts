@@ -193,11 +193,14 @@ function startDeploy(
   refuse(previewProblems(view, stack, desired));
   requireClonable(view, stack, desired);
   refuseImportConflict(view, stack, desired);
-  const changes = deployChanges(view, stack, desired);
-  requireUpgraded(view, changes.flat());
+  const transactions = deployChanges(view, stack, desired);
+  requireUpgraded(
+    view,
+    transactions.flatMap(({ changes }) => changes),
+  );
   const after = rehearse(view, [
     (scratch) => recordPreview(scratch, stack, desired),
-    ...changes.map((one) => (scratch: Transaction) => void writer.change(scratch, one)),
+    ...transactions.map((one) => (scratch: Transaction) => void writer.change(scratch, one.changes, one.remainder)),
   ]);
   const unverified = unverifiedServices(view, stack, tx.nowMs);
   const { plan, data, steps, optionalServices } = deploySteps(view, stack, desired, {

@@ -58,9 +58,10 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
   const desired = adaptedStack(before, stack, written);
   const planned = deploySteps(before, stack, desired, forPlan);
   const { dataPlan } = planned;
-  const changes = deployChanges(before, stack, desired, planned);
-  const transactions = changes.map((list) => list.map(parseChange));
-  const removed = removedServices(before, transactions.flat());
+  const steps = deployChanges(before, stack, desired, planned);
+  const transactions = steps.map(({ changes, remainder }) => ({ changes: changes.map(parseChange), remainder }));
+  const changes = transactions.flatMap((one) => one.changes);
+  const removed = removedServices(before, changes);
   const stored = servicesOfStack(before, stack).map(({ spec }) => spec.name);
   const { services: specs, inactiveServices, externalVolumes, freedPorts: freed } = desired;
   const known = new Set([...specs.map(({ name }) => name), ...inactiveServices, ...removed]);
@@ -71,7 +72,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
     extra: stored.filter((name) => !known.has(name)),
     ...(stored.length === 0 && { emptyStack: stack }),
   };
-  const request = { origin: 'deploy', before, changes: transactions.flat(), specs, removal, inactiveServices } as const;
+  const request = { origin: 'deploy', before, changes, specs, removal, inactiveServices } as const;
   const { outcome, errors, warnings } = admit(request, () => {
     const rehearsal = rehearseChanges(before, transactions, options.raft.status());
     return { after: rehearsal.view, written: writtenServices(before, rehearsal.view), errors: rehearsal.errors };
@@ -79,7 +80,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
   const hosts = await checkHosts(before, options.openTunnel, { specs, removed, externalVolumes, freed });
   const ingress = await checkIngressHosts(options.openTunnel, { before, after: outcome.after, freed });
   refuseAll([
-    ...changes.flat().flatMap((change) => upgradeErrors(before, change)),
+    ...steps.flatMap((one) => one.changes).flatMap((change) => upgradeErrors(before, change)),
     ...errors,
     ...(await upgradeObstacles(options, planned.steps)).map(invalid),
     ...hosts.errors,

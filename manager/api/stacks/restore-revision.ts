@@ -28,7 +28,7 @@ export function restoreRevision(
   { stack, revision }: RestoreStackRevisionRequest,
   raft: RaftStatus,
   sparedIds: readonly string[] = [],
-  { skipped = [], retried = [], completed = [] }: RestoreOptions = {},
+  { skipped = [], retried = [], completed = [], remainder }: RestoreOptions = {},
 ): string[] {
   const { view } = tx;
   const wanted = revisionsOf(view, stack).find(({ summary }) => summary.revision === revision);
@@ -55,6 +55,7 @@ export function restoreRevision(
     tx,
     changes.map((change) => ({ ...parseDeployedChange(withDefaults('Change', change)), isRestored: true })),
     raft,
+    remainder,
   );
   for (const { id, spec, update } of live) {
     const isRetry = update.state === 'ROLLBACK_PAUSED' || update.state === 'UPDATE_PAUSED';

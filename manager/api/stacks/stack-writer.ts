@@ -1,6 +1,5 @@
-import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
-import type { Service } from '../../../proto/model/index.ts';
-import { changesOfStep, type StackWriter } from '../../deployments/index.ts';
+import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
+import { changesOfStep, remainderOf, type StackWriter } from '../../deployments/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { admitStackRollback } from '../admission/admit.ts';
@@ -19,8 +18,8 @@ import {
 import { restoreRevision } from './restore-revision.ts';
 
 export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
-  const change = (tx: Transaction, changes: readonly Change[]): Service[] =>
-    planChanges(tx, changes.map(parseDeployedChange), raft.status()).flatMap(({ kind, object }) =>
+  const change: StackWriter['change'] = (tx, changes, remainder) =>
+    planChanges(tx, changes.map(parseDeployedChange), raft.status(), remainder).flatMap(({ kind, object }) =>
       kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : [],
     );
   const restore: StackWriter['restore'] = (tx, stack, revision, sparedIds, options) => {
@@ -43,12 +42,15 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
     isCurrent,
     verify: verifyRevision,
     unverified: unverifiedServices,
-    checkRollback(view, { stack, summary }, steps) {
+    checkRollback(view, target, steps) {
+      const { stack, summary, services } = target;
+      const specs = services.map((spec) => restoredSpec(spec, target, view.byName('SERVICE', spec.name)));
       const builds = steps
         .filter(({ action }) => action === 'STEP_RELEASE' || action === 'STEP_RESTORE')
-        .map((step) => (tx: Transaction): void => {
-          if (step.action === 'STEP_RESTORE') restore(tx, stack, summary.revision, step.ids);
-          else change(tx, changesOfStep(tx.view, stack, step));
+        .map((step, at, writes) => (tx: Transaction): void => {
+          const remainder = remainderOf(tx.view, stack, writes.slice(at + 1), specs);
+          if (step.action === 'STEP_RESTORE') restore(tx, stack, summary.revision, step.ids, { remainder });
+          else change(tx, changesOfStep(tx.view, stack, step), remainder);
         });
       admitStackRollback(view, rehearse(view, builds));
     },

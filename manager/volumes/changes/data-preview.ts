@@ -25,8 +25,9 @@ import { copyOn, Volumes } from '../volumes.ts';
 import { ambiguityOf, unavailabilityOf, unusabilityOf } from '../placement/data-faults.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from '../placement/pin.ts';
 import { explainStateful } from '../placement/stateful.ts';
-import { serverErrors } from './server-errors.ts';
+import { newRivalsOf, serverErrors } from './server-errors.ts';
 import { describeSettingsChanges, previewSettings } from '../settings/index.ts';
+import { isReplicatedMount } from '../settings/labels.ts';
 import { needsOneCopy } from '../placement/sharing.ts';
 import { isSingle, slotsOf, Users } from '../inventory/users.ts';
 import { databasesOf, describeDatabase, writersOfService } from '../inventory/writers.ts';
@@ -43,20 +44,24 @@ const slotsMax = 256;
 export class DataPreview {
   readonly #users: readonly VolumeUser[];
   readonly #volumes: Volumes;
+  readonly #others: readonly VolumeUser[];
   #cachedContext: DataContext | undefined;
 
-  constructor(view: View, specs: readonly ServiceSpec[]) {
-    this.#volumes = new Volumes(view);
-    this.#users = specs.map((spec) => ({
+  /** `others` replace the stored specs of the services that `specs` are compared with, and are not judged themselves. */
+  constructor(view: View, specs: readonly ServiceSpec[], others: readonly ServiceSpec[] = []) {
+    const userOf = (spec: ServiceSpec): VolumeUser => ({
       id: view.byName('SERVICE', spec.name)?.id ?? '{{.Service.ID}}',
       spec: { ...spec, replicas: Math.min(spec.replicas, slotsMax) },
-    }));
+    });
+    this.#volumes = new Volumes(view);
+    this.#users = specs.map(userOf);
+    this.#others = others.map(userOf);
   }
 
   get #context(): DataContext {
     if (this.#cachedContext === undefined) {
       const users = Users.of(this.#volumes.view);
-      for (const user of this.#users) users.set(user.spec.name, user);
+      for (const user of [...this.#others, ...this.#users]) users.set(user.spec.name, user);
       this.#cachedContext = { volumes: this.#volumes, users };
     }
     return this.#cachedContext;
@@ -67,6 +72,15 @@ export class DataPreview {
     const autoscaleErrors = this.#autoscaleErrors();
     if (autoscaleErrors.length > 0) return autoscaleErrors;
     return [...this.#separationErrors(), ...this.#serverErrors(({ spec }) => !removed.includes(spec.name))];
+  }
+
+  /** The names of the other services whose tasks would keep those of the specs from starting, because a database has one server. */
+  rivals(): string[] {
+    return this.#writing().flatMap((user) => newRivalsOf(user, this.#context));
+  }
+
+  #writing(): VolumeUser[] {
+    return this.#users.filter((user) => writersOfService(user, this.#volumes).length > 0);
   }
 
   /** For each spec, why its state prevents adding and removing replicas freely. Undefined for a stateless service. */
@@ -94,9 +108,8 @@ export class DataPreview {
   }
 
   #serverErrors(counts: (other: VolumeUser) => boolean): string[] {
-    const writing = this.#users.filter((user) => writersOfService(user, this.#volumes).length > 0);
     return [
-      ...writing.flatMap((user) => serverErrors(user, counts, this.#context)),
+      ...this.#writing().flatMap((user) => serverErrors(user, counts, this.#context)),
       ...this.#users.flatMap((user) => anonymousReplicaProblems(user, this.#volumes.view).errors),
     ];
   }
@@ -232,7 +245,10 @@ export class DataPreview {
     }
     if (user.spec.replicas <= 1) return [];
     const isChoice =
-      !isDatabase && !mount.mount.project?.nodeId && !this.#context.users.sharing(mount.source).some(isSingle);
+      !isDatabase &&
+      !mount.mount.project?.nodeId &&
+      !isReplicatedMount(mount, this.#volumes.view) &&
+      !this.#context.users.sharing(mount.source).some(isSingle);
     const setting = `${accessLabel}=${normalizeSource(mount.mount.target)}=shared`;
     const separate = isChoice ? `, or label the service ${setting} for a separate copy on each node` : '';
     const advice = isDatabase ? '' : `; to spread them, use a network file system such as NFS${separate}`;

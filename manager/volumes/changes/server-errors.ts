@@ -20,6 +20,8 @@ interface Problem {
   /** Identifies the problem across versions of the spec. */
   readonly key: string;
   readonly message: string;
+  /** The name of the other service that writes to the database, if there is one. */
+  readonly rival?: string;
 }
 
 /**
@@ -27,6 +29,15 @@ interface Problem {
  * the problem before can still be updated, but not scaled up. `counts` selects the other services to compare it with.
  */
 export function serverErrors(user: VolumeUser, counts: (other: VolumeUser) => boolean, context: DataContext): string[] {
+  return newProblems(user, counts, context).map(({ message }) => `service ${user.spec.name}: ${message}`);
+}
+
+/** The names of the services for which `serverErrors` refuses a spec. */
+export function newRivalsOf(user: VolumeUser, context: DataContext): string[] {
+  return newProblems(user, () => true, context).flatMap(({ rival }) => rival ?? []);
+}
+
+function newProblems(user: VolumeUser, counts: (other: VolumeUser) => boolean, context: DataContext): Problem[] {
   const stored = context.volumes.view.byName('SERVICE', user.spec.name);
   if (stored !== undefined && isEqual(stored.spec, user.spec)) return [];
   const problemsOf = (one: VolumeUser): Problem[] => [
@@ -36,7 +47,7 @@ export function serverErrors(user: VolumeUser, counts: (other: VolumeUser) => bo
   const problems = problemsOf(user);
   const mayKeep = problems.length > 0 && stored !== undefined && user.spec.replicas <= stored.spec.replicas;
   const known = new Set(mayKeep ? problemsOf(stored).map(({ key }) => key) : []);
-  return problems.filter(({ key }) => !known.has(key)).map(({ message }) => `service ${user.spec.name}: ${message}`);
+  return problems.filter(({ key }) => !known.has(key));
 }
 
 function replicaProblems(user: VolumeUser, context: DataContext): Problem[] {
@@ -83,7 +94,7 @@ function rivalProblems(user: VolumeUser, counts: (other: VolumeUser) => boolean,
       const message =
         `${describeDatabase(writer.access === 'single-writer' ? writer : theirs)}, and service ${name} already writes to it; ` +
         `${remedy}; ${sharingAdvice(writer)}`;
-      return [{ key: `${writer.source} ${name}`, message }];
+      return [{ key: `${writer.source} ${name}`, message, rival: name }];
     }),
   );
 }

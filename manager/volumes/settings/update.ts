@@ -2,6 +2,7 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import { unmatchedLabels } from '../../../proto/base/text/unmatched-removal.ts';
 import { featuresOfLabels } from '../../../proto/gate/feature-gate.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateVolumeRequest } from '../../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
 import { isEqual, type Service, type VolumeUser } from '../../../proto/model/index.ts';
 import { problemsOfVolumeLabels, settingLabels, type Labels } from '../../../proto/model/data/replication-options.ts';
@@ -33,6 +34,14 @@ export interface SettingsChange {
   /** The names of the services that the same change removes. */
   readonly removed?: readonly string[];
   readonly isRollback?: boolean;
+  /** The specs that later steps of the same deploy or rollback write. They declare no labels yet, but the labels must work with them. */
+  readonly later?: readonly ServiceSpec[];
+}
+
+interface WriteOptions {
+  readonly isRollback: boolean;
+  /** What later steps of the same deploy or rollback write and remove. */
+  readonly remainder?: { readonly specs: readonly ServiceSpec[]; readonly removed: readonly string[] };
 }
 
 const tooOld = 'the managers are too old for replication and backup labels; upgrade all of them';
@@ -46,18 +55,19 @@ function storedSettings(view: View, name: string): Settings {
 export function previewSettings(
   view: View,
   written: readonly VolumeUser[],
-  { removed = [], isRollback = false }: SettingsChange = {},
+  { removed = [], isRollback = false, later = [] }: SettingsChange = {},
 ): SettingsPreview {
   const declarations = written.flatMap((user) =>
     changedDeclarations(user, view.byName('SERVICE', user.spec.name), view),
   );
   const changed = new Map<string, Settings>();
   const kept: string[] = [];
-  const replaced = new Set([...removed, ...written.map(({ spec }) => spec.name)]);
-  const usersAfter = (): VolumeUser[] => [
-    ...written,
-    ...liveServices(view).filter(({ spec }) => !replaced.has(spec.name)),
-  ];
+  const usersAfter = (): VolumeUser[] => {
+    const upcoming = later.map((spec) => ({ id: view.byName('SERVICE', spec.name)?.id ?? '', spec }));
+    const byName = new Map([...written, ...upcoming].map((user) => [user.spec.name, user]));
+    const others = liveServices(view).filter(({ spec }) => !byName.has(spec.name));
+    return [...byName.values(), ...others].filter(({ spec }) => !removed.includes(spec.name));
+  };
   for (const [name, labels] of new Map(declarations)) {
     const declared = withDeclaration(storedSettings(view, name), labels);
     const next = isRollback ? afterRollback(view, name, declared, usersAfter()) : declared;
@@ -90,7 +100,7 @@ export function previewSettings(
  */
 export function restoreMountLabels(tx: Transaction, restored: Service): string[] {
   if (clusterVersion(tx.view) < 3) return [];
-  const preview = previewWritten(tx.view, [restored], true);
+  const preview = previewWritten(tx.view, [restored], { isRollback: true });
   for (const [id, settings] of preview.changed) tx.put('VOLUME_SETTINGS', { id, ...settings });
   return [...describeSettingsChanges(tx.view, preview), ...preview.kept];
 }
@@ -126,11 +136,11 @@ function overrideWarnings(name: string, declared: Labels, effective: Labels): st
 export function applyMountLabels(
   tx: Transaction,
   services: readonly Service[],
-  { isRollback, baseline }: { readonly isRollback: boolean; readonly baseline: readonly Service[] },
+  { baseline, ...options }: WriteOptions & { readonly baseline: readonly Service[] },
 ): string[] {
-  const { changed, errors } = previewWritten(tx.view, services, isRollback);
+  const { changed, errors } = previewWritten(tx.view, services, options);
   if (errors.length > 0 && changed.size === 0) {
-    const known = previewWritten(tx.view, baseline, isRollback).errors;
+    const known = previewWritten(tx.view, baseline, options).errors;
     return errors.filter((error) => !known.includes(error));
   }
   for (const [id, settings] of errors.length === 0 ? changed : []) {
@@ -140,16 +150,21 @@ export function applyMountLabels(
   return errors;
 }
 
-function previewWritten(view: View, services: readonly Service[], isRollback: boolean): SettingsPreview {
-  const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
+function previewWritten(
+  view: View,
+  services: readonly Service[],
+  { isRollback, remainder }: WriteOptions,
+): SettingsPreview {
+  const { specs: later = [], removed: removedLater = [] } = { ...remainder };
+  const removed = [...services.filter(({ removing }) => removing).map(({ spec }) => spec.name), ...removedLater];
   // Pass only the specs, because a written service's `options` are derived again only when its transaction is applied.
   const written = services.flatMap(({ id, spec, removing }) => (removing ? [] : { id, spec }));
-  return previewSettings(view, written, { removed, isRollback });
+  return previewSettings(view, written, { removed, isRollback, later });
 }
 
 /** What a rollback does to the labels of volumes. `services` are in their state after the rollback, and `view` in its state before. */
 export function describeVolumeRollback(view: View, services: readonly Service[]): string[] {
-  const preview = previewWritten(view, services, true);
+  const preview = previewWritten(view, services, { isRollback: true });
   return [...describeSettingsChanges(view, preview), ...preview.kept];
 }
 
