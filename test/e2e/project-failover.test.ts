@@ -119,4 +119,32 @@ describe('a project directory beside a replicated volume', () => {
     await inApp('echo upload >/etc/app/upload');
     await eventually('the status says so', isBlocked);
   });
+
+  it('has no effect on another stack, which gets the labels and updates its reader start-first', async () => {
+    const release = (volumeLabels: object, version: string): Promise<string> => {
+      const common = { image: cluster.image, init: true };
+      const app = {
+        ...common,
+        command: ['sh', '-c', 'echo picture >/media/file; exec sleep 9999'],
+        volumes: ['media:/media'],
+      };
+      const front = {
+        ...common,
+        command: ['sleep', '9999'],
+        environment: { VERSION: version },
+        volumes: ['media:/media:ro'],
+        depends_on: ['app'],
+        deploy: { update_config: { order: 'start-first', monitor: '100ms' } },
+      };
+      const compose = JSON.stringify({ services: { app, front }, volumes: { media: { labels: volumeLabels } } });
+      return sh('h1', `cd /tmp; tsctl stack deploy -c - site 2>&1 <<'END'\n${compose}\nEND`);
+    };
+    const auto = { ...labels, 'tallship.failover': 'auto' };
+    await release({}, '1');
+    await release(auto, '1');
+    await release(auto, '2');
+    await converged(cluster, 'site_front', 1, { on });
+    const seen = await run('task', 'exec', 'site_front', 'sh', '-c', 'echo $VERSION; cat /media/file');
+    assert.equal(seen.trim(), '2\npicture');
+  });
 });

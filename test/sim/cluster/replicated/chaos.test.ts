@@ -9,7 +9,8 @@ const { runReplicatedChaos } = await import('./chaos.ts');
 describe('replicated volumes in simulated worlds full of trouble', () => {
   const total = new Tally();
   // World 9 has two volumes, and world 12 ends with an automatic failover. World 1000 has slow disks during an upgrade on trial.
-  for (const seed of [2, 4, 9, 12, 1000]) {
+  // In world 2003, services that update start-first share the volume.
+  for (const seed of [2, 4, 9, 12, 1000, 2003]) {
     it(`lose only the rows that were reported, and keep those (world ${seed})`, async () => {
       const { violation, tally } = await runReplicatedChaos({ seed });
       if (tally !== undefined) total.addAll(tally);
@@ -19,7 +20,14 @@ describe('replicated volumes in simulated worlds full of trouble', () => {
   }
 
   it('meet every kind of event in these worlds', () => {
-    for (const event of ['automatic failovers', 'fault slowDisk', 'moves', 'backups', 'restores'])
+    for (const event of [
+      'automatic failovers',
+      'fault slowDisk',
+      'moves',
+      'backups',
+      'restores',
+      'fenced start-first updates',
+    ])
       assert.match(total.toString(), new RegExp(`\\d  ${event}$`, 'm'));
   });
 });

@@ -21,6 +21,12 @@ import {
 
 /** Worlds from this seed on also have slow disks, and every third of them runs during an upgrade on trial. */
 const firstSlowSeed = 1000;
+/** From this seed on, other services share the database's volume. They update start-first, unless the upgrade is on trial. */
+const firstSharedSeed = 2000;
+
+function isOnTrial(seed: number): boolean {
+  return seed >= firstSlowSeed && seed % 3 === 1;
+}
 
 function setupOf(seed: number): Setup {
   const random = createRandom(seed + 0x5eed);
@@ -34,6 +40,7 @@ function setupOf(seed: number): Setup {
     copies: random() < 0.3 ? 3 : 2,
     failover: random() < 0.7 ? automatic : 'manual',
     isLabelledAtFirst: random() < 0.5,
+    ...(seed >= firstSharedSeed && { sharedOrder: isOnTrial(seed) ? 'STOP_FIRST' : 'START_FIRST' }),
   };
   return { ...setup, isIntervalOfCluster: seed % 2 === 1 && setup.failover === 'auto' && setup.maxAgeMs > 30_000 };
 }
@@ -42,26 +49,25 @@ function setupOf(seed: number): Setup {
 export async function runReplicatedChaos({ seed, listener, only, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {
   const setup = setupOf(seed);
   const rules: ReplicatedRules = new ReplicatedRules(setup, () => cluster);
-  const [isSlow, isOnTrial] = [seed >= firstSlowSeed, seed >= firstSlowSeed && seed % 3 === 1];
   const options = {
     seed,
     managers: setup.managers,
     hosts: 3,
     databases: rules,
-    ...(isOnTrial && { formats: trialFormats }),
+    ...(isOnTrial(seed) && { formats: trialFormats }),
   };
   const cluster: WholeCluster = new WholeCluster({ ...options, ...(listener && { listener }) });
   const { managers } = cluster;
   const run = { cluster, rules, setup };
   const phases = [
     begin,
-    ...(isSlow ? [slowDown] : []),
+    ...(seed >= firstSlowSeed ? [slowDown] : []),
     () => disrupt(run, troubleMs, only),
     settle,
     ...(failsOver(setup) && seed % 3 === 0 ? [destroyOwner] : []),
   ];
   for (const phase of phases) if (managers.violation === undefined) await phase(run);
-  if (managers.violation === undefined && isOnTrial) checkOnTrial(cluster);
+  if (managers.violation === undefined && isOnTrial(seed)) checkOnTrial(cluster);
   const { digest, tally, nowMs } = managers.world;
   const summary = `${managers.ledger.count} transactions, ${rules.rows.count} rows in ${(nowMs / 1000).toFixed(0)} s`;
   return { violation: managers.violation, digest, summary, tally };

@@ -28,6 +28,7 @@ const idleWritesMax = 20;
 
 const rules = {
   writers: 'a volume has one writer',
+  copies: 'one copy of a volume is in use',
   interval: 'a failover loses only the reported interval',
   diverged: 'a failover keeps the rows that it loses',
   move: 'a move loses nothing',
@@ -70,6 +71,8 @@ export class ReplicatedRules implements DatabaseObserver {
   }
 
   onStart(host: SimulatedHost, task: Task, container: Container): void {
+    this.#checkCopies(host, task);
+    if (task.serviceName !== 'db') return;
     const history = this.#abandonedHistoryOf(task) ?? this.#history;
     this.#databases = this.#databases.filter(({ isRunning }) => isRunning);
     const other = this.#databases.find((one) => one.history === history || !this.#abandonedHistoryOf(one.task));
@@ -116,6 +119,19 @@ export class ReplicatedRules implements DatabaseObserver {
           this.#break(rule, `no volume has the ${describe(text)} that ${source} had on ${host?.nodeId}`);
         else if (isSettled && host !== undefined && name !== undefined && !holds(host, name))
           this.#break(rule, `${name} on ${host.nodeId} has ${describe(textIn(host, name))}, not ${describe(text)}`);
+      }
+    }
+  }
+
+  /** Every service of these worlds mounts the first volume. */
+  #checkCopies(host: SimulatedHost, task: Task): void {
+    if (this.#abandonedHistoryOf(task) !== undefined) return;
+    for (const other of this.#cluster().hosts.filter(({ isOn }) => isOn)) {
+      for (const one of other.running().filter((each) => each.id !== task.id && !this.#abandonedHistoryOf(each))) {
+        const isPredecessor = one.serviceId === task.serviceId && one.slot === task.slot;
+        if (other !== host)
+          this.#break(rules.copies, `${task.id} starts on ${host.nodeId} while ${one.id} runs on ${other.nodeId}`);
+        else if (isPredecessor && needsLease(one) && needsLease(task)) this.#count('fenced start-first updates');
       }
     }
   }

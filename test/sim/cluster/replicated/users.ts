@@ -12,7 +12,7 @@ import { ask, type UserAction, type UserContext } from '../users.ts';
 /** What stays the same during a run. */
 export interface Setup {
   readonly managers: number;
-  /** The volumes of the one service. */
+  /** The volumes of the database. */
   readonly sources: readonly string[];
   readonly maxAgeMs: number;
   readonly intervalMs: number;
@@ -24,6 +24,8 @@ export interface Setup {
   /** Otherwise the volumes begin outside the pool. */
   readonly isLabelledAtFirst: boolean;
   readonly hasBackups: boolean;
+  /** Whether an app and a read-only proxy, of two replicas each, share the database's first volume. All three then have this update order. */
+  readonly sharedOrder?: 'START_FIRST' | 'STOP_FIRST';
 }
 
 export const fenceLeaseMs = 10_000;
@@ -46,13 +48,22 @@ export function createDatabase(setup: Setup): UserAction {
       if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, { spec: { ...cluster.spec, ...settings } });
     });
     const volumeLabels = setup.isLabelledAtFirst ? labelsOf(setup) : {};
-    const mounts = setup.sources.map(
-      (source) => ({ type: 'VOLUME', source, target: `/${source}`, volumeLabels }) as const,
+    const { sources, sharedOrder: order } = setup;
+    // The path tells the cluster that this service, and no other, is a database server.
+    const targetOf = (source: string): string => (order && source === sources[0] ? '/var/lib/mysql' : `/${source}`);
+    const mounts = sources.map(
+      (source) => ({ type: 'VOLUME', source, target: targetOf(source), volumeLabels }) as const,
     );
     const task = { container: { image: 'image:1', mounts }, restart: { delayMs: 500 } };
     // A reboot may fail an update, which would then rightly stay paused.
-    const update = { failureAction: 'FAILURE_CONTINUE' } as const;
+    const update = { failureAction: 'FAILURE_CONTINUE', ...(order && { order }) } as const;
     await ask(audience, 'CREATE', { service: { spec: { name: 'db', replicas: 1, task, update } } });
+    for (const name of order === undefined ? [] : ['app', 'proxy']) {
+      const shared = mounts.slice(0, 1).map((mount) => ({ ...mount, target: '/files', readOnly: name === 'proxy' }));
+      const container = { image: name, mounts: shared, healthCheck: { test: ['CMD', 'true'] } };
+      const spec = { name, replicas: 2, task: { ...task, container }, update };
+      await ask(audience, 'CREATE', { service: { spec } });
+    }
     return `a database: ${JSON.stringify(setup)}`;
   };
 }
@@ -139,13 +150,15 @@ export function userActionsOf(setup: Setup): UserAction[] {
     await ask(audience, 'UPDATE', { node: { id: node.id, spec: { ...node.spec, availability } } });
     return `node ${node.id} to be ${availability}`;
   };
-  const redeploy: UserAction = async (audience) => {
-    const service = audience.store.view().byName('SERVICE', 'db');
-    if (service === undefined) return undefined;
-    const task = { ...service.spec.task, forceUpdate: service.spec.task.forceUpdate + 1 };
-    await ask(audience, 'UPDATE', { service: { id: service.id, spec: { ...service.spec, task } } });
-    return 'a new task';
-  };
+  const redeploy =
+    (name: string): UserAction =>
+    async (audience) => {
+      const service = audience.store.view().byName('SERVICE', name);
+      if (service === undefined) return undefined;
+      const task = { ...service.spec.task, forceUpdate: service.spec.task.forceUpdate + 1 };
+      await ask(audience, 'UPDATE', { service: { id: service.id, spec: { ...service.spec, task } } });
+      return name === 'db' ? 'a new task' : `new tasks of ${name}`;
+    };
   const relabel: UserAction = (audience) => {
     const { world } = audience;
     const copies = world.pick([1, 2, 2, 3]) ?? 1;
@@ -153,5 +166,6 @@ export function userActionsOf(setup: Setup): UserAction[] {
     return label(setup, labelsOf({ ...setup, copies, failover }))(audience);
   };
   const restores = setup.hasBackups ? restoreActions(setup) : [];
-  return [move, move, drain, redeploy, relabel, relabel, promote(setup), promote(setup), ...restores];
+  const updates = setup.sharedOrder === undefined ? [] : ['app', 'app', 'proxy', 'proxy'].map(redeploy);
+  return [move, move, drain, redeploy('db'), relabel, relabel, promote(setup), promote(setup), ...restores, ...updates];
 }
