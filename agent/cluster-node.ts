@@ -149,13 +149,12 @@ export class ClusterNode {
       ...options,
       shipper: worker.logs,
       isSick: () => isBarred({ description: { conditions: monitor.conditions } }),
-      expiringContainerIds: () =>
-        this.connected
-          ? []
-          : worker
-              .tasks()
-              .filter(needsLease)
-              .map(({ status }) => status.containerId),
+      ownTasks: () =>
+        worker.tasks().map((task) => ({
+          containerId: task.status.containerId,
+          isExpiring: !this.connected && needsLease(task),
+          dependsOn: task.dependsOn?.names ?? [],
+        })),
     });
     const disk = { ...options, retained: retainedImages(managers, credentials, seen) };
     this.#diskMonitor = new DiskMonitor({

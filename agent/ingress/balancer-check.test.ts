@@ -131,7 +131,7 @@ describe("the load balancer's check", { skip }, () => {
   test('a host that is alone with the whole site passes, unless its database is about to be fenced', async () => {
     for (const other of [2, 3]) await cutLink(lab, 1, other);
     await expectSteady('200 200 200', 24);
-    await host(1).call('setIngress', { ...site, expiringContainerIds: [db.id] });
+    await host(1).call('setIngress', { ...site, ownTasks: [{ containerId: db.id, isExpiring: true, dependsOn: [] }] });
     await expectChecks('503 200 200');
   });
 

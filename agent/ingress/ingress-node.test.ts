@@ -49,7 +49,7 @@ async function startSite(t: TestContext) {
     keyring: {} as IngressNodeOptions['keyring'],
     network: networkWith(node.namespace),
     isSick: () => false,
-    expiringContainerIds: () => [],
+    ownTasks: () => [],
     clock: { ...systemClock, now: () => nowMs },
     log: createLog({ component: 'test', level: 'silent' }),
     onChange: () => undefined,

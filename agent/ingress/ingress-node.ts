@@ -13,7 +13,7 @@ import { peerProxiesOf } from './peer-proxies.ts';
 import { Proxy, proxyFiles, type OwnNode, type Standing } from './proxy/index.ts';
 import { ProxyNetwork } from './proxy-network.ts';
 import { ProxyRequests, type LogShipping } from './requests/index.ts';
-import { reachOf } from './reach.ts';
+import { reachOf, type OwnTask } from './reach.ts';
 import { SavedConfig, type SavedConfigOptions } from './saved-config.ts';
 
 export interface IngressNodeOptions extends SavedConfigOptions {
@@ -23,8 +23,7 @@ export interface IngressNodeOptions extends SavedConfigOptions {
   readonly network: HostNetwork;
   /** Whether this host's own tests have found a fault that bars all tasks. */
   readonly isSick: () => boolean;
-  /** The IDs of the containers that will be killed unless the agent reaches a leader again. */
-  readonly expiringContainerIds: () => readonly string[];
+  readonly ownTasks: () => readonly OwnTask[];
   readonly clock: Clock;
   readonly onChange: () => void;
 }
@@ -213,8 +212,8 @@ export class IngressNode {
   }
 
   #standingFor(config: IngressConfig): Standing {
-    const { network, isSick, expiringContainerIds } = this.#options;
-    return { isSick: isSick(), ...reachOf(config, network.model, expiringContainerIds) };
+    const { network, isSick, ownTasks } = this.#options;
+    return { isSick: isSick(), ...reachOf(config, network.model, ownTasks) };
   }
 
   #judge(): void {

@@ -13,7 +13,7 @@ import type { IngressNode, IngressNodeOptions } from './ingress-node.ts';
 export type IngressOptions = Omit<IngressNodeOptions, 'savedPath' | 'onChange'>;
 
 /** Removing a proxy needs no facts for the load balancer's check. */
-type RemovalOptions = Omit<IngressOptions, 'isSick' | 'expiringContainerIds'>;
+type RemovalOptions = Omit<IngressOptions, 'isSick' | 'ownTasks'>;
 
 /** Runs an `IngressNode` while the leader has made this node an ingress node. The module is loaded only then. */
 export class IngressLink {
@@ -121,7 +121,7 @@ export async function endProxy({ runDirectory, clock }: Pick<IngressOptions, 'ru
 
 async function removeLeftovers(options: RemovalOptions): Promise<void> {
   if (!existsSync(savedPathOf(options)) && !options.network.model.sandboxes.has(proxySandboxId)) return;
-  const node = await openNode({ ...options, isSick: () => false, expiringContainerIds: () => [] }, () => undefined);
+  const node = await openNode({ ...options, isSick: () => false, ownTasks: () => [] }, () => undefined);
   await node.remove();
 }
 

@@ -19,6 +19,7 @@ interface Scene {
   readonly routes?: Readonly<Record<string, string>>;
   readonly rules?: Readonly<Record<string, Partial<RouteRules>>>;
   readonly uses?: Readonly<Record<string, readonly string[]>>;
+  readonly dependsOn?: Readonly<Record<string, readonly string[]>>;
   /** The other hosts. The default is 2 and 3. */
   readonly peers?: readonly number[];
   readonly dead: readonly number[];
@@ -42,13 +43,23 @@ function verdictOn(scene: Scene): 'fit' | 'lacks a service' | 'serves no site' {
   const deadLinks = deadLinksOf(
     peers.map((host) => ({ nodeId: `node${host}`, encrypted: false, state: dead.includes(host) ? 'down' : 'up' })),
   );
-  const index = new NetworkIndex('net1', testState('net1', endpoints));
+  const named = Object.keys(scene.tasks).map((id) => ({
+    id,
+    name: id,
+    aliases: [],
+    mode: 'DNSRR' as const,
+    ipv4: '',
+    ipv6: '',
+  }));
+  const index = new NetworkIndex('net1', { ...testState('net1', endpoints), services: named });
   index.setUnreachable(deadLinks.clear);
   const running = endpoints.filter(({ nodeId, serviceId }) => nodeId === 'node1' && !ended.includes(serviceId));
   const model = {
     deadLinks,
     states: new Map([['net1', index]]),
-    sandboxes: new Map(running.map(({ id, serviceId }) => [serviceId, sandboxWith({ endpointId: id })])),
+    sandboxes: new Map(
+      running.map(({ id, serviceId }) => [serviceId, sandboxWith({ endpointId: id, networkId: 'net1' })]),
+    ),
     usedServices: {
       of: (id: string) => (scene.uses?.[id] ?? []).map((serviceId) => ({ networkId: 'net1', serviceId })),
     },
@@ -59,13 +70,19 @@ function verdictOn(scene: Scene): 'fit' | 'lacks a service' | 'serves no site' {
   const servers = endpoints
     .filter(({ ready, serviceId }) => ready && serviceId in routes)
     .map(({ id, serviceId, ipv4 }) => ({ id, serviceId, weight: 1, networkId: 'net1', address: ipv4, port: 80 }));
-  const { lacksService, servesNoSite } = reachOf({ services, servers }, model, () => expiring);
+  const ownTasks = running.map(({ serviceId }) => ({
+    containerId: serviceId,
+    isExpiring: expiring.includes(serviceId),
+    dependsOn: scene.dependsOn?.[serviceId] ?? [],
+  }));
+  const { lacksService, servesNoSite } = reachOf({ services, servers }, model, () => ownTasks);
   if (servesNoSite) return 'serves no site';
   return lacksService ? 'lacks a service' : 'fit';
 }
 
 const shop = { tasks: { web: [1, 2], db: [2] }, uses: { web: ['db'] } };
 const whole = { tasks: { web: [1, 2], db: [1], worker: [2] }, uses: { web: ['db'], db: ['web'] } };
+const unvisited = { tasks: { ...shop.tasks, migrate: [] }, dependsOn: { web: ['db', 'migrate'] } };
 const twoSites = { ...shop, tasks: { ...shop.tasks, blog: [1] }, routes: { web: 'shop.test', blog: 'blog.test' } };
 const remote = { tasks: { web: [2] }, dead: [2] };
 const withPage = { ...remote, routes: { web: 'shop.test', page: 'www.test' } };
@@ -91,6 +108,9 @@ const scenes: readonly [string, Scene, ReturnType<typeof verdictOn>][] = [
   ['a database that is down for all hosts', { ...shop, dead: [2], areDown: true }, 'fit'],
   ['a site that is down for all hosts', { ...remote, areDown: true }, 'fit'],
   ['cut off from the database', { ...shop, dead: [2, 3] }, 'serves no site'],
+  ['cut off from the database, before the first visitor', { ...unvisited, dead: [2, 3] }, 'serves no site'],
+  ['a dead link to the database, before the first visitor', { ...unvisited, dead: [2] }, 'lacks a service'],
+  ['a dead link beside a job that has ended', { ...unvisited, dead: [3] }, 'fit'],
   ['cut off from the database, with the leader', { ...shop, dead: [2, 3], areDown: true }, 'serves no site'],
   ['cut off from the site, with the leader', { ...remote, dead: [2, 3], areDown: true }, 'serves no site'],
   [

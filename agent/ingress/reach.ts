@@ -4,11 +4,19 @@ import type { IngressServer } from '../../proto/gen/tallship/v1/IngressServer.ts
 import type { IngressService } from '../../proto/gen/tallship/v1/IngressService.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { serviceIdOfBackend } from '../../proto/model/routes/ingress-nodes.ts';
-import type { NetworkModel } from '../network/index.ts';
+import type { NetworkModel, UsedService } from '../network/index.ts';
 import type { Standing } from './proxy/index.ts';
 
 export interface ReachModel extends Pick<NetworkModel, 'deadLinks' | 'states' | 'sandboxes'> {
   readonly usedServices: Pick<NetworkModel['usedServices'], 'of'>;
+}
+
+export interface OwnTask {
+  readonly containerId: string;
+  /** Whether the task will be killed unless the agent reaches a leader again. */
+  readonly isExpiring: boolean;
+  /** The names of the services in its `depends_on`. */
+  readonly dependsOn: readonly string[];
 }
 
 /** A task's place on one network. */
@@ -27,11 +35,11 @@ type Reach = 'whole' | 'lacking' | 'lost';
 export function reachOf(
   { services, servers }: Pick<IngressConfig, 'services' | 'servers'>,
   model: ReachModel,
-  expiringContainerIds: () => readonly string[],
+  ownTasks: () => readonly OwnTask[],
 ): Omit<Standing, 'isSick'> {
   const { clear, encrypted, isCutOff } = model.deadLinks;
   if (clear.length + encrypted.length === 0) return { lacksService: false, servesNoSite: false };
-  const judge = new Judge(model, new Set(expiringContainerIds()));
+  const judge = new Judge(model, ownTasks());
   const serversOf = Map.groupBy(servers, ({ serviceId }) => serviceId);
   const routes = services.flatMap((backend) => {
     const reach = judge.reachOf(backend, serversOf.get(backend.id) ?? []);
@@ -48,13 +56,14 @@ export function reachOf(
 
 class Judge {
   readonly #model: ReachModel;
-  readonly #expiringIds: ReadonlySet<string>;
+  /** This node's tasks, by container ID. */
+  readonly #tasks: ReadonlyMap<string, OwnTask>;
   /** The IDs of this node's containers, by endpoint ID. */
   readonly #containerIds = new Map<string, string>();
 
-  constructor(model: ReachModel, expiringIds: ReadonlySet<string>) {
+  constructor(model: ReachModel, tasks: readonly OwnTask[]) {
     this.#model = model;
-    this.#expiringIds = expiringIds;
+    this.#tasks = new Map(tasks.map((task) => [task.containerId, task]));
     for (const [id, { endpoints }] of model.sandboxes)
       for (const { endpoint } of endpoints) this.#containerIds.set(endpoint.endpointId, id);
   }
@@ -81,12 +90,24 @@ class Judge {
       const containerId = this.#containerIds.get(endpoint.id);
       if (containerId === undefined || visitedIds.has(containerId)) return false;
       visitedIds.add(containerId);
-      return this.#model.usedServices.of(containerId).some(({ networkId, serviceId }) => {
+      return this.#needsOf(containerId).some(({ networkId, serviceId }) => {
         const listed = this.#model.states.get(networkId)?.backendsOf(serviceId) ?? [];
         const used = listed.length > 0 ? targetsOn(networkId, listed) : this.#givenUp(networkId, serviceId);
         return this.#areLost(used) || this.#lackService(used, visitedIds);
       });
     });
+  }
+
+  /** The services that a container has looked up, and those in its `depends_on`, which it may not look up until its first visitor comes. */
+  #needsOf(containerId: string): UsedService[] {
+    const { states, sandboxes, usedServices } = this.#model;
+    const names = this.#tasks.get(containerId)?.dependsOn ?? [];
+    const declared = (sandboxes.get(containerId)?.endpoints ?? []).flatMap(({ endpoint: { networkId } }) =>
+      names
+        .flatMap((name) => states.get(networkId)?.servicesByName.get(name.toLowerCase()) ?? [])
+        .map(({ id }) => ({ networkId, serviceId: id })),
+    );
+    return [...usedServices.of(containerId), ...declared];
   }
 
   /** The tasks that may still serve the other nodes, although this node's leader, which is cut off with it, has declared them down. */
@@ -105,7 +126,7 @@ class Judge {
     // A node that is cut off has only the containers that still run on it. One whose lease is running out does not count, because a
     // failover will discard what it writes from now on.
     const containerId = this.#containerIds.get(endpoint.id);
-    return containerId !== undefined && !this.#expiringIds.has(containerId);
+    return containerId !== undefined && this.#tasks.get(containerId)?.isExpiring !== true;
   }
 }
 

@@ -3,11 +3,12 @@ import { createLog, systemClock } from '../../../proto/base/index.ts';
 import type { HostNetwork } from '../../network/index.ts';
 import type { DesiredIngress } from '../config-replica.ts';
 import { IngressNode, type IngressNodeOptions } from '../ingress-node.ts';
+import type { OwnTask } from '../reach.ts';
 
 /** What the leader and the rest of the agent would tell the ingress of a host. */
 export interface TestIngress extends Omit<DesiredIngress, 'version'> {
   readonly isSick?: boolean;
-  readonly expiringContainerIds?: readonly string[];
+  readonly ownTasks?: readonly OwnTask[];
 }
 
 /** The real ingress on a host of a `TestLab`. */
@@ -24,7 +25,7 @@ export class LabIngress {
       keyring: {} as IngressNodeOptions['keyring'],
       network,
       isSick: () => this.#setup?.isSick === true,
-      expiringContainerIds: () => this.#setup?.expiringContainerIds ?? [],
+      ownTasks: () => this.#setup?.ownTasks ?? [],
       clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: () => undefined,
