@@ -1,7 +1,7 @@
 /** Stand-ins for the official images that the examples name. They are made of Debian's packages, so no test contacts Docker Hub. */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import assert from 'node:assert/strict';
 import { run } from '../../deploy/lab/run.ts';
 import { stacksDirectory } from '../../deploy/location.ts';
@@ -30,9 +30,12 @@ export const systemPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
 const mediaTypePrefix = 'application/vnd.oci.image';
 const buildTimeoutMs = 900_000;
 
-/** The base image of an example's Dockerfile. It already has the packages that the Dockerfile installs, because the hosts reach no mirror. */
+/**
+ * The base image of the Dockerfile in an example, or in another directory. It already has the packages that the Dockerfile installs,
+ * because the hosts reach no mirror.
+ */
 export function baseImageOf(example: string): StandIn {
-  const dockerfile = readFileSync(join(stacksDirectory, example, 'Dockerfile'), 'utf8');
+  const dockerfile = readFileSync(resolve(stacksDirectory, example, 'Dockerfile'), 'utf8');
   const [, name, packages] = /^FROM (\S+)\n.* --no-install-recommends ([^\\]+) \\/.exec(dockerfile) ?? [];
   assert.ok(name !== undefined && packages !== undefined, `cannot find the packages in the Dockerfile of ${example}`);
   return { name, packages: packages.split(' '), config: { Cmd: ['bash'] } };

@@ -26,6 +26,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   scale: () => import('./scale.ts'),
   failover: () => import('./failover.ts'),
   'database-failover': () => import('./database-failover.ts'),
+  survival: () => import('./survival.ts'),
   handover: () => import('./handover.ts'),
   flows: () => import('./flows.ts'),
   policy: () => import('./policy.ts'),

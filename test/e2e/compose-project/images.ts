@@ -2,16 +2,18 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageRecipe } from '../../../deploy/stacks/make-image.ts';
 
+export const nginxImage: ImageRecipe = {
+  name: 'library/nginx:latest',
+  programs: ['/usr/sbin/nginx'],
+  command: ['sh', '-c', 'mkdir -p /var/lib/nginx /var/log/nginx && exec nginx -g "daemon off;"'],
+  exposedPorts: ['80/tcp'],
+};
+
 /** Substitutes for the official images, made of this machine's PostgreSQL, nginx and Traefik. */
 export function officialImages(traefik: string): ImageRecipe[] {
   return [
     postgresImage(),
-    {
-      name: 'library/nginx:latest',
-      programs: ['/usr/sbin/nginx'],
-      command: ['sh', '-c', 'mkdir -p /var/lib/nginx && exec nginx -g "daemon off;"'],
-      exposedPorts: ['80/tcp'],
-    },
+    nginxImage,
     // Traefik needs the dynamic loader, which ldd lists only for programs that also have libraries.
     {
       name: 'library/traefik:v3',

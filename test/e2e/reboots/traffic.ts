@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { get } from 'node:https';
+import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { eventually } from '../cluster.ts';
@@ -20,6 +20,28 @@ export interface TrafficReport {
   readonly pausesMs: readonly number[];
 }
 
+/** Sends one request over HTTPS, through the balancer in the user's home directory. Returns the status and the body, or the error. */
+export async function visit(
+  home: string,
+  path: string,
+  { method = 'GET', timeoutMs = requestMsMax }: { readonly method?: string; readonly timeoutMs?: number } = {},
+): Promise<string> {
+  const connection = {
+    socketPath: join(home, 'balancer.sock'),
+    ca: readFileSync(join(home, 'root.pem')),
+    agent: false,
+  };
+  const sent = request({ ...connection, host: domain, method, path, signal: AbortSignal.timeout(timeoutMs) }).end();
+  // An error after the headers also fails the body.
+  sent.on('error', () => undefined);
+  try {
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    return `${response.statusCode} ${await text(response)}`;
+  } catch (error) {
+    return String(error);
+  }
+}
+
 /** Visits the tutorial's app over HTTPS, through the balancer. No request is repeated. */
 export class Traffic {
   /** The paths whose rows the app has acknowledged. */
@@ -34,7 +56,7 @@ export class Traffic {
   /** Returns whether the write was acknowledged. */
   async write(): Promise<boolean> {
     const path = `/row-${(this.#writeCount += 1)}`;
-    const isStored = /^200 Hello, visitor \d+\n$/.test(await this.#get(path));
+    const isStored = /^200 Hello, visitor \d+\n$/.test(await visit(this.#home, path));
     if (isStored) this.acknowledged.push(path);
     return isStored;
   }
@@ -51,7 +73,7 @@ export class Traffic {
     };
     const read = async (): Promise<void> => {
       const sentAt = new Date().toISOString();
-      const answer = await this.#get('/health');
+      const answer = await visit(this.#home, '/health');
       report.pages += 1;
       if (answer !== '200 ok\n') report.failures.push(`${sentAt} ${answer.slice(0, 80)}`);
     };
@@ -65,22 +87,5 @@ export class Traffic {
       await Promise.all(requests);
     }
     return report;
-  }
-
-  /** The status and the body, or the error. */
-  async #get(path: string): Promise<string> {
-    const connection = {
-      socketPath: join(this.#home, 'balancer.sock'),
-      ca: readFileSync(join(this.#home, 'root.pem')),
-    };
-    const request = get({ ...connection, host: domain, path, agent: false, signal: AbortSignal.timeout(requestMsMax) });
-    // An error after the headers also fails the body.
-    request.on('error', () => undefined);
-    try {
-      const [response] = (await once(request, 'response')) as [IncomingMessage];
-      return `${response.statusCode} ${await text(response)}`;
-    } catch (error) {
-      return String(error);
-    }
   }
 }
