@@ -33,7 +33,8 @@ const builds = async (): Promise<string[]> =>
 
 /** Presses Ctrl-C while the command checks the health of its first host, runs `between`, and repeats the command. */
 function interruptAndResume(command: string, between = ''): Promise<string> {
-  return client(`set -m; ${command} 2>first.log &
+  // The redirection of a background job can come after the first `grep`, which must not find the text of an earlier call.
+  return client(`: >first.log; set -m; ${command} 2>first.log &
     until grep -q 'checking health' first.log; do kill -0 $! || { cat first.log >&2; exit 1; }; sleep 0.1; done
     kill -INT $!; ! wait $!; grep -q interrupted first.log
     ${between}
